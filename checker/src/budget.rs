@@ -1,7 +1,8 @@
 //! Time, memory and step limits. The searches, witness minimization and consistency level checks
 //! for one report all share one budget.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// Limits on the time, memory and work of a check.
 ///

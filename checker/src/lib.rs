@@ -18,10 +18,10 @@
 //! {"process":1,"type":"invoke","f":"read","value":null}
 //! {"process":1,"type":"ok","f":"read","value":1}
 //! "#;
-//! let (history, mistake) = read(&file[..])?;
-//! assert_eq!(mistake, None);
-//! let judgement = ModelKind::Register.judge(&Settings::default(), &history, &Budget::AMPLE)?;
-//! assert_eq!(judgement.verdict(), Verdict::Invalid);
+//! let (history, error) = read(&file[..])?;
+//! assert_eq!(error, None);
+//! let report = ModelKind::Register.check(&Settings::default(), &history, &Budget::DEFAULT)?;
+//! assert_eq!(report.verdict(), Verdict::Invalid);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
@@ -32,25 +32,26 @@
 //! In tests and documentation, you can write a history as an ASCII timeline:
 //!
 //! ```
-//! use checker::recorded::read_notation;
+//! use checker::history::read_diagram;
 //! use checker::{Budget, ModelKind, Settings};
 //!
-//! let (history, _) = read_notation("
+//! let (history, _) = read_diagram("
 //!     0: |-- write 1 --|   |-- read 2 --|   |-- read 1 --|
 //!     1:      |-- write 2 --...
 //! ");
-//! let judgement = ModelKind::Register.judge(&Settings::default(), &history, &Budget::AMPLE)?;
-//! let violation = &judgement.violations[0];
+//! let report = ModelKind::Register.check(&Settings::default(), &history, &Budget::DEFAULT)?;
+//! let violation = &report.violations[0];
 //! assert_eq!(violation.kind, "stale-read");
 //! assert!(violation.summary.starts_with("Stale read: op 2 read 1"));
 //! for step in &violation.steps {
 //!     println!("- {step}");
 //! }
-//! # Ok::<(), checker::judge::UnsupportedOp>(())
+//! # Ok::<(), checker::report::UnsupportedOp>(())
 //! ```
 //!
-//! Registers that are not linearizable may satisfy a weaker consistency level: see [`levels`] and
-//! [`judge::level_report`](judge::level_report()).
+//! Registers that are not linearizable may satisfy a weaker consistency level: see [`consistency`].
+//! A [`Guarantee`] checks a model at any [`Level`] that it supports, including eventual
+//! consistency.
 //!
 //! # Online checking
 //!
@@ -58,20 +59,20 @@
 //! certain.
 //!
 //! ```
-//! use checker::recorded::{Event, HistoryBuilder, Origin, Val};
+//! use checker::history::{Event, HistoryBuilder, Origin, Val};
 //! use checker::{Budget, EventKind, ModelKind, Settings};
 //!
 //! let mut events = HistoryBuilder::default();
-//! let mut online = ModelKind::Register.online(&Settings::default());
-//! let seven = Val::small(7).expect("a small integer");
+//! let mut online = ModelKind::Register.online_checker(&Settings::default());
+//! let seven = Val::from_integer(7).expect("a small integer");
 //! for (line, kind, value) in [(1, EventKind::Invoke, Val::NULL), (2, EventKind::Ok, seven)] {
 //!     let (process, key, time_ns) = (Val::NULL, Val::NULL, None);
 //!     let (function, origin) = ("read", Origin::default());
-//!     events.take(&Event { line, process, kind, function, key, value, time_ns, origin })?;
-//!     online.advance(events.so_far(), &Budget::AMPLE)?;
+//!     events.push(&Event { line, process, kind, function, key, value, time_ns, origin })?;
+//!     online.advance(events.history(), &Budget::DEFAULT)?;
 //! }
-//! // The history pauses: judge what is left.
-//! let violation = online.settle(events.so_far(), &Budget::AMPLE).expect("nobody wrote 7");
+//! // Check the operations that `advance` has deferred.
+//! let violation = online.flush(events.history(), &Budget::DEFAULT).expect("nobody wrote 7");
 //! assert_eq!(violation.kind, "thin-air-read");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -79,12 +80,12 @@
 //! # Custom models
 //!
 //! Implement [`Model`] for any sequential specification, deterministic or not.
-//! [`search`](search::search()) looks for a linearization, and [`verify`](search::verify) checks a
-//! given linearization against the definition.
+//! [`search`](linearizability::search::search()) looks for a linearization, and
+//! [`verify`](linearizability::search::verify) checks a given linearization against the definition.
 //!
 //! ```
-//! use checker::search::{Found, search, verify};
-//! use checker::{Budget, Model, Timed};
+//! use checker::linearizability::search::{SearchResult, search, verify};
+//! use checker::{Budget, Model, TimedOp};
 //!
 //! /// A register that may lose writes.
 //! struct Cache;
@@ -98,61 +99,69 @@
 //!         0
 //!     }
 //!
-//!     fn step(&self, held: &u8, (function, value): &(&str, u8)) -> Vec<u8> {
+//!     fn step(&self, state: &u8, (function, value): &(&str, u8)) -> Vec<u8> {
 //!         match *function {
-//!             "write" => vec![*held, *value],
-//!             _ if value == held => vec![*held],
+//!             "write" => vec![*state, *value],
+//!             _ if value == state => vec![*state],
 //!             _ => vec![],
 //!         }
 //!     }
 //! }
 //!
-//! let did = |call, ret, op| Timed { call, ret, op };
-//! let lost = [did(0, 1, ("write", 1)), did(2, 3, ("write", 2)), did(4, 5, ("read", 1))];
-//! let Found::Linearizable(order) = search(&Cache, &lost, &Budget::AMPLE, true) else {
-//!     panic!("there is an order");
+//! let op = |call, ret, op| TimedOp { call, ret, op };
+//! let lost = [op(0, 1, ("write", 1)), op(2, 3, ("write", 2)), op(4, 5, ("read", 1))];
+//! let SearchResult::Linearizable(order) = search(&Cache, &lost, &Budget::DEFAULT, true) else {
+//!     panic!("the history is linearizable");
 //! };
 //! assert!(verify(&Cache, &lost, &order).is_ok());
-//! let back = [did(0, 1, ("write", 1)), did(2, 3, ("read", 1)), did(4, 5, ("read", 0))];
-//! let found = search(&Cache, &back, &Budget::AMPLE, false);
-//! assert!(matches!(found, Found::Impossible { .. }));
+//! let stale = [op(0, 1, ("write", 1)), op(2, 3, ("read", 1)), op(4, 5, ("read", 0))];
+//! let result = search(&Cache, &stale, &Budget::DEFAULT, false);
+//! assert!(matches!(result, SearchResult::NotLinearizable { .. }));
 //! ```
 //!
-//! A [`judge::Object`] parses the operations of recorded histories for a model and describes them
-//! in reports.
+//! An [`Object`](linearizability::Object) parses the operations of recorded histories for a model
+//! and describes them in reports.
 //!
-//! # Replicated objects
+//! # Modules
 //!
-//! [`run`] checks the guarantees of replicated objects that are not linearizable.
+//! Each module imports only from those listed before it.
+//!
+//! - `formatting`, `budget`, `delta_debug`: text helpers, resource limits and minimization.
+//! - `level`: consistency and isolation levels.
+//! - [`history`]: histories and their file formats.
+//! - [`report`]: verdicts, violations and statistics.
+//! - [`linearizability`]: the search, and the parts of a check that all models share.
+//! - `eventual`: the parts of an eventual consistency check that all models share.
+//! - [`models`]: the built-in data types.
+//! - [`consistency`]: weaker consistency levels for registers.
+//! - `txn`: multi-key transactions.
+//! - `guarantee`: selects the checker for a model and a level.
+//! - [`testing`]: hand-written histories for tests.
 //!
 //! This crate does not start processes, use the network or read a clock.
 
 mod budget;
-mod canonical;
+pub mod consistency;
 mod delta_debug;
-mod distinct;
-mod event_kind;
-pub mod judge;
-pub mod levels;
-pub mod model;
-#[cfg(test)]
-mod oracle;
-pub mod recorded;
-mod rules;
-pub mod run;
-pub mod search;
-mod timed;
-mod verdict;
-mod words;
+mod eventual;
+mod formatting;
+mod guarantee;
+pub mod history;
+mod level;
+pub mod linearizability;
+pub mod models;
+pub mod report;
+pub mod testing;
+mod txn;
 
-pub use budget::Budget;
-pub use canonical::{canonical_json, json_integer};
+pub use budget::{Budget, Exhausted};
 pub use delta_debug::delta_debug;
-pub use event_kind::EventKind;
-pub use judge::{Guarantee, ModelKind, OnlineChecker, Report, Settings};
-pub use levels::{Isolation, Level};
-pub use model::Model;
-pub use recorded::{History, read};
-pub use timed::{NEVER, TimedOp, assign_positions};
-pub use verdict::Verdict;
-pub use words::format_list;
+pub use formatting::format_list;
+pub use guarantee::Guarantee;
+pub use history::{
+    EventKind, History, NEVER, TimedOp, assign_positions, canonical_json, json_integer, read,
+};
+pub use level::{Isolation, Level};
+pub use linearizability::{Model, OnlineChecker};
+pub use models::{ModelKind, Settings};
+pub use report::{Report, Verdict};

@@ -11,7 +11,7 @@
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
-use harness::links::{Link, LinkConfig, LinkState};
+use harness::driver::real_time::tcp_links::{Link, LinkConfig, LinkState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;

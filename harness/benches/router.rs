@@ -5,12 +5,11 @@
 //! `cargo bench -p harness --bench router`.
 
 use divan::counter::ItemsCount;
-use harness::core::{Engine, HostLimits, Input, Output};
+use harness::engine::{Engine, HostLimits, Input, Output};
 use harness::plan::Plan;
-use workloads::RunOptions;
 use workloads::options::LatencyDist;
 use workloads::random::Seed;
-use workloads::workload_by_name;
+use workloads::{RunOptions, workload_by_name};
 
 fn main() {
     divan::main();

@@ -7,17 +7,17 @@ use std::fs;
 use std::path::Path;
 
 use harness::engine::{Engine, HostLimits, Input};
-use harness::links::ResponseReader;
+use harness::driver::real_time::tcp_links::ResponseReader;
 use harness::plan::MalformedPlan;
-use harness::replay::RecordedRun;
+use harness::run::recorded_run::RecordedRun;
 use harness::supervisor::CrashInfo;
 use results::outcome::Outcome;
 use results::render::Report;
 use workloads::campaign::Campaign;
 use workloads::random::Seed;
-use workloads::scenario::Scenario;
+use workloads::suite::scenario::Scenario;
 use workloads::suite::Suite;
-use workloads::transcript::TestCase;
+use workloads::suite::transcript::TestCase;
 use workloads::{load_workload, workload_by_name};
 
 /// The directory of sample runs recorded by the `seed` script.
@@ -108,7 +108,7 @@ fn fuzz_run_dir(sample: &str, file: &str, bytes: &[u8]) -> Option<()> {
         let _ = content.and_then(|content| fs::write(dir.path().join(entry.file_name()), content));
     }
     let outcome = Outcome::open(dir.path()).ok()?;
-    drop(harness::report::save_html(&outcome));
+    drop(harness::run::report::save_html(&outcome));
     let report = Report::of(&outcome);
     drop((
         report.to_markdown(1000),

@@ -1,22 +1,21 @@
-//! The Splitbrain test harness, which runs node programs under injected faults. Contains the
-//! process supervisor, the engine, the drivers and the command-line interface.
+//! The Splitbrain test harness, which runs node programs under injected faults.
+//!
+//! Each module imports only from those listed before it.
+//!
+//! - [`plan`]: the options, nodes and faults of a run, as data.
+//! - [`engine`]: a run as a deterministic state machine without I/O.
+//! - [`supervisor`]: real processes, their sandbox policy, and the diagnosis of crashes.
+//! - [`driver`]: connects the engine to nodes, in virtual time, in real time or in process.
+//! - [`run`]: one run, from its plan to its run directory and verdict.
+//! - [`explore`]: replay and shrinking of recorded runs.
+//! - [`batch`]: grading, mutation testing of suites, and the worker pool.
+//! - [`cli`]: the command-line interface.
 
 pub mod batch;
 pub mod cli;
-pub mod cluster;
-mod confine;
-pub mod core;
-pub mod drive;
-pub mod environment;
-pub mod grade;
-pub mod links;
-pub mod mutation;
+pub mod driver;
+pub mod engine;
+pub mod explore;
 pub mod plan;
-pub mod replay;
-pub mod report;
 pub mod run;
-pub mod shrink;
-pub mod stop;
 pub mod supervisor;
-pub mod system;
-pub mod transcript_run;

@@ -17,31 +17,25 @@
 //! [`Services`] implements the key-value stores and the timestamp oracle that any node can call.
 //!
 //! [`quorum`] is a quorum-replicated key-value store over HTTP.
+//!
+//! The modules are layered in this order, and each imports only from earlier ones: `bugs`,
+//! `runtime`, `state_machine`, `services`, `reference`, `stdio`, `quorum`, `starters`.
 
-mod calls;
-mod context;
-mod element;
-mod exercises;
-mod flaw;
-mod instance;
-mod message;
-mod node;
-mod outbox;
+mod bugs;
 pub mod quorum;
 mod reference;
+mod runtime;
 mod services;
 pub mod starters;
 mod state_machine;
 mod stdio;
-mod storage;
-mod zoo;
 
-pub use context::Context;
-pub use exercises::exercise_program;
-pub use instance::{Instance, InstanceConfig, Outputs};
-pub use message::Message;
-pub use node::{ErrorReply, HandlerResult, Node};
+pub use bugs::bug_names;
+pub use reference::exercises::exercise_program;
 pub use reference::{BuildNodeError, NODES, NodeDef, build};
+pub use runtime::context::Context;
+pub use runtime::instance::{Instance, InstanceConfig, Outputs};
+pub use runtime::message::Message;
+pub use runtime::node::{ErrorReply, HandlerResult, Node};
 pub use services::{ServiceReply, Services};
 pub use stdio::{StdioError, run_stdio};
-pub use zoo::bug_names;

@@ -11,8 +11,9 @@ use std::io::{self, BufRead, Write};
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::storage;
-use crate::{BuildNodeError, Instance, InstanceConfig, Outputs, build};
+use crate::reference::{BuildNodeError, build};
+use crate::runtime::instance::{Instance, InstanceConfig, Outputs};
+use crate::runtime::storage;
 
 /// The name of the node's storage file, relative to its working directory.
 const STORAGE_FILE: &str = "node-storage.jsonl";

@@ -1,14 +1,18 @@
 //! Test results: JSON documents, run directories and reports.
 //!
+//! Each module imports only from those listed before it.
+//!
+//! - [`quote`]: truncation and escaping of untrusted text.
+//! - [`seed`]: the notation of seeds in output.
+//! - [`exit`]: process exit codes.
 //! - [`document`]: the published JSON formats, such as a run's verdict and a suite's grade.
 //! - [`run_dir`]: a run's directory, with its plan, history, journal and verdict.
 //! - [`campaign`]: the records of many runs, and how they are merged and summarized.
-//! - [`outcome`]: a result of any of these kinds.
+//! - [`schema`]: the JSON Schemas of the published formats.
+//! - [`outcome`]: the result of any command, such as a run, a grade or a campaign.
 //! - [`store`]: the indexed directory of all results.
 //! - [`trace`]: a run's messages and operations, for HTML reports and other viewers.
 //! - [`render`]: terminal tables, HTML reports and export formats.
-//! - [`exit`]: process exit codes.
-//! - [`quote`]: truncation and escaping of untrusted text.
 //!
 //! This crate does not depend on how runs are executed.
 
@@ -19,6 +23,7 @@ pub mod outcome;
 pub mod quote;
 pub mod render;
 pub mod run_dir;
+pub mod schema;
 pub mod seed;
 pub mod store;
 pub mod trace;

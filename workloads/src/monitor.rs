@@ -1,9 +1,10 @@
 //! The `Monitor` trait, for checks that observe all events of a run.
 
-use checker::run::{CheckResult, Invocation, Operation};
+use checker::history::{Invocation, Operation};
+use checker::report::CheckResult;
 
+use crate::client::generator::RunSetup;
 use crate::event::Event;
-use crate::generator::RunSetup;
 
 /// A function that creates a monitor for a run.
 pub(crate) type MonitorFactory = fn(&RunSetup<'_>) -> Box<dyn Monitor>;
@@ -64,9 +65,9 @@ pub trait Monitor<R = CheckResult>: Send {
 #[cfg(test)]
 pub(crate) fn run_monitor(
     monitor: &mut dyn Monitor,
-    history: checker::run::test_history::TestHistory,
+    history: checker::testing::TestHistory,
 ) -> CheckResult {
-    use checker::run::test_history::TestEvent;
+    use checker::testing::TestEvent;
     for step in &history.into_events() {
         match step {
             TestEvent::Invoke(invocation) => monitor.on_invoke(invocation),

@@ -6,7 +6,7 @@ use std::io::{Result, Write};
 use rand::{Rng, RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::flaws::{Anomaly, inject};
+use crate::anomalies::{Anomaly, inject};
 use crate::objects::{ObjectKind, ObjectState};
 use crate::operations::{Op, Outcome, Value};
 

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use checker::Budget;
-use checker::judge::{ModelKind, Settings, UnsupportedOp, build_level_report};
-use checker::recorded;
+use checker::consistency::build_level_report;
+use checker::models::{ModelKind, Settings};
+use checker::report::UnsupportedOp;
+use checker::{Budget, history};
 
-use crate::flaws::Anomaly;
+use crate::anomalies::Anomaly;
 use crate::histories::{HistorySpec, write_json_lines};
 use crate::objects::ObjectKind;
 use crate::operations::{Op, Outcome, Value};
@@ -55,8 +56,7 @@ pub(crate) fn print_table() {
         }
         let mut lines = Vec::new();
         write_json_lines(&ops, keys > 1, &mut lines).expect("writing to a Vec cannot fail");
-        let (history, error) =
-            recorded::read(&lines[..]).expect("reading from a slice cannot fail");
+        let (history, error) = history::read(&lines[..]).expect("reading from a slice cannot fail");
         assert_eq!(error, None);
         let (settings, budget) = (Settings::default(), Budget::DEFAULT);
         let verdict = best_time_ms(|| {

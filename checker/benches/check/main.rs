@@ -13,20 +13,20 @@
     reason = "a benchmark measures real time and prints its results"
 )]
 
-mod flaws;
-mod growth;
+mod anomalies;
 mod histories;
 mod levels;
 mod measure;
 mod objects;
 mod operations;
+mod scaling;
 
 use std::io::BufWriter;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use checker::judge::ModelKind;
-use flaws::Anomaly;
+use anomalies::Anomaly;
+use checker::models::ModelKind;
 use histories::{HistorySpec, write_json_lines};
 use measure::Measurement;
 use objects::ObjectKind;
@@ -100,7 +100,7 @@ fn main() {
     if let [command, model, file] = &args[..]
         && command == "measure-once"
     {
-        measure::spawn_watchdog(growth::MAX_CPU_TIME_S);
+        measure::spawn_watchdog(scaling::MAX_CPU_TIME_S);
         println!(
             "{}",
             measure::measure_check(model, false, file, 1).to_line()
@@ -110,7 +110,7 @@ fn main() {
     let mut filters = args.iter().filter(|arg| !arg.starts_with("--"));
     let (wanted, sub_filter) = (filters.next(), filters.next());
     if wanted.is_some_and(|filter| filter == "growth") {
-        growth::print_table(sub_filter.map(String::as_str));
+        scaling::print_table(sub_filter.map(String::as_str));
         return;
     }
     println!("| history | operations | processes | verdict, by | check | aim | memory | aim |");

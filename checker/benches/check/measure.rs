@@ -3,9 +3,9 @@
 use std::fs::File;
 use std::time::Instant;
 
-use checker::judge::{FailedCas, ModelKind, Settings};
-use checker::recorded::{self, History};
-use checker::search::Budget;
+use checker::history::History;
+use checker::models::{FailedCas, ModelKind, Settings};
+use checker::{Budget, history};
 
 /// The time and memory use of one check. Times are CPU time unless stated otherwise.
 #[derive(Debug, Default)]
@@ -150,7 +150,7 @@ pub(crate) fn measure_check(
 
 fn read_history(file: &str) -> History {
     let input = File::open(file).expect("the history file exists");
-    let (history, error) = recorded::read(input).expect("the history file is readable");
+    let (history, error) = history::read(input).expect("the history file is readable");
     assert_eq!(error, None);
     history
 }

@@ -43,13 +43,13 @@ cfg_if::cfg_if! {
         use linux::{path_to_cstring, write_kernel_file};
         pub use namespaces::{ForkResult, InitProcess};
     } else {
-        mod absent;
+        mod unsupported;
         #[expect(dead_code, reason = "nothing is enforced")]
         mod layers;
         #[expect(dead_code, reason = "nothing is enforced")]
         mod view;
 
-        pub use absent::{EXISTS, Sandbox};
+        pub use unsupported::{EXISTS, Sandbox};
     }
 }
 

@@ -126,7 +126,7 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
 pub fn init_worker(parent_pid: i32, dir: &Path) -> io::Result<File> {
     let lock = File::open(dir)?;
     let _ = lock.lock_shared();
-    crate::system::terminate_on_parent_death()?;
+    crate::supervisor::os::terminate_on_parent_death()?;
     match getppid().as_raw() == parent_pid {
         true => Ok(lock),
         false => Err(io::Error::other(

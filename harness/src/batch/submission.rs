@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::Verdict;
-use checker::run::display_text;
+use checker::report::display_text;
 use clap::Args;
 use glob::Pattern;
 use serde::{Deserialize, Serialize};
 
-use crate::confine::is_within;
-use crate::stop::StopReason;
+use crate::supervisor::policy::is_within;
 use crate::supervisor::{
-    CommandError, GoCacheAccess, MAX_COPY_BYTES, Program, copy_file, copy_tree, run_to_completion,
+    CommandError, GoCacheAccess, MAX_COPY_BYTES, Program, StopReason, copy_file, copy_tree,
+    run_to_completion,
 };
 
 /// Options for finding and building the program in each submission.

@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
-use super::limit_flags::LimitFlags;
-use super::report_flags::ReportFlags;
-use super::run_flags::RunFlags;
-use super::{campaign, check, check_suite, report, serve, store};
+use super::commands::{campaign, check, check_suite, report, serve};
+use super::flags::limit_flags::LimitFlags;
+use super::flags::report_flags::ReportFlags;
+use super::flags::run_flags::RunFlags;
+use super::store;
 use crate::batch::BuildOptions;
 use crate::run::ClockMode;
 
@@ -24,19 +25,19 @@ use crate::run::ClockMode;
 pub(crate) struct Cli {
     /// The subcommand to run.
     #[command(subcommand)]
-    pub(super) command: Command,
+    pub(crate) command: Command,
 
     /// When to use color.
     #[arg(long, value_enum, value_name = "WHEN", default_value_t = ColorWhen::Auto, global = true)]
-    pub(super) color: ColorWhen,
+    pub(crate) color: ColorWhen,
 
     /// Do not print progress or hints.
     #[arg(short, long, global = true, conflicts_with = "verbose")]
-    pub(super) quiet: bool,
+    pub(crate) quiet: bool,
 
     /// Print full reports and log node problems to stderr as they happen.
     #[arg(short, long, global = true)]
-    pub(super) verbose: bool,
+    pub(crate) verbose: bool,
 }
 
 /// The subcommands of `splitbrain`.
@@ -130,28 +131,28 @@ pub(crate) enum Command {
 pub(crate) struct TestArgs {
     /// Workload, network and fault options.
     #[command(flatten)]
-    pub(super) run: RunFlags,
+    pub(crate) run: RunFlags,
 
     /// Run up to N times with different seeds, stopping at the first run that does not pass. The
     /// JSON output includes every run.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
-    pub(super) test_count: u32,
+    pub(crate) test_count: u32,
 
     /// Print the last lines of each node's stderr after the run.
     #[arg(long)]
-    pub(super) log_stderr: bool,
+    pub(crate) log_stderr: bool,
 
     /// Log every message when it is sent.
     #[arg(long)]
-    pub(super) log_net_send: bool,
+    pub(crate) log_net_send: bool,
 
     /// Log every message when it is delivered.
     #[arg(long)]
-    pub(super) log_net_recv: bool,
+    pub(crate) log_net_recv: bool,
 
     /// Program and output options.
     #[command(flatten)]
-    pub(super) program: ProgramArgs,
+    pub(crate) program: ProgramArgs,
 }
 
 /// Arguments for `splitbrain grade`.
@@ -160,87 +161,87 @@ pub(crate) struct GradeArgs {
     /// A suite name (see `splitbrain list suites`) or a TOML file.
     ///
     /// You can also pass a workload name or workload file.
-    pub(super) suite: String,
+    pub(crate) suite: String,
 
     /// Run only this item (repeatable).
     #[arg(long, value_name = "ID")]
-    pub(super) item: Vec<String>,
+    pub(crate) item: Vec<String>,
 
     /// Show every failed item in full.
     ///
     /// By default, each distinct failure is shown once.
     #[arg(long)]
-    pub(super) full: bool,
+    pub(crate) full: bool,
 
     /// Directory of programs, used by clusters and by items that specify their own program.
     /// DIR is never modified. If you also pass --bin, its program replaces the cluster's background
     /// processes.
     #[arg(long, value_name = "DIR")]
-    pub(super) dir: Option<PathBuf>,
+    pub(crate) dir: Option<PathBuf>,
 
     /// Grade each file or folder in DIR as one submission.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir", "full"])]
-    pub(super) all: Option<PathBuf>,
+    pub(crate) all: Option<PathBuf>,
 
     /// With --all: number of submissions to grade in parallel [default: one per CPU]
     #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
-    pub(super) jobs: Option<u16>,
+    pub(crate) jobs: Option<u16>,
 
     #[command(flatten)]
-    pub(super) recipe: BuildOptions,
+    pub(crate) recipe: BuildOptions,
 
     #[command(flatten)]
-    pub(super) strictness: super::strictness::Strictness,
+    pub(crate) strictness: super::flags::strictness::Strictness,
 
     /// Program and output options.
     #[command(flatten)]
-    pub(super) program: ProgramArgs,
+    pub(crate) program: ProgramArgs,
 }
 
 /// Arguments for `splitbrain cluster`.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterArgs {
     /// A scenario name (see `splitbrain list scenarios`) or file.
-    pub(super) scenario: String,
+    pub(crate) scenario: String,
 
     /// Directory of programs [default: .]
     ///
     /// The scenario specifies a subdirectory for each program. The programs run in a copy of DIR,
     /// so the original is never modified.
     #[arg(long, value_name = "DIR")]
-    pub(super) dir: Option<PathBuf>,
+    pub(crate) dir: Option<PathBuf>,
 
     /// Run this program in place of every background process.
     ///
     /// Each instance gets its own directory, and build steps are skipped.
     #[arg(long, value_name = "PATH")]
-    pub(super) bin: Option<PathBuf>,
+    pub(crate) bin: Option<PathBuf>,
 
     /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
-    pub(super) args: Vec<String>,
+    pub(crate) args: Vec<String>,
 
     /// Random seed (decimal, hex or a git hash).
     ///
     /// The seed determines which requests the clients send and which connections a lossy link
     /// drops.
     #[arg(long)]
-    pub(super) seed: Option<workloads::random::Seed>,
+    pub(crate) seed: Option<workloads::random::Seed>,
 
     /// Write the results to DIR instead of under runs/.
     #[arg(long, value_name = "DIR")]
-    pub(super) out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
-    pub(super) format: Format,
+    pub(crate) format: Format,
 
     /// Time limits and sandbox options.
     #[command(flatten)]
-    pub(super) limits: LimitFlags,
+    pub(crate) limits: LimitFlags,
 
     #[command(flatten)]
-    pub(super) reports: ReportFlags,
+    pub(crate) reports: ReportFlags,
 }
 
 /// Arguments for `splitbrain replay`.
@@ -249,31 +250,31 @@ pub(crate) struct ReplayArgs {
     /// The run to replay [default: runs/latest]
     ///
     /// RUN can be a run directory, its verdict.json, or a bundle from `report --bundle`.
-    pub(super) run: Option<PathBuf>,
+    pub(crate) run: Option<PathBuf>,
 
     /// Run this program instead of the recorded one.
     ///
     /// Use this option to replay a bundle or a run whose program has moved.
     #[arg(long, value_name = "PATH")]
-    pub(super) bin: Option<PathBuf>,
+    pub(crate) bin: Option<PathBuf>,
 
     /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
-    pub(super) args: Vec<String>,
+    pub(crate) args: Vec<String>,
 
     /// Write the replay to DIR and keep it.
     ///
     /// By default, the replay is written next to the original run and deleted if the two match.
     #[arg(long, value_name = "DIR")]
-    pub(super) out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 
     /// Clock to use. An exact replay requires virtual time.
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
-    pub(super) time: ClockChoice,
+    pub(crate) time: ClockChoice,
 
     /// Time limits and sandbox options.
     #[command(flatten)]
-    pub(super) limits: LimitFlags,
+    pub(crate) limits: LimitFlags,
 }
 
 /// Arguments for `splitbrain shrink`.
@@ -282,35 +283,35 @@ pub(crate) struct ShrinkArgs {
     /// The failed run to shrink [default: runs/latest]
     ///
     /// RUN can be a run directory or its verdict.json.
-    pub(super) run: Option<PathBuf>,
+    pub(crate) run: Option<PathBuf>,
 
     /// Run this program instead of the recorded one.
     #[arg(long, value_name = "PATH")]
-    pub(super) bin: Option<PathBuf>,
+    pub(crate) bin: Option<PathBuf>,
 
     /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
-    pub(super) args: Vec<String>,
+    pub(crate) args: Vec<String>,
 
     /// Write the shrunk run to DIR [default: RUN-shrunk]
     #[arg(long, value_name = "DIR")]
-    pub(super) out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 
     /// Maximum number of runs to try.
     #[arg(long, value_name = "N", default_value_t = 500)]
-    pub(super) max_runs: u32,
+    pub(crate) max_runs: u32,
 
     /// Maximum search time in seconds.
     #[arg(long, value_name = "S", default_value_t = 300)]
-    pub(super) max_seconds: u64,
+    pub(crate) max_seconds: u64,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
-    pub(super) format: Format,
+    pub(crate) format: Format,
 
     /// Time limits and sandbox options.
     #[command(flatten)]
-    pub(super) limits: LimitFlags,
+    pub(crate) limits: LimitFlags,
 }
 
 /// Arguments shared by `test` and `grade`.
@@ -320,43 +321,43 @@ pub(crate) struct ProgramArgs {
     ///
     /// Each node runs in its own working directory.
     #[arg(long, value_name = "PATH")]
-    pub(super) bin: Option<PathBuf>,
+    pub(crate) bin: Option<PathBuf>,
 
     /// Arguments for the node program.
     #[arg(last = true, value_name = "ARGS")]
-    pub(super) args: Vec<String>,
+    pub(crate) args: Vec<String>,
 
     /// Random seed [default: chosen at random]
     ///
     /// The same seed generates the same operations and faults. SEED can be a decimal number, a hex
     /// number (0x...) or a git hash.
     #[arg(long, value_name = "SEED")]
-    pub(super) seed: Option<workloads::random::Seed>,
+    pub(crate) seed: Option<workloads::random::Seed>,
 
     /// Write the results to DIR instead of under runs/.
     #[arg(long, value_name = "DIR")]
-    pub(super) out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
-    pub(super) format: Format,
+    pub(crate) format: Format,
 
     /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
     /// time if it is available. Transcript items always run in real time.
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
-    pub(super) time: ClockChoice,
+    pub(crate) time: ClockChoice,
 
     /// Execute each run twice to verify that it is deterministic (virtual time only). A passing run
     /// is reported as UNKNOWN if the second execution differs.
     #[arg(long)]
-    pub(super) verify: bool,
+    pub(crate) verify: bool,
 
     /// Time limits and sandbox options.
     #[command(flatten)]
-    pub(super) limits: LimitFlags,
+    pub(crate) limits: LimitFlags,
 
     #[command(flatten)]
-    pub(super) reports: ReportFlags,
+    pub(crate) reports: ReportFlags,
 }
 
 /// Output format.
@@ -381,7 +382,7 @@ pub(crate) enum ClockChoice {
 
 impl ClockChoice {
     /// Converts the flag value to the corresponding `ClockMode`.
-    pub(super) fn to_clock(self) -> ClockMode {
+    pub(crate) fn to_clock(self) -> ClockMode {
         match self {
             Self::Auto => ClockMode::Auto,
             Self::Virtual => ClockMode::Virtual,
@@ -455,7 +456,7 @@ pub(crate) enum ColorWhen {
 
 impl ColorWhen {
     /// Sets the global color choice for stdout and stderr.
-    pub(super) fn apply(self) {
+    pub(crate) fn apply(self) {
         match self {
             Self::Auto => {}
             Self::Always => anstream::ColorChoice::Always.write_global(),

@@ -10,18 +10,18 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use crate::batch::WorkerPool;
-use crate::stop::{Cancellation, RunLimits};
+use crate::driver::cancellation::{Cancellation, RunLimits};
 
 /// A listener that turns termination signals into cancellation requests.
 pub(crate) struct InterruptListener {
     received: Arc<AtomicU8>,
     /// Yields the reason to stop when a signal arrives or a limit is reached.
-    pub(super) cancellation: Cancellation,
+    pub(crate) cancellation: Cancellation,
 }
 
 impl InterruptListener {
     /// Installs the signal handlers. Must be called from within a Tokio runtime.
-    pub(super) fn install(budget: RunLimits) -> std::io::Result<Self> {
+    pub(crate) fn install(budget: RunLimits) -> std::io::Result<Self> {
         let received = Arc::new(AtomicU8::new(Exit::Valid.code()));
         let (sender, requests) = mpsc::channel(2);
         let kinds = [
@@ -43,7 +43,7 @@ impl InterruptListener {
         ];
         for (kind, exit, reason) in kinds {
             // Keep ignoring signals that were ignored at startup, such as SIGHUP under `nohup`.
-            if crate::system::is_signal_ignored(kind.as_raw_value()) {
+            if crate::supervisor::os::is_signal_ignored(kind.as_raw_value()) {
                 continue;
             }
             let mut signals = signal(kind)?;
@@ -66,7 +66,7 @@ impl InterruptListener {
 
     /// Waits for the next job in `pool` to finish, and stops all workers if a signal arrives in the
     /// meantime. Returns `None` if no job is running.
-    pub(super) async fn wait_for_job<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
+    pub(crate) async fn wait_for_job<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
         &mut self,
         pool: &mut WorkerPool<T, R>,
     ) -> Option<(T, Result<R, String>)> {
@@ -80,7 +80,7 @@ impl InterruptListener {
     }
 
     /// Returns the exit code for the last signal received, if any.
-    pub(super) fn exit_code(&self) -> Option<Exit> {
+    pub(crate) fn exit_code(&self) -> Option<Exit> {
         let code = self.received.load(Ordering::Relaxed);
         [Exit::Interrupted, Exit::Terminated]
             .into_iter()

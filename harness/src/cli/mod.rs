@@ -1,103 +1,32 @@
-//! The command-line interface.
+//! The command-line interface. Results go to stdout, and everything else goes to stderr.
 //!
-//! Results go to stdout, and everything else goes to stderr. Each subcommand has its own module,
-//! and `args` declares the full set of subcommands.
+//! - `args`: declares the full set of subcommands.
+//! - `commands`: one module for each subcommand.
+//! - `flags`: flags that several commands share.
+//! - `output`: terminal output, progress lines, help and man pages.
+//! - `error`, `interrupt`: errors that end a command, and signal handling.
+//! - `names`, `workload`, `suite`, `store`: find workloads, suites and stored runs.
+//! - `trial_runner`: re-runs recorded plans, for `replay` and `shrink`.
 
-mod again;
 mod args;
-mod campaign;
-mod check;
-mod check_suite;
-mod class;
-mod cluster;
-mod concepts;
-mod doctor;
-mod explain;
-mod grade;
-mod help;
+mod commands;
+mod error;
+mod flags;
 mod interrupt;
-mod level_name;
-mod limit_flags;
-mod list;
-mod manual;
-mod model_name;
 mod names;
-mod new;
-mod node;
 mod output;
-mod progress;
-mod replay;
-mod report;
-mod report_flags;
-mod run_flags;
-mod schema;
-mod serve;
-mod shrink;
 mod store;
-mod strictness;
 mod suite;
-mod test;
-mod worker;
+mod trial_runner;
 mod workload;
 
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches};
 use results::Exit;
-use results::render::SerializeError;
-use workloads::toml_file::FileErrors;
 
 use args::{Cli, Command};
-
-/// An error that ends a command, with the message to print and the exit code.
-#[derive(Debug)]
-pub(crate) struct CliError {
-    exit: Exit,
-    message: String,
-}
-
-impl CliError {
-    fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self {
-            exit,
-            message: message.into(),
-        }
-    }
-
-    /// Appends a line to the message.
-    fn with_hint(self, line: &str) -> Self {
-        Self::new(self.exit, format!("{}\n{line}", self.message))
-    }
-
-    fn usage(message: impl Into<String>) -> Self {
-        Self::new(Exit::Usage, message)
-    }
-
-    /// Creates the error for a workload, suite, scenario or campaign file that failed validation.
-    fn invalid_file(kind: &str, name: &str, errors: &FileErrors) -> Self {
-        let message = format!("invalid {kind} file {name}:\n\n{errors}");
-        Self::new(Exit::Config, message)
-    }
-}
-
-impl From<SerializeError> for CliError {
-    fn from(error: SerializeError) -> Self {
-        Self::new(Exit::Internal, error.to_string())
-    }
-}
-
-/// Treats a JSON serialization failure as an internal error.
-impl From<serde_json::Error> for CliError {
-    fn from(error: serde_json::Error) -> Self {
-        Self::new(Exit::Internal, error.to_string())
-    }
-}
-
-impl From<std::io::Error> for CliError {
-    fn from(error: std::io::Error) -> Self {
-        Self::new(Exit::Io, error.to_string())
-    }
-}
+use error::CliError;
 
 #[expect(
     clippy::disallowed_methods,
@@ -118,7 +47,7 @@ fn build_runtime() -> std::io::Result<tokio::runtime::Runtime> {
 #[must_use]
 pub fn main() -> ExitCode {
     // Exits with code 2 on a usage error, and with code 0 after printing help or the version.
-    let matches = help::get_matches();
+    let matches = output::help::get_matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     record_seed_notation(&matches);
     cli.color.apply();
@@ -164,7 +93,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
     {
         output.info(&format!(
             "Sandbox: {}",
-            crate::confine::current_confinement(false)
+            crate::supervisor::policy::current_confinement(false)
         ));
     }
     Ok(())
@@ -174,31 +103,31 @@ fn run(cli: &Cli) -> Result<Exit, CliError> {
     let output = output::Output::from_cli(cli);
     init_sandbox(&cli.command, &output)?;
     match &cli.command {
-        Command::Test(args) => test::run(args, &output),
-        Command::Grade(args) => grade::run(args, &output),
-        Command::CheckSuite(args) => check_suite::run(args, &output),
-        Command::Variant(args) => check_suite::run_variant(args),
-        Command::Cluster(args) => cluster::run(args, &output),
-        Command::Check(args) => check::run(args, &output),
-        Command::Replay(args) => replay::run(args, &output),
-        Command::Shrink(args) => shrink::run(args, &output),
-        Command::Campaign(args) => campaign::run(args, &output),
-        Command::Merge(args) => campaign::merge(args, &output),
-        Command::Report(args) => report::run(args, &output),
-        Command::Serve(args) => serve::run(args, &output),
+        Command::Test(args) => commands::test::run(args, &output),
+        Command::Grade(args) => commands::grade::run(args, &output),
+        Command::CheckSuite(args) => commands::check_suite::run(args, &output),
+        Command::Variant(args) => commands::check_suite::run_variant(args),
+        Command::Cluster(args) => commands::cluster::run(args, &output),
+        Command::Check(args) => commands::check::run(args, &output),
+        Command::Replay(args) => commands::replay::run(args, &output),
+        Command::Shrink(args) => commands::shrink::run(args, &output),
+        Command::Campaign(args) => commands::campaign::run(args, &output),
+        Command::Merge(args) => commands::campaign::merge(args, &output),
+        Command::Report(args) => commands::report::run(args, &output),
+        Command::Serve(args) => commands::serve::run(args, &output),
         Command::Prune(args) => store::prune(args, &output),
-        Command::Worker { command, dir } => worker::run(*command, dir, &output),
-        Command::List { what, filters } => list::run(*what, filters, &output),
-        Command::Explain { name, file } => explain::run(name, *file, &output),
-        Command::Node { name, bug } => node::run(name, bug.as_deref()),
+        Command::Worker { command, dir } => commands::worker::run(*command, dir, &output),
+        Command::List { what, filters } => commands::list::run(*what, filters, &output),
+        Command::Explain { name, file } => commands::explain::run(name, *file, &output),
+        Command::Node { name, bug } => commands::node::run(name, bug.as_deref()),
         Command::New {
             language,
             workload,
             dir,
-        } => new::run(language, workload, dir.as_deref(), &output),
-        Command::Doctor => doctor::run(&output),
-        Command::Schema { name } => schema::run(*name, &output),
-        Command::Completions { shell } => manual::print_completions(*shell),
-        Command::Man => manual::print_man_pages(),
+        } => commands::new::run(language, workload, dir.as_deref(), &output),
+        Command::Doctor => commands::doctor::run(&output),
+        Command::Schema { name } => commands::schema::run(*name, &output),
+        Command::Completions { shell } => output::manual::print_completions(*shell),
+        Command::Man => output::manual::print_man_pages(),
     }
 }

@@ -2,13 +2,14 @@
 //! mistaken for another.
 
 use workloads::options::unknown_name_message;
-use workloads::{scenario, suite, workload_names};
+use workloads::suite::scenario;
+use workloads::{suite, workload_names};
 
 use super::CliError;
 
 /// Maps the name of a suite to its workload where the two differ (`counter` to `g-counter`).
 /// Returns any other name unchanged.
-pub(super) fn resolve_workload(name: &str) -> &str {
+pub(crate) fn resolve_workload(name: &str) -> &str {
     let aliases = suite::built_in(name).map_or(&[][..], |suite| suite.aliases);
     let mut candidates = std::iter::once(name).chain(aliases.iter().copied());
     let found = candidates.find(|candidate| workload_names().any(|known| known == *candidate));
@@ -16,7 +17,7 @@ pub(super) fn resolve_workload(name: &str) -> &str {
 }
 
 /// Returns the kind of a built-in name, and the command that runs it.
-pub(super) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
+pub(crate) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
     let (kind, command) = if workload_names().any(|known| known == resolve_workload(name)) {
         ("workload", "test -w")
     } else if suite::built_in(name).is_some() {
@@ -28,7 +29,7 @@ pub(super) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
 }
 
 /// Returns an error that names the correct command, if `name` is not of the `expected` kind.
-pub(super) fn wrong_kind_error(name: &str, expected: &str) -> Option<CliError> {
+pub(crate) fn wrong_kind_error(name: &str, expected: &str) -> Option<CliError> {
     let (kind, command) = kind_and_command(name).filter(|(kind, _)| *kind != expected)?;
     Some(CliError::usage(format!(
         "`{name}` is a {kind}, not a {expected}. Run it with `{command}`."
@@ -36,7 +37,7 @@ pub(super) fn wrong_kind_error(name: &str, expected: &str) -> Option<CliError> {
 }
 
 /// Returns the error for a suite or scenario that is neither built in nor a file.
-pub(super) fn not_found_error<'a>(
+pub(crate) fn not_found_error<'a>(
     name: &str,
     kind: &str,
     known: impl Iterator<Item = &'a str>,

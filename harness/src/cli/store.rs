@@ -17,10 +17,10 @@ use super::output::{Output, pluralize};
 use super::{CliError, names, now};
 
 /// Default directory of the run store.
-pub(super) const DEFAULT_STORE_DIR: &str = "runs";
+pub(crate) const DEFAULT_STORE_DIR: &str = "runs";
 
 /// Creates a result directory in the default store, and returns its path.
-pub(super) fn create_result_dir(name: &str, seed: Seed) -> Result<PathBuf, CliError> {
+pub(crate) fn create_result_dir(name: &str, seed: Seed) -> Result<PathBuf, CliError> {
     Ok(RunDir::create(
         Path::new(DEFAULT_STORE_DIR),
         name,
@@ -32,7 +32,7 @@ pub(super) fn create_result_dir(name: &str, seed: Seed) -> Result<PathBuf, CliEr
 }
 
 /// Returns the target of `runs/latest`: a run, or the results of a command that has many runs.
-pub(super) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
+pub(crate) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
     let link = Path::new(DEFAULT_STORE_DIR).join("latest");
     let target = link
         .read_link()
@@ -51,7 +51,7 @@ pub(super) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
 ///
 /// After `grade`, the latest run is the first one that did not pass. A campaign or a class has no
 /// obvious candidate, so the user has to choose.
-pub(super) fn run_or_latest(
+pub(crate) fn run_or_latest(
     given: Option<&Path>,
     command: &str,
     output: &Output,
@@ -76,7 +76,7 @@ pub(super) fn run_or_latest(
 }
 
 /// Returns the directory of a run. If `run` is a bundle, it is first unpacked into the store.
-pub(super) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, CliError> {
+pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, CliError> {
     if !store::is_bundle(run) {
         return Ok(run.to_owned());
     }
@@ -138,11 +138,11 @@ pub(crate) struct RunFilters {
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
-    pub(super) format: Format,
+    pub(crate) format: Format,
 }
 
 /// Runs `splitbrain list runs`.
-pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError> {
     let filter = RunFilter {
         since_s: args.since.unwrap_or(i64::MIN),
         workload: args
@@ -231,7 +231,7 @@ pub(crate) struct PruneArgs {
 }
 
 /// Runs `splitbrain prune`, which deletes the results that the retention flags do not keep.
-pub(super) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, CliError> {
     let retention = RetentionPolicy {
         since_s: args.older_than,
         max_count: args.keep,

@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use results::Exit;
 use workloads::options::unknown_name_message;
 use workloads::random::Seed;
-use workloads::scenario::Scenario;
+use workloads::suite::scenario::Scenario;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
-use workloads::{workload_by_name, workload_file, workload_names};
+use workloads::{loader, workload_by_name, workload_names};
 
-use super::strictness::Strictness;
-use super::{CliError, cluster, workload};
-use crate::grade::GradeRequest;
+use super::commands::cluster;
+use super::flags::strictness::Strictness;
+use super::{CliError, workload};
+use crate::batch::grade::GradeRequest;
 use crate::run::ClockMode;
 use crate::supervisor::Program;
 
@@ -20,7 +21,7 @@ use crate::supervisor::Program;
 const MAX_DEPTH: usize = 4;
 
 /// Returns the names of the built-in suites, then those of the workloads that have no suite.
-pub(super) fn names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     let has_no_suite = |name: &&str| built_in(name).is_none();
     let suites = BUILT_IN.iter().map(|suite| suite.name);
     suites.chain(workload_names().filter(has_no_suite))
@@ -29,7 +30,7 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
 /// Loads a built-in suite by name, or a suite file by path.
 ///
 /// Also accepts a workload name or a workload file, and derives a suite from the workload's checks.
-pub(super) fn load(name: &str) -> Result<Suite, CliError> {
+pub(crate) fn load(name: &str) -> Result<Suite, CliError> {
     let invalid_file = |errors| CliError::invalid_file("suite", name, &errors);
     if let Some(suite) = built_in(name) {
         return suite.parse().map_err(invalid_file);
@@ -43,7 +44,7 @@ pub(super) fn load(name: &str) -> Result<Suite, CliError> {
     }
     let text = std::fs::read_to_string(path)
         .map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?;
-    if workload_file::is_workload_file(&text) {
+    if loader::is_workload_file(&text) {
         return Ok(Suite::from_workload(workload::find(Path::new(""), name)?));
     }
     let base = path.parent().unwrap_or(Path::new(""));
@@ -90,7 +91,7 @@ fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), CliError> {
 /// # Errors
 ///
 /// Fails if an ID is unknown or the suite has no items.
-pub(super) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, CliError> {
+pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, CliError> {
     let known: Vec<&str> = suite.items.iter().map(|item| item.id.as_str()).collect();
     if let Some(unknown_id) = items.iter().find(|id| !known.contains(&id.as_str())) {
         return Err(CliError::usage(unknown_name_message(
@@ -117,22 +118,22 @@ pub(super) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, 
 
 /// The programs to grade, and the settings to run them with.
 #[derive(Clone)]
-pub(super) struct GradeTarget {
+pub(crate) struct GradeTarget {
     /// The program given by `--bin`.
-    pub(super) program: Option<Program>,
+    pub(crate) program: Option<Program>,
     /// The directory given by `--dir`. Contains the programs of a cluster, or those that items
     /// name.
-    pub(super) dir: Option<PathBuf>,
-    pub(super) seed: Seed,
-    pub(super) clock: ClockMode,
-    pub(super) verify: bool,
+    pub(crate) dir: Option<PathBuf>,
+    pub(crate) seed: Seed,
+    pub(crate) clock: ClockMode,
+    pub(crate) verify: bool,
 }
 
 impl GradeTarget {
     /// Builds the request for grading `suite`. The caller must set its `dir` and `replay` fields.
     ///
     /// Loads every file that the items refer to, so that errors are reported before anything runs.
-    pub(super) fn build_request(&self, suite: Suite) -> Result<GradeRequest, CliError> {
+    pub(crate) fn build_request(&self, suite: Suite) -> Result<GradeRequest, CliError> {
         self.dir.as_deref().map(cluster::validate_dir).transpose()?;
         self.build_nested_request(suite, 0)
     }
@@ -150,7 +151,7 @@ impl GradeTarget {
             .iter()
             .any(|item| !item.is_sub_suite() && !is_cluster(item));
         if has_stdio_items && self.program.is_none() {
-            return Err(super::test::missing_bin_error());
+            return Err(super::commands::test::missing_bin_error());
         }
         // A node that uses stdin and stdout cannot also serve as a member of a TCP cluster.
         let replacement = self.program.as_ref().filter(|_| !has_stdio_items);
@@ -219,7 +220,7 @@ impl GradeTarget {
             let is_inside = self
                 .dir
                 .iter()
-                .all(|dir| crate::confine::is_within(&path, dir));
+                .all(|dir| crate::supervisor::policy::is_within(&path, dir));
             let path = if is_inside {
                 path
             } else {
@@ -240,7 +241,7 @@ impl GradeTarget {
 }
 
 /// Applies the strictness flags to every run of a grading, including nested suites.
-pub(super) fn apply_strictness(
+pub(crate) fn apply_strictness(
     strictness: &Strictness,
     request: &mut GradeRequest,
 ) -> Result<(), CliError> {

@@ -9,7 +9,7 @@ use super::output::Output;
 use super::{CliError, names};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
-pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliError> {
+pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliError> {
     if !name.ends_with(".toml") {
         return workload_by_name(name).map_err(CliError::usage);
     }
@@ -20,13 +20,13 @@ pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliErro
 }
 
 /// Finds a workload that is named on the command line. A suite's name is accepted as an alias.
-pub(super) fn from_argument(name: &str) -> Result<&'static Workload, CliError> {
+pub(crate) fn from_argument(name: &str) -> Result<&'static Workload, CliError> {
     find(Path::new(""), names::resolve_workload(name))
         .map_err(|failure| names::wrong_kind_error(name, "workload").unwrap_or(failure))
 }
 
 /// Formats an example of every request and its responses.
-pub(super) fn format_messages(workload: &Workload, output: &Output) -> String {
+pub(crate) fn format_messages(workload: &Workload, output: &Output) -> String {
     let mut text = String::new();
     for rpc in workload.rpcs() {
         if !rpc.doc.is_empty() {
@@ -64,7 +64,7 @@ fn format_requirements(workload: &Workload, output: &Output) -> String {
 
 /// Formats the full specification of a workload: its description, requirements, messages and
 /// checks.
-pub(super) fn format_spec(workload: &Workload, output: &Output) -> String {
+pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
     let mut text = format!("{}\n\n", workload.title);
     if !workload.doc.is_empty() {
         text += &format!("{}\n", output.wrap(workload.doc));
@@ -91,7 +91,7 @@ pub(super) fn format_spec(workload: &Workload, output: &Output) -> String {
 }
 
 /// Prints the specification of a workload, and the command that tests a program against it.
-pub(super) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, CliError> {
     let command = if workload.is_http() {
         "cluster"
     } else {

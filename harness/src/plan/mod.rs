@@ -1,20 +1,20 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
-mod check;
-mod left_out;
 mod names;
 mod nemesis;
+mod omitted_ops;
 mod partition;
 mod reduce;
 mod skew;
+mod validate;
 
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::options::{Fault, OutOfRangeError};
 use workloads::random::Seed;
 
-pub use left_out::OmittedOps;
 pub use nemesis::{FaultAction, LinkEffect, PlannedFault};
+pub use omitted_ops::OmittedOps;
 pub use skew::ClockSkew;
 
 /// The plan of a run: its seed, options and fault schedule.
@@ -84,7 +84,7 @@ impl Plan {
         let node_ids = options.node_ids();
         let faults = nemesis::generate_schedule(seed, &options);
         Ok(Self {
-            schema: check::SCHEMA.to_owned(),
+            schema: validate::SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             bin,
             seed,

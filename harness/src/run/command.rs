@@ -7,17 +7,7 @@ use serde_json::Value;
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_workload};
 
-use crate::confine;
-use crate::supervisor::Program;
-
-/// Returns the program path followed by its arguments, as stored in plans and verdicts.
-#[must_use]
-pub fn program_argv(program: &Program) -> Vec<String> {
-    let bin = program.bin.to_string_lossy().into_owned();
-    std::iter::once(bin)
-        .chain(program.args.iter().cloned())
-        .collect()
-}
+use crate::supervisor::{Program, policy, shell_quote};
 
 /// Returns the `splitbrain grade` command that repeats a grading with the same seed. `flags` must
 /// be shell-quoted, with a leading space.
@@ -56,7 +46,7 @@ pub fn rerun_command(
     text += &format!(
         " --seed {}{}",
         results::seed::display(&seed),
-        confine::to_flags()
+        policy::to_flags()
     );
     let args = program.map_or(&[][..], |program| &program.args);
     if !args.is_empty() {
@@ -75,7 +65,7 @@ pub fn replay_command(directory: &Path) -> String {
     format!(
         "splitbrain replay {}",
         shell_quote(&directory.to_string_lossy())
-    ) + &confine::to_flags()
+    ) + &policy::to_flags()
 }
 
 /// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default
@@ -94,7 +84,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     words.push(shell_quote(&program.bin.to_string_lossy()));
     words.extend(non_default_flags(options));
     words.push("--seed".to_owned());
-    words.push(results::seed::display(&seed) + &confine::to_flags());
+    words.push(results::seed::display(&seed) + &policy::to_flags());
     if !program.args.is_empty() {
         words.push("--".to_owned());
         words.extend(program.args.iter().map(|a| shell_quote(a)));
@@ -140,15 +130,6 @@ fn non_default_flags(options: &RunOptions) -> Vec<String> {
 /// Strips a trailing `.0`, so that `20.0` becomes `20`.
 fn strip_zero_fraction(text: &str) -> String {
     text.strip_suffix(".0").unwrap_or(text).to_owned()
-}
-
-/// Quotes `word` for a POSIX shell, if necessary.
-pub(crate) fn shell_quote(word: &str) -> String {
-    let plain = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

@@ -1,24 +1,23 @@
 //! Builds and writes the verdict document of a run.
 
 use checker::Verdict;
-use checker::run::CheckResult;
+use checker::report::CheckResult;
 use results::document::{DeterminismLevel, Evidence, NodeReport, Stats};
 use results::run_dir::EvidenceQuery;
 use results::{RunDir, VerdictDocument};
-use workloads::run_checks;
+use workloads::checks;
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
-use super::record::RecordingSummary;
-use crate::core::EngineOutcome;
-use crate::drive::real;
+use super::recorder::RecordingSummary;
+use crate::driver::real_time;
+use crate::engine::EngineOutcome;
 use crate::plan::Plan;
-use crate::stop::StopReason;
-use crate::supervisor::Program;
+use crate::supervisor::{Program, StopReason};
 
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
-    pub(super) nodes: Vec<real::NodeReport>,
+    pub(super) nodes: Vec<real_time::NodeReport>,
     pub(super) checked: EngineOutcome,
     pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
@@ -54,7 +53,7 @@ pub(super) fn write_verdict(
         level: run.reproducibility.level,
         level_why: run.reproducibility.level_reasons,
         remarks: run.reproducibility.warnings,
-        confinement: crate::confine::current_confinement(false),
+        confinement: crate::supervisor::policy::current_confinement(false),
         replayable,
         replay: if replayable {
             replay_command(directory.path())
@@ -149,8 +148,8 @@ fn early_stop_suffix(plan: &Plan, stopped_ns: Option<u64>) -> String {
     })
 }
 
-fn node_reports(plan: &Plan, reports: Vec<real::NodeReport>) -> Vec<NodeReport> {
-    let report = |(id, node): (&String, real::NodeReport)| NodeReport {
+fn node_reports(plan: &Plan, reports: Vec<real_time::NodeReport>) -> Vec<NodeReport> {
+    let report = |(id, node): (&String, real_time::NodeReport)| NodeReport {
         id: id.clone(),
         exit: node.exit,
         starts: node.starts,
@@ -162,7 +161,7 @@ fn node_reports(plan: &Plan, reports: Vec<real::NodeReport>) -> Vec<NodeReport> 
 }
 
 /// Combines the checkers' statistics with the wall-clock and virtual durations of the run.
-pub(crate) fn build_stats(stats: run_checks::Stats, wall_s: f64, virtual_s: Option<f64>) -> Stats {
+pub(crate) fn build_stats(stats: checks::Stats, wall_s: f64, virtual_s: Option<f64>) -> Stats {
     Stats {
         ops: stats.ops,
         by_f: stats.by_f,

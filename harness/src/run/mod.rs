@@ -1,12 +1,30 @@
 //! Executes a single run: generates the plan, drives the nodes, records events, checks the history
 //! and writes the verdict.
+//!
+//! - `clock`: selects virtual or real time.
+//! - `recorder`, `document`, [`environment`], [`report`]: write the files of a run.
+//! - `command`: the shell commands that reproduce a run.
+//! - `recorded_run`, `event_reader`, `recheck`: open and recheck a stored run.
+//! - `mac`: records that the current user has run a program before.
+//! - `verify`: checks determinism with a second run.
+//! - `journal_diff`, `diff_summary`, `describe`: compare journals and format their lines.
+//! - [`cluster`], [`transcript`]: scenarios and transcripts, which have their own event loops.
 
 mod clock;
+pub mod cluster;
 mod command;
+pub(crate) mod describe;
+pub(crate) mod diff_summary;
 mod document;
+pub mod environment;
+mod event_reader;
+mod journal_diff;
+mod mac;
 mod recheck;
-mod record;
-mod recorded;
+pub(crate) mod recorded_run;
+mod recorder;
+pub mod report;
+pub mod transcript;
 mod verify;
 
 use std::path::PathBuf;
@@ -15,25 +33,24 @@ use std::time::Instant;
 use checker::Verdict;
 use results::run_dir::{NODES_DIR, RunDirError, WORKLOAD_FILE};
 use results::{RunDir, VerdictDocument};
+use workloads::checks::RunReport;
 use workloads::random::Seed;
-use workloads::run_checks::RunReport;
 use workloads::{Event, RunOptions, Workload, resolve_workload};
 
-use crate::core::{EngineOutcome, HostLimits};
-use crate::drive::{StopHandle, WorkDirs, real, simulated, virtual_time};
-use crate::environment;
+use crate::driver::cancellation::Cancellation;
+use crate::driver::{StopHandle, WorkDirs, in_process, real_time, virtual_time};
+use crate::engine::{EngineOutcome, HostLimits};
 use crate::plan::{Plan, PlanError};
-use crate::stop::{Cancellation, StopReason};
-use crate::supervisor::Program;
+use crate::supervisor::{Program, StopReason, program_argv};
 
 pub use clock::ClockMode;
 use clock::{Reproducibility, SelectedClock, select_clock};
-pub(crate) use command::shell_quote;
-pub use command::{grade_command, program_argv, replay_command, rerun_command, test_command};
+pub use command::{grade_command, replay_command, rerun_command, test_command};
 pub(crate) use document::{base_verdict, build_stats, save_verdict};
+pub use journal_diff::{Comparison, Divergence, compare_journals};
 pub use recheck::recheck;
-use record::RunRecorder;
-pub(crate) use record::{RecordingSummary, write_operation};
+use recorder::RunRecorder;
+pub(crate) use recorder::{RecordingSummary, write_operation};
 pub use verify::REPLAY_CHECK_NAME;
 
 /// The parameters of a run.
@@ -213,7 +230,7 @@ struct DriveParams<'a> {
 
 /// The results of `drive`, available after all nodes have exited.
 struct DriveOutput {
-    nodes: Vec<real::NodeReport>,
+    nodes: Vec<real_time::NodeReport>,
     checked: EngineOutcome,
     reproducibility: Reproducibility,
     /// The nodes' working directories, if their files still have to be moved to the run directory.
@@ -251,7 +268,7 @@ async fn drive(
                 language: program.language(),
                 max_lines_per_second: None,
             };
-            let run = real::run(plan, workload, program, nodes_dir, limits, sink, &mut stop);
+            let run = real_time::run(plan, workload, program, nodes_dir, limits, sink, &mut stop);
             let (nodes, checked) = run.await?;
             Ok(DriveOutput {
                 nodes,
@@ -293,6 +310,6 @@ pub fn simulate_plan(
     watcher: EventCallback<'_>,
 ) -> Result<RunReport, String> {
     let workload = resolve_workload(&plan.options)?;
-    let run = simulated::run(plan, workload, node, bug, watcher);
+    let run = in_process::run(plan, workload, node, bug, watcher);
     run.map(|checked| checked.report).map_err(|e| e.to_string())
 }

@@ -3,12 +3,12 @@
 use checker::Verdict;
 use results::VerdictDocument;
 use results::run_dir::{EvidenceQuery, RunDirError};
-use workloads::run_checks::RunChecks;
+use workloads::checks::RunChecks;
 use workloads::{RunSetup, resolve_workload};
 
-use super::recorded::replay_events;
+use super::event_reader::replay_events;
 use super::{REPLAY_CHECK_NAME, RunError};
-use crate::replay::RecordedRun;
+use crate::run::recorded_run::RecordedRun;
 
 /// Runs the workload's checks on the events of a recorded run. The result equals the recorded
 /// verdict unless the checks or the files have changed.
@@ -51,7 +51,7 @@ pub fn recheck(
 fn updated_verdict(
     recorded: &RecordedRun,
     verdict: &VerdictDocument,
-    checks: Vec<checker::run::CheckResult>,
+    checks: Vec<checker::report::CheckResult>,
 ) -> Result<VerdictDocument, RunDirError> {
     if checks == verdict.checks {
         return Ok(verdict.clone());

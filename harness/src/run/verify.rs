@@ -3,15 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
-use checker::run::CheckResult;
+use checker::report::CheckResult;
 use results::document::{DeterminismLevel, TimeMode};
 use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
+use super::diff_summary::format_summary;
 use super::{ClockMode, RunError, RunLocation, run_plan, test_command};
+use crate::driver::cancellation::Cancellation;
 use crate::plan::Plan;
-use crate::replay::{Comparison, compare_journals, format_summary};
-use crate::stop::Cancellation;
+use crate::run::journal_diff::{Comparison, compare_journals};
 use crate::supervisor::Program;
 
 /// The name of the check that compares a run with its second execution.
@@ -109,7 +110,7 @@ fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocume
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replay::Divergence;
+    use crate::run::journal_diff::Divergence;
 
     fn divergence() -> Comparison {
         Comparison::Diverged(Box::new(Divergence {

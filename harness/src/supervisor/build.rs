@@ -9,7 +9,7 @@ use results::run_dir::open_regular_file;
 use tokio::sync::mpsc;
 
 use super::{ExitStatus, NodeEventKind, NodeLimits, Program, StderrLog, Supervisor};
-use crate::stop::StopReason;
+use crate::supervisor::StopReason;
 
 /// Names of directories that are not copied.
 const EXCLUDED_DIRS: &[&str] = &[".git", "runs"];

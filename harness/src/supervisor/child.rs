@@ -40,7 +40,7 @@ fn set_up_child(harness: Pid) -> io::Result<()> {
         // SAFETY: `SIG_DFL` installs no handler, so no user code runs in signal context.
         unsafe { signal(number, SigHandler::SigDfl) }?;
     }
-    crate::system::kill_on_parent_death()?;
+    crate::supervisor::os::kill_on_parent_death()?;
     // The harness may have died before the parent-death signal was set.
     if getppid() == harness {
         Ok(())

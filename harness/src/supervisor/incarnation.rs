@@ -1,16 +1,16 @@
 //! One process of a node, from its start to its exit.
 
-use super::census::ProcessTableCache;
 use super::event::{EventSender, ExitStatus, NodeEventKind, ProcessExit};
-use super::family::{ProcessTree, sweep_until_gone};
 use super::lifecycle::{ProcessState, Transition};
 use super::outbox::Outbox;
+use super::process_cache::ProcessTableCache;
 use super::process_table::ProcessTable;
+use super::process_tree::{ProcessTree, sweep_until_gone};
 use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
 use super::{SharedState, child, lock};
-use crate::confine::program_environment;
-use crate::system::MARKER_ENV_VAR;
+use crate::supervisor::os::MARKER_ENV_VAR;
+use crate::supervisor::policy::program_environment;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;

@@ -1,52 +1,59 @@
 //! Supervises node processes in real time.
 //!
 //! The supervisor starts, pauses, resumes and kills processes, relays lines to and from them, and
-//! ensures that none outlives the run. It has no policy of its own and only reports events.
+//! ensures that none outlives the run. It reports events and leaves decisions to its caller.
 //!
 //! It runs in a current-thread tokio runtime, and no call blocks on a node. Input goes through a
 //! bounded queue (`outbox`), and output is limited by credit-based flow control (`event`). The
 //! `process_tree` module finds and kills descendants.
+//!
+//! - [`os`]: platform-specific process operations.
+//! - `policy`: the sandbox and the environment of programs.
+//! - `diagnose`: explains why a program failed to start or crashed.
 
 mod build;
-mod census;
 mod child;
+mod diagnose;
 mod event;
 mod executable;
-mod family;
-mod hints;
 mod incarnation;
-mod inspect;
-mod last_words;
 mod lifecycle;
 mod limits;
 mod lines;
+pub mod os;
 mod outbox;
+pub(crate) mod policy;
+mod process_cache;
 mod process_table;
+mod process_tree;
 mod program;
+mod shebang;
 mod start_error;
 mod stderr_log;
+mod stop_reason;
 mod streams;
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub(crate) use build::{CommandError, MAX_COPY_BYTES, copy_file, copy_tree, run_to_completion};
+pub use diagnose::stack_trace::{CrashInfo, ExitSummary};
 pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit};
-pub use hints::Language;
-pub use last_words::{CrashInfo, ExitSummary};
 pub use lifecycle::{ProcessState, Transition};
 pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
 pub use outbox::SendError;
-pub(crate) use program::find_in_path;
-pub use program::{GoCacheAccess, Program};
+pub use program::{GoCacheAccess, Program, program_argv};
+pub(crate) use program::{find_in_path, shell_quote};
+pub(crate) use shebang::shebang_interpreters;
 pub use start_error::StartError;
 pub(crate) use stderr_log::StderrLog;
+pub use stop_reason::StopReason;
 
-use crate::confine::SandboxFactory;
-use census::ProcessTableCache;
 use event::EventSender;
 use incarnation::Incarnation;
 use nix::unistd::Pid;
+use policy::SandboxFactory;
+use process_cache::ProcessTableCache;
 use process_table::ProcessTable;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -104,7 +111,7 @@ impl Supervisor {
     ) -> io::Result<Self> {
         // This fails under qemu-user. Only daemonized children then escape cleanup, which `doctor`
         // reports.
-        let _refused = crate::system::set_child_subreaper();
+        let _refused = os::set_child_subreaper();
         let cwd = std::env::current_dir()?;
         let nodes_dir = cwd.join(nodes_dir);
         let nodes = node_ids
@@ -192,7 +199,7 @@ impl Supervisor {
     pub fn kill(&mut self, node: usize) -> bool {
         // Outside Linux, reading the table runs `ps`, which would stall all nodes. In that case,
         // kill the process group now and other descendants after it exits.
-        let table = crate::system::IS_LINUX.then(ProcessTable::read);
+        let table = os::IS_LINUX.then(ProcessTable::read);
         self.nodes[node].kill(&table.unwrap_or_default())
     }
 

@@ -116,7 +116,7 @@ impl Program {
 
 /// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
 pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
-    let path = crate::confine::env_var("PATH")?;
+    let path = crate::supervisor::policy::env_var("PATH")?;
     let candidates = env::split_paths(&path).map(|dir| base.join(dir).join(name));
     candidates
         .into_iter()
@@ -145,6 +145,24 @@ fn absolute_arg(arg: &str, base: &Path) -> String {
 /// link.
 fn normalize(path: PathBuf) -> PathBuf {
     std::path::absolute(&path).unwrap_or(path)
+}
+
+/// Returns the program path followed by its arguments, as stored in plans and verdicts.
+#[must_use]
+pub fn program_argv(program: &Program) -> Vec<String> {
+    let bin = program.bin.to_string_lossy().into_owned();
+    std::iter::once(bin)
+        .chain(program.args.iter().cloned())
+        .collect()
+}
+
+/// Quotes `word` for a POSIX shell, if necessary.
+pub(crate) fn shell_quote(word: &str) -> String {
+    let plain = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
+    if !word.is_empty() && word.chars().all(plain) {
+        return word.to_owned();
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

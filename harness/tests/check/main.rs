@@ -298,7 +298,7 @@ fn keys_are_checked_independently() {
     assert_eq!(exit, Some(1));
     assert_eq!(document["objects"], 2);
     assert_eq!(document["violations"][0]["key"], "\"y\"");
-    let schema = results::document::schema::schema_by_name("check").expect("a schema");
+    let schema = results::schema::schema_by_name("check").expect("a schema");
     let schema = serde_json::from_str(&schema).expect("JSON");
     assert!(jsonschema::is_valid(&schema, &document), "{document:#}");
 }

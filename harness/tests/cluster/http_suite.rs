@@ -8,7 +8,7 @@ use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
 use workloads::suite::{ItemKind, built_in};
 
-use crate::scene::BINARY;
+use crate::fixture::BINARY;
 
 /// Number of attempts to catch a bug. Real-time runs on a busy machine can occasionally miss it.
 const MAX_ATTEMPTS: u64 = 4;

@@ -1,6 +1,6 @@
 //! Tests of the diagnostics for programs that listen on the wrong port or address.
 
-use crate::scene::{ClusterFixture, has_procfs};
+use crate::fixture::{ClusterFixture, has_procfs};
 
 /// Runs `program` as a server, and returns the summary of the first anomaly and the fixture.
 fn startup_failure(name: &str, program: &str) -> (String, ClusterFixture) {

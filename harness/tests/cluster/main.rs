@@ -1,17 +1,17 @@
 //! End-to-end tests of `splitbrain cluster` with real HTTP programs. They cover verdicts, link
 //! faults and process cleanup.
 
+mod builtin_suites;
+mod cleanup;
+mod fixture;
 mod http_suite;
 mod listening;
-mod nothing_left;
-mod scene;
-mod shipped;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod suite;
 mod workload;
 
-use scene::{ClusterFixture, check_summaries, read_journal};
+use fixture::{ClusterFixture, check_summaries, read_journal};
 
 #[test]
 fn quorum_read_sees_writes_to_other_replicas() {
@@ -173,7 +173,7 @@ fn concurrent_clusters_are_isolated() {
 
 #[test]
 fn interrupted_cluster_leaves_no_processes() {
-    if !scene::has_procfs() {
+    if !fixture::has_procfs() {
         return;
     }
     // This client blocks forever.
@@ -186,7 +186,7 @@ fn interrupted_cluster_leaves_no_processes() {
     scene.wait_for_client("client.stdout.log");
     let pids = scene.processes();
     assert!(pids.len() >= 3, "too few processes are running: {pids:?}");
-    scene::interrupt(&run);
+    fixture::interrupt(&run);
     let verdict = scene.wait(run);
     assert_eq!(verdict["interrupted"], true);
     assert_eq!(scene.processes(), [0; 0], "processes are left");

@@ -1,9 +1,9 @@
 //! Tests of the `quorum-kv` suite with the reference replica and with some of its injected bugs.
 
-use workloads::scenario::built_in as scenario;
+use workloads::suite::scenario::built_in as scenario;
 use workloads::suite::{ClusterItem, ItemKind, built_in};
 
-use crate::scene::{BINARY, ClusterFixture};
+use crate::fixture::{BINARY, ClusterFixture};
 
 /// Returns the id and definition of each item in the suite.
 fn items() -> Vec<(String, ClusterItem)> {

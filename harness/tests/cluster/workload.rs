@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::scene::{BINARY, check_summaries, read_journal};
+use crate::fixture::{BINARY, check_summaries, read_journal};
 
 /// The base scenario, with three replicas and a read-write workload.
 const BASE_SCENARIO: &str = include_str!("../../../workloads/scenarios/quorum-kv-http.toml");
@@ -222,7 +222,7 @@ fn interrupted_workload_checks_partial_history() {
     while std::fs::metadata(&history).map_or(0, |file| file.len()) < 10_000 {
         std::thread::yield_now();
     }
-    crate::scene::interrupt(&process);
+    crate::fixture::interrupt(&process);
     let output = process.wait_with_output().expect("its output");
     let verdict: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(

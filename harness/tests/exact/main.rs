@@ -6,11 +6,11 @@
 //! that any nondeterminism from the host shows up in the journal. `make exact` repeats the runs a
 //! thousand times in total.
 
+mod bundled;
 mod labrpc;
 mod programs;
 mod repeat;
 mod run;
-mod shipped;
 mod skip;
 mod table;
 

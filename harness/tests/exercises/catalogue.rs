@@ -1,8 +1,8 @@
 //! Tests a catalog of example workload files. Each correct program must pass under faults, and each
 //! bug must fail its expected check.
 
-use super::desk::TestEnv;
 use super::{failed_checks, is_caught};
+use crate::test_env::TestEnv;
 
 const CATALOG_DIR: &str = "$ROOT/harness/tests/exercises/catalogue";
 

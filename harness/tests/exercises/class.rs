@@ -1,6 +1,6 @@
 //! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
 
-use super::desk::TestEnv;
+use crate::test_env::TestEnv;
 
 #[test]
 fn thirty_submissions_get_expected_points() {
@@ -23,7 +23,7 @@ fn thirty_submissions_get_expected_points() {
         "31\n",
         "builds must not modify the submissions"
     );
-    super::pages::assert_links_resolve(&env.file_path("graded/report.html"));
+    crate::html_reports::assert_links_resolve(&env.file_path("graded/report.html"));
 
     let gradescope =
         "mkdir source results && cp suite.toml source && cp -r handed-in/bea-py submission

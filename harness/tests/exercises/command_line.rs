@@ -1,6 +1,6 @@
 //! Tests help output, default arguments, and the names that commands accept.
 
-use checker::judge::ModelKind;
+use checker::models::ModelKind;
 use checker::{Isolation, Level};
 use workloads::options::Fault;
 

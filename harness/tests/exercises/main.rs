@@ -8,15 +8,15 @@ mod campaigns;
 mod catalogue;
 mod class;
 mod command_line;
-mod desk;
+mod html_reports;
 mod maelstrom;
-mod pages;
 #[path = "../exact/skip.rs"]
 mod skip;
-mod strangers;
+mod test_env;
+mod untrusted;
 
-use desk::TestEnv;
 use serde_json::Value;
+use test_env::TestEnv;
 use workloads::{Workload, built_in_workloads};
 
 /// The maximum number of seeds to try for each bug.

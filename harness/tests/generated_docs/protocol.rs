@@ -1,9 +1,9 @@
 //! Generates the wire protocol page, and the problem and exit code tables of handwritten pages.
 
-use checker::run::display_text;
+use checker::report::display_text;
 use protocol::ERROR_CODES;
 use results::Exit;
-use workloads::problem::{Problem, ProblemCategory, ProblemDef};
+use workloads::event::{Problem, ProblemCategory, ProblemDef};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
 

@@ -3,8 +3,7 @@
 
 use serde::Deserialize;
 use workloads::suite::{BUILT_IN, built_in};
-use workloads::variant::Variant;
-use workloads::{built_in_workloads, workload_names};
+use workloads::{Variant, built_in_workloads, workload_names};
 
 use super::markdown::{GENERATED_NOTICE, inline_code, paragraph, table};
 

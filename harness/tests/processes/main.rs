@@ -1,8 +1,8 @@
 //! End-to-end tests of the `splitbrain` binary with real node processes. They cover typical student
 //! mistakes, signals and fault injection.
 
-mod documents;
 mod faults;
+mod json_schema;
 mod limits;
 mod proc;
 mod program;

@@ -1,8 +1,8 @@
 //! Tests student-style programs written only from the task descriptions. Correct programs must
 //! pass, and each common bug must be reported as the expected anomaly.
 
+mod buggy;
 mod case;
-mod explained;
-mod right;
+mod correct;
+mod report_length;
 mod run;
-mod wrong;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use workloads::anomaly;
-use workloads::problem::Problem;
+use workloads::event::Problem;
 
 use super::sources::rust_sources;
 

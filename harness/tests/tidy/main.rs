@@ -1,8 +1,8 @@
 //! Enforces the project conventions that neither the compiler nor Clippy checks.
 
 mod anomalies;
+mod cpu_arch;
 mod manifests;
-mod processors;
 mod sources;
 
 use std::collections::BTreeSet;

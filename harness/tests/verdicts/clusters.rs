@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
-use workloads::scenario;
-use workloads::suite::{ItemKind, Suite, built_in};
+use workloads::suite::{ItemKind, Suite, built_in, scenario};
 
 use super::PROGRAMS_DIR;
 use super::desk::TestEnv;

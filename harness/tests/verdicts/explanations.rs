@@ -1,7 +1,7 @@
 //! Checks that failure explanations are accurate and that reports are short.
 
 mod cluster;
-mod truth;
+mod ground_truth;
 
 use serde_json::Value;
 

@@ -3,8 +3,9 @@
 //! `programs/`.
 
 mod availability;
+mod basic_suites;
 mod clusters;
-#[path = "../exercises/desk.rs"]
+#[path = "../exercises/test_env.rs"]
 #[expect(dead_code, reason = "shared with the `exercises` tests")]
 mod desk;
 mod exercises;
@@ -13,7 +14,6 @@ mod limits;
 mod mutation;
 mod replay;
 mod requirements;
-mod seed_tasks;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod virtual_time;

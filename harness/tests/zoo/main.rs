@@ -3,7 +3,7 @@
 //! Most tests run the nodes in process with a simulated clock, so hundreds of runs take seconds.
 //! The `processes` module runs the same nodes as real processes in virtual time.
 
-mod logs;
+mod kafka_checks;
 mod maelstrom;
 mod processes;
 mod raft_model;
@@ -17,9 +17,9 @@ mod trial;
 use checker::Verdict;
 use harness::run::simulate;
 use nodes::NODES;
+use workloads::checks::RunReport;
 use workloads::options::Fault;
 use workloads::random::Seed;
-use workloads::run_checks::RunReport;
 
 use trial::{SEEDS_PER_BUG, detects_bug, run_trial, trial_options};
 

@@ -5,9 +5,8 @@ use std::process::{Command, Stdio};
 
 use nodes::NODES;
 use serde_json::Value;
-use workloads::Bug;
-use workloads::RunOptions;
 use workloads::options::{Fault, Topology};
+use workloads::{Bug, RunOptions};
 
 use super::trial::trial_options;
 use super::{expected_verdict, skip};

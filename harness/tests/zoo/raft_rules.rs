@@ -2,9 +2,9 @@
 //! and detects bugs beyond those in the zoo.
 
 use checker::Verdict;
-use checker::run::CheckResult;
+use checker::report::CheckResult;
 use protocol::RawValue;
-use workloads::run_checks::RunChecks;
+use workloads::checks::RunChecks;
 use workloads::{Event, RunSetup, workload_by_name};
 
 use super::raft_model::{RaftBug, generate_events};

@@ -8,7 +8,7 @@ use checker::Isolation::{
     SnapshotIsolation, StrictSerializable,
 };
 use checker::ModelKind::{self, ListAppend, RwRegister};
-use checker::run::test_history::TestHistory;
+use checker::testing::TestHistory;
 use checker::{EventKind, Level, Verdict};
 use serde_json::{Value, json};
 use workloads::RunOptions;

@@ -2,9 +2,9 @@
 
 use checker::{Isolation, Verdict};
 use harness::run::simulate;
+use workloads::checks::RunReport;
 use workloads::options::{Concurrency, Fault, LatencyDist};
 use workloads::random::Seed;
-use workloads::run_checks::RunReport;
 use workloads::{Bug, RunOptions, workload_by_name};
 
 /// The number of seeds to try for each bug. At least one must detect it.

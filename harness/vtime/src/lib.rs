@@ -8,7 +8,7 @@
 //! - `model`: pure state machines for scheduling, futexes, timers, clocks, IDs, signals and
 //!   entropy.
 //! - `syscalls`: system call handlers, one file per family.
-//! - `world`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
+//! - `tracer`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
 //! - `image`: patches applied to a program's memory after exec.
 //! - `sys`: wrappers for ptrace, seccomp, fork and tracee memory access.
 //! - `arch`: architecture-specific code, one directory per architecture.
@@ -17,43 +17,43 @@
 //! the `unsupported` module reports that it is unavailable. See `docs/concepts/virtual-time.md` for
 //! the design.
 
-mod abilities;
+mod capabilities;
 mod command;
 
 cfg_if::cfg_if! {
     if #[cfg(virtual_time)] {
         mod arch;
-        mod calls;
+        mod syscalls;
         mod filter;
         mod image;
-        mod machine_time;
+        mod host_time;
         mod memory;
         mod model;
         mod probe;
-        mod raw;
-        mod standins;
-        mod stretch;
-        mod world;
+        mod sys;
+        mod stubs;
+        mod time_slice;
+        mod tracer;
 
         pub use probe::probe;
-        pub use stretch::TimeSlice;
-        pub use world::{Stats, World};
+        pub use time_slice::TimeSlice;
+        pub use tracer::{Stats, World};
     } else {
-        mod absent;
+        mod unsupported;
         mod model {
-            pub(crate) mod level;
+            pub(crate) mod determinism;
         }
 
-        pub use absent::{Figures, Stretch, World, probe};
+        pub use unsupported::{Figures, Stretch, World, probe};
     }
 }
 
-pub use abilities::HostCapabilities;
+pub use capabilities::HostCapabilities;
 pub use command::{
     ClockSkew, Command, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings,
     TimeNs,
 };
-pub use model::level::{Determinism, Diagnostic, Diagnostics};
+pub use model::determinism::{Determinism, Diagnostic, Diagnostics};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
 pub const IS_SUPPORTED: bool = cfg!(virtual_time);

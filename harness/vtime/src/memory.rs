@@ -1,6 +1,6 @@
 //! Reads and writes integers, time values and strings in a tracee's memory.
 
-use crate::raw::trace::{Tid, read_memory, write_memory};
+use crate::sys::trace::{Tid, read_memory, write_memory};
 
 const SECOND_NS: u64 = 1_000_000_000;
 

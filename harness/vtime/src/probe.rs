@@ -3,10 +3,10 @@
 use std::ffi::CString;
 use std::sync::OnceLock;
 
-use crate::abilities::HostCapabilities;
+use crate::capabilities::HostCapabilities;
 use crate::command::{Command, Error, Settings};
-use crate::raw::descriptors;
-use crate::world::World;
+use crate::sys::fd;
+use crate::tracer::World;
 
 /// Probes the host's tracing capabilities. The result is cached for the life of the process.
 ///
@@ -37,7 +37,7 @@ pub(crate) fn probe_with_program(path: &str) -> Result<HostCapabilities, Error> 
         .values()
         .find_map(|process| process.pidfd.as_ref());
     Ok(HostCapabilities {
-        has_pidfd_getfd: pidfd.is_some_and(|h| descriptors::pidfd_getfd(h, 0).is_ok()),
+        has_pidfd_getfd: pidfd.is_some_and(|h| fd::pidfd_getfd(h, 0).is_ok()),
         ..world.capabilities
     })
 }

@@ -13,20 +13,20 @@
 //! Each key is a linearizable register despite message loss, delays and crashes, provided that the
 //! replicas' storage is durable.
 
+mod bugs;
 mod http;
 mod message;
 mod replica;
 mod round;
 mod version;
-mod zoo;
 
+pub use bugs::{QUORUM_BUGS, QuorumBug, UnknownBugError};
 pub use http::{
     ClientError, EnvironmentError, HttpError, RESULT_FILE, STORAGE_FILE, run_client, run_replica,
 };
 pub use message::{Entry, PeerResponse, Reply, Request};
 pub use replica::{CallId, Effect, OutboundRequest, Replica};
 pub use version::{ParseVersionError, Version};
-pub use zoo::{QUORUM_BUGS, QuorumBug, UnknownBugError};
 
 /// The name of the built-in replica program.
 pub const QUORUM_KV: &str = "quorum-kv";

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Version;
+use super::bugs::{BugKind, UnknownBugError, find_bug};
 use super::message::{Entry, PeerResponse, Record, Reply, Request};
 use super::round::{Round, RoundKind, RoundState};
-use super::zoo::{BugKind, UnknownBugError, find_bug};
 
 /// Delay of replication with [`BugKind::AckBeforeReplication`].
 const REPLICATION_DELAY_MS: u64 = 500;

@@ -6,9 +6,11 @@ use rand::RngExt;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::element::Element;
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::reference::element::Element;
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
 
 /// Interval at which a node offers its digest to a random peer.
 const OFFER_INTERVAL_NS: u64 = 200_000_000;

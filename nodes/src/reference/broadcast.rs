@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::element::Element;
-use crate::outbox::Outbox;
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::reference::element::Element;
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::outbox::Outbox;
 
 /// Time to wait for a topology before the node chooses its own.
 const TOPOLOGY_TIMEOUT_NS: u64 = 1_000_000_000;

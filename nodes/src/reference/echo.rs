@@ -3,8 +3,10 @@
 use protocol::RawValue;
 use serde::{Deserialize, Serialize};
 
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
 
 /// The echo node. Its state is used only by injected bugs.
 pub(super) struct Echo {

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::outbox::Outbox;
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::outbox::Outbox;
 
 /// A counter CRDT. Each node gossips the totals of its own increments and decrements. Totals only
 /// grow, so merging by maximum tolerates late and duplicate messages. The counter's value is the

@@ -7,10 +7,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value, json};
 
 use super::timestamp;
-use crate::element::compare_by_json;
-use crate::outbox::Outbox;
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::reference::element::compare_by_json;
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::outbox::Outbox;
 
 /// A last-writer-wins store whose nodes gossip the entries that clients write. The entry with the
 /// greater timestamp wins, and ties go to the value with the greater JSON encoding. All nodes

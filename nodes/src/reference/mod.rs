@@ -3,6 +3,8 @@
 mod anti_entropy;
 mod broadcast;
 mod echo;
+mod element;
+pub(crate) mod exercises;
 mod g_counter;
 mod lww_kv;
 mod needs_peers;
@@ -17,9 +19,10 @@ mod vector_kv;
 
 use protocol::Service;
 
+use crate::bugs::{BUGS, Bug, InjectedBug};
+use crate::runtime::instance::{Instance, InstanceConfig};
+use crate::runtime::node::Node;
 use crate::state_machine::{Kv, Lists, Logs};
-use crate::zoo::{BUGS, Bug, InjectedBug};
-use crate::{Instance, InstanceConfig, Node};
 
 /// The name, description and constructor of a reference node.
 #[derive(Debug, Clone, Copy)]

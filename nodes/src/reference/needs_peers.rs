@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
 
 /// The name of the heartbeat's timer and message.
 const HEARTBEAT: &str = "heartbeat";

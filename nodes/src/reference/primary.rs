@@ -7,9 +7,11 @@ use protocol::RawValue;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{HandlerResult, Node};
 use crate::state_machine::{Response, StateMachine, parse_command};
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, HandlerResult, Message, Node};
 
 /// Time after which a forwarded command is sent again.
 const RETRY_INTERVAL_NS: u64 = 200_000_000;

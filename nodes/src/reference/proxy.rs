@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use protocol::{RawValue, Service};
 use serde_json::{Map, Value, json};
 
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{HandlerResult, Node};
 
 /// A node that forwards each request to a service once and relays the reply, so it is as consistent
 /// as the service.

@@ -5,8 +5,8 @@ use std::cmp::Ordering;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::element::compare_by_json;
-use crate::zoo::{Bug, InjectedBug};
+use crate::bugs::{Bug, InjectedBug};
+use crate::reference::element::compare_by_json;
 
 /// A value and the vector clock of its write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::outbox::Outbox;
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::outbox::Outbox;
 use crate::state_machine::{MicroOp, parse_command, parse_micro_ops};
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
 /// A node that executes each transaction immediately on its local replica and gossips the last
 /// write to each key. All writes of a transaction share one Lamport timestamp, greater than any the

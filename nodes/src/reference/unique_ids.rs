@@ -3,8 +3,10 @@
 use rand::RngExt;
 use serde_json::json;
 
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
 
 /// An ID generator. Each ID consists of the node ID, the node's incarnation and a per-incarnation
 /// counter. Only the incarnation is persisted, once per start.

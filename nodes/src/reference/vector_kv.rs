@@ -6,9 +6,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::siblings::{InsertOutcome, Sibling, Siblings};
-use crate::outbox::Outbox;
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, ErrorReply, HandlerResult, Message, Node};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::outbox::Outbox;
 
 /// A store that keeps and gossips every value whose client-supplied vector clock is not dominated.
 /// A duplicate put gets the same response as a new one.

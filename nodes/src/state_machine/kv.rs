@@ -6,8 +6,8 @@ use protocol::number;
 use serde_json::{Value, json};
 
 use super::{StateMachine, command_type};
-use crate::ErrorReply;
-use crate::zoo::{Bug, InjectedBug};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::node::ErrorReply;
 
 /// A map from keys to registers. Keys and values can be any JSON. A missing `key` or `value` field
 /// counts as `null`, as in Maelstrom.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{MicroOp, StateMachine, parse_micro_ops};
-use crate::ErrorReply;
-use crate::zoo::{Bug, InjectedBug};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::node::ErrorReply;
 
 /// The list-append state machine, which executes transactions serially.
 #[derive(Debug, Default)]

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::{StateMachine, command_type, parse_field, required_field};
-use crate::ErrorReply;
-use crate::zoo::{Bug, InjectedBug};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::node::ErrorReply;
 
 /// The maximum number of messages per key in a poll response.
 const MAX_POLL_MESSAGES: usize = 10;

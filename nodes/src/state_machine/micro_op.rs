@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{command_type, parse_field};
-use crate::ErrorReply;
+use crate::runtime::node::ErrorReply;
 
 /// One step of a transaction: function, key and value. The response to a read fills in the value.
 #[derive(Debug, Serialize, Deserialize)]

@@ -12,7 +12,8 @@ mod tso;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{ErrorReply, Message};
+use crate::runtime::message::Message;
+use crate::runtime::node::ErrorReply;
 pub(crate) use kv::Kv;
 pub(crate) use lists::Lists;
 pub(crate) use logs::Logs;

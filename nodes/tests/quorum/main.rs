@@ -1,10 +1,10 @@
 //! Tests quorum replicas, both in a simulated network and as real processes.
 
 mod cluster;
+mod go_interop;
 mod history;
-mod in_go;
 mod network;
 mod processes;
 mod properties;
-mod situations;
-mod storm;
+mod scenarios;
+mod stress;

@@ -236,19 +236,19 @@ fn describe_difference(prefix: &str, left: &[String], right: &[String]) -> Optio
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::document::sample;
+    use crate::document::fixtures;
 
     #[test]
     fn identical_environments_have_empty_diff() {
         assert_eq!(
-            sample::environment().diff(&sample::environment()),
+            fixtures::environment().diff(&fixtures::environment()),
             Vec::<String>::new()
         );
     }
 
     #[test]
     fn diff_reports_every_change() {
-        let then = sample::environment();
+        let then = fixtures::environment();
         let mut now = then.clone();
         now.harness.version = "0.2.0".to_owned();
         now.time = "real".to_owned();

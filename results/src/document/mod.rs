@@ -4,29 +4,28 @@
 
 pub mod check;
 mod class;
-mod confinement;
 mod environment;
 mod evidence;
 mod grade;
-pub mod schema;
-mod several;
+mod multi_run;
+mod sandbox_info;
 mod stats;
 mod suite_check;
 mod verdict;
 
 pub use check::{CheckDocument, WitnessOp};
-pub use checker::run::{LatencyMs, MessageCounts, OpCounts};
+pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, FailureGroup, Submission};
-pub use confinement::{SandboxInfo, SandboxLevel};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, StderrExcerpt,
 };
 pub use grade::{GradeDocument, ItemResult, Mismatch};
-pub use several::MultiRunDocument;
+pub use multi_run::MultiRunDocument;
+pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::{LinkCounts, Stats};
 pub use suite_check::{ItemCoverage, SuiteCheckDocument, VariantOutcome, VariantResult};
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]
-pub(crate) mod sample;
+pub(crate) mod fixtures;

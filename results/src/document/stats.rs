@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::run::{LatencyMs, MessageCounts, OpCounts};
+use checker::report::{LatencyMs, MessageCounts, OpCounts};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! `splitbrain/verdict/1`: the result of one run.
 
 use checker::Verdict;
-use checker::run::CheckResult;
+use checker::report::CheckResult;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -211,7 +211,7 @@ impl std::fmt::Display for NodeExit {
 
 #[cfg(test)]
 mod tests {
-    use checker::run::Anomaly;
+    use checker::report::Anomaly;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::Exit;
+use crate::exit::Exit;
 
 /// An error from creating, writing or reading a run directory.
 #[derive(Debug, thiserror::Error)]

@@ -1,11 +1,10 @@
 //! Extracts the stderr output that a node wrote at the time of an anomaly.
 
-use checker::run::Anomaly;
+use checker::report::Anomaly;
 
-use super::RunDir;
+use super::{RunDir, read_timestamped_log};
 use crate::document::{Evidence, StderrExcerpt};
 use crate::quote::is_message_log;
-use crate::trace::read_timestamped_log;
 
 /// Maximum number of lines in an excerpt. The last lines are kept, because they hold the end of a
 /// stack trace.

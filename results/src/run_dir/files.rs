@@ -8,7 +8,7 @@ use std::path::Path;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{RunDirError, place};
+use super::{RunDirError, create};
 
 /// Maximum size of a document. This is generous: a plan takes a few bytes per fault, and a verdict
 /// quotes a few hundred messages.
@@ -71,7 +71,7 @@ pub fn write_json(path: &Path, document: &impl Serialize) -> Result<(), RunDirEr
 pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), RunDirError> {
     let write = || -> io::Result<()> {
         let mut file = tempfile::Builder::new()
-            .permissions(place::world_readable_permissions())
+            .permissions(create::world_readable_permissions())
             .tempfile_in(path.with_file_name("."))?;
         file.write_all(bytes)?;
         file.persist(path)?;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use checker::run::HistoryLine;
+use checker::history::HistoryLine;
 
 use super::RunDirError;
 

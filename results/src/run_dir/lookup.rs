@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::{Anomaly, CheckResult, HistoryLine, OpError};
+use checker::history::{HistoryLine, OpError};
+use checker::report::{Anomaly, CheckResult};
 use checker::{EventKind, Verdict};
 use serde::Deserialize;
 use serde_json::Value;
@@ -176,7 +177,7 @@ fn quote_error(error: &OpError) -> String {
     let text = if error.text.is_empty() {
         name
     } else if error.code.is_none() {
-        format!("{name}: {}", checker::run::display_text(&error.text))
+        format!("{name}: {}", checker::report::display_text(&error.text))
     } else {
         format!("{name}: {}", error.text)
     };

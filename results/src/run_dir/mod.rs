@@ -7,34 +7,36 @@
 //! 2. `history.jsonl`, `journal.jsonl.zst` and `nodes/`, during the run.
 //! 3. `verdict.json`, atomically, after the run.
 
+mod create;
 mod error;
 mod excerpt;
 mod files;
 mod history;
-mod hold;
 mod journal;
 mod line;
+mod lock;
 mod lookup;
-mod place;
+mod node_log;
+mod remove;
 mod tail;
-mod tree;
 
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
+pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub(crate) use files::MAX_RECORD_BYTES;
 use files::read_text;
 pub use files::{open_regular_file, read_json, write_atomically, write_json};
 pub use history::{HistoryReader, HistoryWriter};
-pub use hold::DirLock;
 pub use journal::{JournalReader, JournalWriter, hash_journal};
 pub use line::{JournalEvent, JournalLine};
+pub use lock::DirLock;
 pub use lookup::EvidenceQuery;
-pub(crate) use place::RUN_FILES;
+pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_timestamped_log};
+pub use remove::{make_writable, remove_tree};
 pub use tail::read_tail;
-pub use tree::{make_writable, remove_tree};
 
 use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
 
@@ -79,8 +81,8 @@ impl RunDir {
         now: &jiff::Zoned,
         seed: &str,
     ) -> Result<Self, RunDirError> {
-        let path = place::create_unique_dir(root, workload, now, seed)?;
-        place::update_latest_link(root, &path);
+        let path = create::create_unique_dir(root, workload, now, seed)?;
+        create::update_latest_link(root, &path);
         Ok(Self {
             _lock: Some(DirLock::acquire(&path)?),
             path,
@@ -92,7 +94,7 @@ impl RunDir {
     /// Suites use this for their runs, which are nested in the suite's directory. Errors are
     /// ignored, because the link is only a convenience.
     pub fn update_latest_link(root: &Path, run: &Path) {
-        place::update_latest_link(root, run);
+        create::update_latest_link(root, run);
     }
 
     /// Creates and locks a run directory at `path`, removing the files of any earlier run.
@@ -103,7 +105,7 @@ impl RunDir {
     /// error.
     pub fn create_at(path: &Path) -> Result<Self, RunDirError> {
         let lock = DirLock::acquire(path)?;
-        place::remove_previous_run(path)?;
+        create::remove_previous_run(path)?;
         Ok(Self {
             path: path.to_owned(),
             _lock: Some(lock),

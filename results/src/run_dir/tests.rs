@@ -2,7 +2,7 @@
 //! evidence lookup.
 
 use super::*;
-use crate::document::sample;
+use crate::document::fixtures;
 
 fn now() -> jiff::Zoned {
     "2026-11-21T03:17:45+00:00[UTC]"
@@ -63,7 +63,7 @@ fn replaces_previous_run() {
     dir.write_plan(&serde_json::json!({"seed": "0x1"}))
         .expect("write succeeds");
     dir.create_node_dir("n0").expect("create directory");
-    dir.write_verdict(&sample::invalid_verdict())
+    dir.write_verdict(&fixtures::invalid_verdict())
         .expect("write succeeds");
     drop(dir);
     RunDir::create_at(&path).expect("reuse directory");
@@ -76,23 +76,23 @@ fn verdict_is_written_atomically() {
     let dir = RunDir::create_at(root.path()).expect("create directory");
     dir.write_plan(&serde_json::json!({}))
         .expect("write succeeds");
-    dir.write_verdict(&sample::valid_verdict())
+    dir.write_verdict(&fixtures::valid_verdict())
         .expect("write succeeds");
     // The new verdict is a different file, so a reader that has the old one open still sees all of
     // it.
     let mut old = std::fs::File::open(root.path().join(VERDICT_FILE)).expect("open file");
-    dir.write_verdict(&sample::invalid_verdict())
+    dir.write_verdict(&fixtures::invalid_verdict())
         .expect("write succeeds");
     let mut text = String::new();
     std::io::Read::read_to_string(&mut old, &mut text).expect("read succeeds");
     assert_eq!(
         serde_json::from_str::<VerdictDocument>(&text).expect("the old verdict is intact"),
-        sample::valid_verdict()
+        fixtures::valid_verdict()
     );
     let dir = RunDir::open(root.path()).expect("open run directory");
     assert_eq!(
         dir.read_verdict().expect("read verdict"),
-        sample::invalid_verdict()
+        fixtures::invalid_verdict()
     );
     let names: Vec<_> = std::fs::read_dir(root.path())
         .expect("list directory")
@@ -191,7 +191,7 @@ fn journal_flushes_after_interval() {
     drop(journal);
 }
 
-fn history_line(text: &str) -> checker::run::HistoryLine {
+fn history_line(text: &str) -> checker::history::HistoryLine {
     serde_json::from_str(text).expect("valid history line")
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use super::*;
 use crate::campaign::CampaignDir;
 use crate::campaign::tests::sample_records;
-use crate::document::sample;
+use crate::document::fixtures;
 use crate::run_dir::write_json;
 
 #[test]
@@ -25,12 +25,12 @@ fn index_tracks_files_and_survives_corruption() {
         let (runs, _) = list_runs(store.path(), &filter).expect("list runs");
         runs.into_iter().map(|run| run.path).collect::<Vec<_>>()
     };
-    write_json(&run.join("verdict.json"), &sample::invalid_verdict()).expect("write succeeds");
+    write_json(&run.join("verdict.json"), &fixtures::invalid_verdict()).expect("write succeeds");
     CampaignDir(&campaign)
         .write(&sample_records(["vi", "i", "v"]))
         .expect("write succeeds");
     assert_eq!(invalid(), ["a/1", "b/2/runs/01"]);
-    write_json(&run.join("verdict.json"), &sample::valid_verdict()).expect("write succeeds");
+    write_json(&run.join("verdict.json"), &fixtures::valid_verdict()).expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);
     fs::write(store.path().join("index.sqlite"), "no database").expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);

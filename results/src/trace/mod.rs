@@ -3,7 +3,7 @@
 //! - `model` defines the data, and `read` loads it from a run directory.
 //! - `evidence` finds further messages that explain an anomaly.
 //! - `perfetto` and `shiviz` export to third-party viewers. The built-in viewer is in
-//!   `render::page`.
+//!   `render::html`.
 
 mod evidence;
 mod model;
@@ -15,4 +15,3 @@ mod tests;
 
 pub use model::{Finding, Op, Trace};
 pub use read::MessageLimit;
-pub(crate) use read::read_timestamped_log;

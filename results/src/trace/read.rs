@@ -1,8 +1,6 @@
 //! Reads a trace from the files of a run, in one pass over each.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read;
-use std::path::Path;
 
 use checker::EventKind;
 use serde::Deserialize;
@@ -10,9 +8,9 @@ use serde_json::value::RawValue;
 
 use super::model::{Fault, Finding, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
-use crate::quote::{strip_ansi, truncate_middle_bytes};
+use crate::quote::truncate_middle_bytes;
 use crate::run_dir::{
-    JournalEvent, JournalLine, MAX_RECORD_BYTES, RunDir, RunDirError, open_regular_file,
+    JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError, read_timestamped_log,
 };
 
 /// Size budget shared by the bodies of all messages.
@@ -20,8 +18,6 @@ const MAX_TOTAL_BODY_BYTES: u64 = 16 << 20;
 /// Maximum size of one message body. Messages that are evidence get this much regardless of the
 /// shared budget.
 const MAX_BODY_BYTES: usize = 20_000;
-/// Size budget shared by the logs of all nodes.
-const MAX_TOTAL_LOG_BYTES: u64 = 4 << 20;
 /// Maximum length of an operation's key or value.
 const MAX_VALUE_CHARS: usize = 60;
 
@@ -185,7 +181,7 @@ impl Trace {
         line: &JournalLine<'_>,
         max_body_bytes: usize,
     ) -> Option<()> {
-        let description = checker::run::display_text(line.why.as_deref().unwrap_or_default());
+        let description = checker::report::display_text(line.why.as_deref().unwrap_or_default());
         let description = truncate_middle_bytes(description.as_bytes(), 300);
         let subject = match line.event {
             JournalEvent::Send => {
@@ -278,44 +274,4 @@ fn parse_message_type(body: &str) -> String {
         |_| "?".to_owned(),
         |head| truncate_middle_bytes(head.r#type.as_bytes(), 40),
     )
-}
-
-/// Reads the first `max_bytes` of a log as `(time_us, line)` pairs. The times come from the
-/// `.times` file next to the log, which maps byte offsets to timestamps.
-pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, String)> {
-    let read = |path: &Path, max_bytes: u64| {
-        let mut bytes = Vec::new();
-        // An unreadable file is treated as empty.
-        let _ = open_regular_file(path, MAX_RECORD_BYTES)
-            .and_then(|file| file.take(max_bytes).read_to_end(&mut bytes));
-        bytes
-    };
-    let (log, times) = (
-        read(path, max_bytes),
-        read(&path.with_extension("times"), MAX_TOTAL_LOG_BYTES),
-    );
-    let times = String::from_utf8_lossy(&times);
-    let mut times = times
-        .lines()
-        .filter_map(|line| {
-            let (offset, time_ns) = line.split_once(' ')?;
-            Some((offset.parse::<usize>().ok()?, time_ns.parse::<u64>().ok()?))
-        })
-        .peekable();
-    let (mut lines, mut offset, mut time_us) = (Vec::new(), 0, 0);
-    for line in log.split_inclusive(|byte| *byte == b'\n') {
-        while let Some((_, time_ns)) = times.next_if(|(from, _)| *from <= offset) {
-            time_us = time_ns / 1000;
-        }
-        offset += line.len();
-        let line = strip_ansi(&String::from_utf8_lossy(line.trim_ascii_end()));
-        lines.push((time_us, truncate_middle_bytes(line.as_bytes(), 1000)));
-    }
-    if log.len() as u64 == max_bytes {
-        lines.push((
-            time_us,
-            "[truncated: see the run directory for the full log]".to_owned(),
-        ));
-    }
-    lines
 }

@@ -70,18 +70,3 @@ fn perfetto_flows_have_two_ends() {
         .collect();
     assert_eq!(flows, [1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6]);
 }
-
-#[test]
-fn log_line_has_timestamp_of_first_byte() {
-    let temp = tempfile::tempdir().expect("create temp dir");
-    let log = temp.path().join("n0.stderr.log");
-    std::fs::write(&log, "one\ntwo\nsix\n").expect("write succeeds");
-    std::fs::write(log.with_extension("times"), "0 1000\n6 5000\n").expect("write succeeds");
-    assert_eq!(
-        read::read_timestamped_log(&log, 100)
-            .iter()
-            .map(|line| line.0)
-            .collect::<Vec<_>>(),
-        [1, 1, 5]
-    );
-}

@@ -1,15 +1,15 @@
 //! The catalogue of anomalies, used by `explain`, `list anomalies` and the generated documentation.
 //!
-//! Protocol violations are catalogued in [`crate::problem`].
+//! Protocol violations are catalogued in [`crate::event::Problem`].
 
 mod cluster;
-mod logs;
+mod history;
+mod kafka;
 mod raft;
-mod recorded;
 mod transactions;
 
 pub use cluster::CLUSTER_ANOMALIES;
-pub use recorded::HISTORY_ANOMALIES;
+pub use history::HISTORY_ANOMALIES;
 
 /// The documentation for one type of anomaly.
 #[derive(Debug, Clone, Copy)]
@@ -27,7 +27,7 @@ pub fn all() -> impl Iterator<Item = &'static AnomalyDef> {
     let groups = [
         GENERAL_ANOMALIES,
         raft::RAFT_ANOMALIES,
-        logs::KAFKA_ANOMALIES,
+        kafka::KAFKA_ANOMALIES,
         transactions::TRANSACTION_ANOMALIES,
         HISTORY_ANOMALIES,
         CLUSTER_ANOMALIES,
@@ -419,7 +419,7 @@ n0 -> n1 -> n2 -> n3 -> n4 -> n5 -> n6 -> n7   <- 700 ms until n7 has it",
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::problem::Problem;
+    use crate::event::Problem;
     use std::collections::BTreeSet;
 
     #[test]

@@ -4,8 +4,8 @@
 use checker::Verdict;
 
 use super::plan::{MatrixCell, ProgramSpec};
+use crate::loader::registry::{resolve_workload, workload_by_name};
 use crate::options::RunOptions;
-use crate::registry::{resolve_workload, workload_by_name};
 use crate::workload::{Bug, Workload};
 
 /// Number of runs of a known-bad control. At least one of them must fail.

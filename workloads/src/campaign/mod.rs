@@ -1,18 +1,18 @@
 //! A campaign runs a matrix of programs, options and seeds. It expands to the same plan on every
 //! machine.
 //!
-//! - `read` parses the campaign file.
+//! - `parse` reads the campaign file.
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod controls;
+mod parse;
 mod plan;
-mod read;
 mod schedule;
 #[cfg(test)]
 mod tests;
 
+pub use parse::schema;
 pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec};
-pub use read::schema;
 pub use schedule::CampaignScheduler;

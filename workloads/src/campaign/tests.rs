@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
+use crate::loader::registry::workload_by_name;
 use crate::random::Seed;
-use crate::workload_by_name;
 
 const PROGRAMS: &str = "[[program]]\nname = 'a'\nbin = './a'\n[[program]]\nname = 'b'\nbin = './b'";
 const RUN: &str =

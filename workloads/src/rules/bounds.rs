@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::context::RuleContext;
 use super::message::{Message, MessageMeta};
 use super::property::{GroupMap, Property, RuleStatus};
-use crate::pattern::{Bindings, VarName};
+use crate::syntax::pattern::{Bindings, VarName};
 
 /// The number of earlier messages to show with one that exceeds the limit.
 const MAX_WITNESS_MESSAGES: usize = 3;

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use super::message::RawFields;
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Rule, RuleCondition};
-use crate::pattern::{Pattern, VarName};
+use crate::syntax::pattern::{Pattern, VarName};
 
 /// Maps each message type to the rules that apply to it.
 pub(super) struct RuleIndex {

@@ -10,7 +10,7 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use crate::pattern::VarName;
+use crate::syntax::pattern::VarName;
 
 /// The index of a node or client. Nodes come first.
 pub(super) type ParticipantId = usize;

@@ -18,9 +18,9 @@ mod happened_before;
 mod index;
 mod message;
 mod monitor;
+mod parse;
 mod precedence;
 mod property;
-mod read;
 mod recent;
 mod response;
 mod rule;
@@ -30,6 +30,6 @@ mod values;
 
 pub(crate) use message::RawFields;
 pub(crate) use monitor::RulesMonitor;
-pub(crate) use read::{RawRule, parse_allowlist_rule};
+pub(crate) use parse::{RawRule, parse_allowlist_rule};
 pub(crate) use recent::BoundedMap;
 pub(crate) use rule::Rule;

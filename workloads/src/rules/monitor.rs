@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::EventKind;
-use checker::run::{AnomalyCollector, CheckResult};
+use checker::report::{AnomalyCollector, CheckResult};
 use protocol::RawValue;
 
 use super::bounds::{Allowlist, AtMost};

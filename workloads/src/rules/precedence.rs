@@ -9,7 +9,7 @@ use super::context::RuleContext;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
 use super::rule::{Quorum, Rule};
-use crate::pattern::Bindings;
+use crate::syntax::pattern::Bindings;
 
 /// The maximum number of earlier messages to show when a quorum is not met.
 const MAX_WITNESS_MESSAGES: usize = 5;

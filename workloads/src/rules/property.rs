@@ -1,6 +1,6 @@
 //! The state of one rule during a run, and the violations found so far.
 
-use checker::run::{Anomaly, AnomalyCollector};
+use checker::report::{Anomaly, AnomalyCollector};
 use checker::{canonical_json, json_integer};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::context::RuleContext;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::rule::Rule;
-use crate::pattern::{Bindings, VarName};
+use crate::syntax::pattern::{Bindings, VarName};
 
 /// The maximum number of characters in a violation's description. Values can be as long as whole
 /// messages.

@@ -11,7 +11,7 @@ use super::context::RuleContext;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
 use super::rule::Rule;
-use crate::pattern::OwnedBindings;
+use crate::syntax::pattern::OwnedBindings;
 
 /// Obligations that are younger than this at the end of a run are ignored, unless the rule has its
 /// own deadline.

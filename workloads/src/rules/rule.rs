@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::message::Message;
-use crate::pattern::{Bindings, Pattern, VarName, match_all};
+use crate::syntax::pattern::{Bindings, Pattern, VarName, match_all};
 
 /// The variables that every message binds implicitly.
 pub(super) const ENVELOPE_VARIABLES: [VarName; 4] = ["src", "dest", "type", "message"];

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
-use checker::run::CheckResult;
+use checker::report::CheckResult;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ use super::*;
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
 use crate::monitor::Monitor;
 use crate::options::Fault;
-use crate::toml_file::TomlFile;
+use crate::syntax::toml_file::TomlFile;
 
 /// Checks a rule against a script. Steps include `n0>n1 a x=1` (sent and delivered), `n0~n1 a`
 /// (only sent), `deliver 0`, `drop 0`, `wait 60` (milliseconds), `pause n0`, `resume n0`, `kill n0`

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::context::RuleContext;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
-use crate::pattern::{VarName, compare_values};
+use crate::syntax::pattern::{VarName, compare_values};
 
 /// Checks a `one` rule by comparing each value with the first one in its group.
 pub(super) struct SameValue(

@@ -1,8 +1,8 @@
 //! The suites that ship with Splitbrain.
 
 use super::Suite;
-use crate::registry::workload_by_name;
-use crate::toml_file::FileErrors;
+use crate::loader::registry::workload_by_name;
+use crate::syntax::toml_file::FileErrors;
 
 /// A suite that ships with Splitbrain.
 #[derive(Debug, Clone, Copy)]
@@ -71,7 +71,7 @@ pub fn built_in(name: &str) -> Option<&'static BuiltInSuite> {
 mod tests {
     use super::super::ItemKind;
     use super::*;
-    use crate::scenario;
+    use crate::suite::scenario;
 
     fn suites() -> impl Iterator<Item = Suite> {
         BUILT_IN.iter().map(|built_in| {

@@ -2,11 +2,16 @@
 //!
 //! A suite is a TOML file. [`Suite::parse`] parses one and reports all of its errors, each with its
 //! source line. [`built_in()`] looks up the suites that ship with Splitbrain.
+//!
+//! Besides runs of a workload, an item can be a [`transcript`] of fixed input and expected output,
+//! or a [`scenario`] for programs that communicate over TCP.
 
 mod built_in;
-mod read;
+mod parse;
+pub mod scenario;
 #[cfg(test)]
 mod tests;
+pub mod transcript;
 
 pub use built_in::{BUILT_IN, BuiltInSuite, built_in};
 
@@ -17,10 +22,10 @@ use serde_json::Value;
 
 use crate::options::{MAX_SEEDS, RunOptions};
 use crate::random::Seed;
-use crate::toml_file::{FileErrors, strict_schema};
-use crate::transcript::Case;
-use crate::variant::VariantTables;
+use crate::syntax::toml_file::{FileErrors, strict_schema};
+use crate::workload::variant::VariantTables;
 use crate::workload::{Requirement, Workload};
+use transcript::Case;
 
 /// Number of runs for each item of a workload's default suite.
 const RUNS_PER_ITEM: u32 = 3;
@@ -189,7 +194,7 @@ impl Suite {
         text: &str,
         find: &dyn Fn(&str) -> Result<&'static Workload, String>,
     ) -> Result<Self, FileErrors> {
-        read::parse(text, find)
+        parse::parse(text, find)
     }
 
     /// Builds the default suite of a workload, which has one item for each check. The items share
@@ -262,5 +267,5 @@ impl Suite {
 /// Returns the JSON Schema of suite files, for use in editors.
 #[must_use]
 pub fn schema() -> Value {
-    strict_schema::<read::SuiteFile>()
+    strict_schema::<parse::SuiteFile>()
 }

@@ -1,8 +1,8 @@
 //! Tests for parsing suites and for the errors in invalid ones.
 
 use super::*;
+use crate::loader::registry::workload_by_name;
 use crate::options::{Concurrency, Fault};
-use crate::registry::workload_by_name;
 
 const HEADER: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
 
@@ -70,7 +70,8 @@ scenario = "quorum.toml"
 #[test]
 fn item_options_override_workload_defaults() {
     let file = "[workload]\nmodel='counter'\nlevel='eventual'\n[options]\nnode_count=2\nrate=7\n";
-    let workload = crate::load_workload("mine", file).expect("the workload is valid");
+    let workload =
+        crate::loader::registry::load_workload("mine", file).expect("the workload is valid");
     let text = format!(
         "{HEADER}[[item]]\nid='a'\nkind='run'\nworkload='mine.toml'\nnode_count=5\nseeds=2\n"
     );

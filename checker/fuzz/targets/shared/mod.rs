@@ -4,12 +4,11 @@ mod calls;
 mod proved;
 mod written;
 
-use checker::Verdict;
-use checker::judge::{Report, UnsupportedOp};
-use checker::recorded::{
+use checker::history::{
     History, HistoryReader, ParsedHistory, read_diagram, read_edn, read_json_lines,
 };
-use checker::search::Budget;
+use checker::report::{Report, UnsupportedOp};
+use checker::{Budget, Verdict};
 use written::FuzzCase;
 
 /// Fuzzes the JSON Lines reader. Reading the input at once and in small chunks must give the same

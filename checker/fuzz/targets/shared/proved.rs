@@ -1,16 +1,15 @@
 //! Cross-checks the fast paths against the search, and verifies the witnesses and linearizations
 //! that they return.
 
-use checker::TimedOp;
-use checker::judge::FastPathResult;
-use checker::judge::{
-    Containers, Counters, CountingSemaphores, Deques, GrowOnlySets, Locks, Logs, LwwRegisters,
-    ModelKind, MvRegisters, Object, ObjectOp, OpSink, Registers, Report, Sets, Strings,
-    UnsupportedOp, WholeSets, check_linearizability,
+use checker::history::{History, Op, ValueTable};
+use checker::linearizability::search::{SearchResult, search, verify};
+use checker::linearizability::{FastPathResult, Object, ObjectOp, OpSink, check_linearizability};
+use checker::models::{
+    Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
+    LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Strings, WholeSets,
 };
-use checker::model::Discipline;
-use checker::recorded::{History, Op, ValueTable};
-use checker::search::{Budget, SearchResult, search, verify};
+use checker::report::{Report, UnsupportedOp};
+use checker::{Budget, TimedOp};
 
 use super::written::FuzzCase;
 

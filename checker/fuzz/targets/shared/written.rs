@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use checker::Verdict;
-use checker::judge::{FailedCas, ModelKind, Settings};
-use checker::recorded::{History, read_json_lines};
+use checker::history::{History, read_json_lines};
+use checker::models::{FailedCas, ModelKind, Settings};
 
 use super::calls::{FunctionSpec, function_specs};
 

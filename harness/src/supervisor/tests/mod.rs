@@ -9,7 +9,7 @@ pub(crate) mod skip;
 mod throughput;
 
 use super::*;
-use crate::system::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
+use crate::supervisor::os::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
 use bytes::Bytes;
 use nix::unistd::Pid;
 use std::fs;

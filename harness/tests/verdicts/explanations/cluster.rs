@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use harness::core::{Engine, HostLimits, Input, Output};
+use harness::engine::{Engine, HostLimits, Input, Output};
 use harness::plan::Plan;
 use serde_json::{Value, json};
+use workloads::checks::RunReport;
 use workloads::event::MessageEventKind;
-use workloads::run_checks::RunReport;
 use workloads::{Event, resolve_workload};
 
 const TIMER_INTERVAL_NS: u64 = 250_000_000;

@@ -33,7 +33,7 @@ pub(crate) use this::instructions::{HIDDEN_HWCAPS, InstructionEmulator, hide_cpu
 pub(crate) use this::registers::Registers;
 pub(crate) use this::{
     AUDIT_ARCH, CHILD_TID_ARG, CODE_ALIGNMENT, IS_CODE_COHERENT, SYSCALL_INSTRUCTION, cpuinfo,
-    faults, legacy, page, sites,
+    legacy, page, sites, tracer_traps,
 };
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
 //! The tracer's decision logic, as pure state machines without processes, real time or I/O.
 
 pub(crate) mod clock;
+pub(crate) mod determinism;
 pub(crate) mod entropy;
 pub(crate) mod files;
 pub(crate) mod futex;
 pub(crate) mod ids;
-pub(crate) mod level;
-pub(crate) mod looks;
 pub(crate) mod paths;
+pub(crate) mod poll_backoff;
 pub(crate) mod runtimes;
-pub(crate) mod schedule;
+pub(crate) mod scheduler;
 pub(crate) mod signals;
 pub(crate) mod stagger;
 pub(crate) mod timers;

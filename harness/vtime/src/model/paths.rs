@@ -4,7 +4,7 @@
 //! and to seed random number generators.
 
 pub(crate) mod contents;
-pub(crate) mod outside;
+pub(crate) mod external;
 #[cfg(test)]
 mod tests;
 

@@ -6,11 +6,11 @@
 //! to its source. It writes the same output on a real machine, provided that the machine's timing
 //! is accurate enough.
 
-mod chance;
-mod families;
+mod faults;
 mod files;
-mod outside;
+mod lifecycle;
+mod randomness;
 mod run;
 mod skip;
+mod unsupported;
 mod waits;
-mod worlds;

@@ -8,8 +8,8 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::api;
-use super::caller::HttpClient;
 use super::environment::{Environment, to_env_name};
+use super::http_client::HttpClient;
 
 /// The file in the working directory to which the client writes the values that it read.
 pub const RESULT_FILE: &str = "result.txt";

@@ -8,9 +8,9 @@
 //! - `client`: a client that makes two PUTs and two GETs, and writes the results to a file.
 
 mod api;
-mod caller;
 mod client;
 mod environment;
+mod http_client;
 mod server;
 
 use std::io;
@@ -20,7 +20,7 @@ pub use environment::EnvironmentError;
 pub use server::STORAGE_FILE;
 
 use super::UnknownBugError;
-use super::zoo::find_bug;
+use super::bugs::find_bug;
 use environment::Environment;
 
 /// An error from running the replica or the client.

@@ -21,11 +21,11 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, oneshot};
 
-use super::caller::HttpClient;
 use super::environment::Environment;
+use super::http_client::HttpClient;
 use super::{HttpError, api};
 use crate::quorum::{Effect, OutboundRequest, Replica, Reply, Request};
-use crate::storage;
+use crate::runtime::storage;
 
 /// The name of the replica's storage file, relative to its working directory.
 pub const STORAGE_FILE: &str = "quorum-kv.jsonl";

@@ -8,9 +8,11 @@ use serde_json::Value;
 
 use super::log::{Op, OpId};
 use super::{FORWARD_TIMER, Raft, Role, majority};
+use crate::bugs::Bug;
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::HandlerResult;
 use crate::state_machine::{Kv, Response, StateMachine, parse_command};
-use crate::zoo::Bug;
-use crate::{Context, HandlerResult, Message};
 
 /// Time after which a command is forwarded again.
 const RETRY_INTERVAL_NS: u64 = 200_000_000;

@@ -6,9 +6,11 @@ use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
 use super::{ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, Raft, Role, majority};
+use crate::bugs::Bug;
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::HandlerResult;
 use crate::state_machine::StateMachine;
-use crate::zoo::Bug;
-use crate::{Context, HandlerResult, Message};
 
 /// The minimum election timeout. The actual timeout is sampled uniformly between this and twice
 /// this value.

@@ -4,8 +4,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::Context;
-use crate::zoo::{Bug, InjectedBug};
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
 
 /// A command with a unique ID, so that it is executed once even if the log contains it several
 /// times.

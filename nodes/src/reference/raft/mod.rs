@@ -18,9 +18,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
+use crate::bugs::{Bug, InjectedBug};
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::{HandlerResult, Node};
 use crate::state_machine::{Response, StateMachine};
-use crate::zoo::{Bug, InjectedBug};
-use crate::{Context, HandlerResult, Message, Node};
 use clients::ClientRequests;
 use log::{Log, OpId};
 use replication::Leader;

@@ -7,9 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::log::{Entry, Op, OpId};
 use super::{ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, HEARTBEAT_TIMER, Raft, Role, majority};
+use crate::bugs::Bug;
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+use crate::runtime::node::HandlerResult;
 use crate::state_machine::StateMachine;
-use crate::zoo::Bug;
-use crate::{Context, HandlerResult, Message};
 
 /// Maximum number of entries in a message.
 const MAX_BATCH_ENTRIES: usize = 256;

@@ -3,6 +3,7 @@
 
 mod github;
 mod json;
+pub(crate) mod junit;
 mod report;
 #[cfg(test)]
 mod tests;

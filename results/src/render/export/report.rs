@@ -7,8 +7,8 @@ use serde::Serialize;
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{ClassDocument, EvidenceMessage, GradeDocument, ItemResult, VerdictDocument};
 use crate::outcome::{CommandOutcome, ResultDocument};
-use crate::render::style::Style;
-use crate::render::table::{item_details, render_evidence};
+use crate::render::terminal::style::Style;
+use crate::render::terminal::{item_details, render_evidence};
 use crate::run_dir::{VERDICT_FILE, read_json};
 
 const STYLE: Style = Style {

@@ -4,14 +4,14 @@ use checker::Verdict;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::document::sample;
+use crate::document::fixtures;
 use crate::outcome::{CommandOutcome, ResultDocument};
 
 const HOSTILE: &str = "=1,\"x\" # SKIP | <img>\n  ::error::x\r##[error]```\nok 9 %0A";
 
 fn hostile_report(count: usize) -> TestReport {
     let mut report =
-        TestReport::from_outcome(&CommandOutcome::from_run(&sample::invalid_verdict()));
+        TestReport::from_outcome(&CommandOutcome::from_run(&fixtures::invalid_verdict()));
     let mut case = report
         .cases
         .iter()
@@ -31,7 +31,7 @@ fn assert_valid(text: &str, schema: &Value) -> Value {
 
 #[test]
 fn gradescope_report_has_scores_and_visibility() {
-    let mut grade = sample::grade();
+    let mut grade = fixtures::grade();
     grade.items[0].visibility = Some("after_due_date".to_owned());
     let report = TestReport::from_outcome(&CommandOutcome {
         dir: "".into(),
@@ -59,7 +59,7 @@ fn gradescope_report_has_scores_and_visibility() {
 
 #[test]
 fn ctrf_is_valid_and_reports_incomplete_run() {
-    let mut run = sample::valid_verdict();
+    let mut run = fixtures::valid_verdict();
     run.verdict = Verdict::Unknown;
     let counts = [
         "tests", "passed", "failed", "skipped", "pending", "other", "start", "stop",
@@ -136,7 +136,7 @@ fn markdown_is_escaped_and_size_limited() {
         "{text}"
     );
     insta::assert_snapshot!(
-        TestReport::from_outcome(&CommandOutcome::from_run(&sample::invalid_verdict()))
+        TestReport::from_outcome(&CommandOutcome::from_run(&fixtures::invalid_verdict()))
             .to_markdown(usize::MAX)
     );
 }

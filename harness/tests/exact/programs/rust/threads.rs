@@ -8,10 +8,9 @@
 mod chance;
 mod node;
 
-use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use node::{GOSSIP_INTERVAL, Node};
 

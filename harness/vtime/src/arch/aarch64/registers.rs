@@ -13,7 +13,7 @@ use libc::{PTRACE_GETREGSET, PTRACE_SETREGSET, c_uint, iovec, user_regs_struct};
 
 use super::SYSCALL_INSTRUCTION;
 use crate::memory::TraceeMemory;
-use crate::raw::trace::{Tid, ask};
+use crate::sys::trace::{Tid, ask};
 
 /// Register set IDs for `PTRACE_GETREGSET` and `PTRACE_SETREGSET`.
 const NT_PRSTATUS: usize = 1;

@@ -4,7 +4,7 @@ use std::arch::x86_64::{__cpuid_count, CpuidResult};
 use std::collections::BTreeMap;
 
 use super::registers::Registers;
-use super::{cpuid, faults};
+use super::{cpuid, tracer_traps};
 use crate::memory::TraceeMemory;
 
 /// Maximum number of cached `cpuid` results. Most leaves ignore the subleaf, so programs pass
@@ -20,7 +20,7 @@ pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
 pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
     inject(
         libc::SYS_arch_prctl,
-        [faults::ARCH_SET_CPUID, 0, 0, 0, 0, 0],
+        [tracer_traps::ARCH_SET_CPUID, 0, 0, 0, 0, 0],
     ) == Some(0)
 }
 
@@ -67,7 +67,7 @@ impl InstructionEmulator {
             self.cpuid_cache.clear();
         }
         *self.cpuid_cache.entry((leaf, subleaf)).or_insert_with(|| {
-            faults::disable();
+            tracer_traps::disable();
             cpuid::mask_result(leaf, subleaf, __cpuid_count(leaf, subleaf))
         })
     }

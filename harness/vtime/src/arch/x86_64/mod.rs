@@ -1,11 +1,11 @@
 //! x86-64 support.
 
 mod cpuid;
-pub(crate) mod faults;
 pub(super) mod instructions;
 pub(crate) mod page;
 pub(super) mod registers;
 pub(crate) mod sites;
+pub(crate) mod tracer_traps;
 
 /// `AUDIT_ARCH_X86_64`, which identifies the architecture in seccomp filters.
 pub(crate) const AUDIT_ARCH: u32 = 0xc000_003e;

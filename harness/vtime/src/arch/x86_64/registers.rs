@@ -10,7 +10,7 @@ use libc::user_regs_struct;
 
 use super::SYSCALL_INSTRUCTION;
 use crate::memory::TraceeMemory;
-use crate::raw::trace::{Tid, ptrace};
+use crate::sys::trace::{Tid, ptrace};
 
 /// The registers of a stopped tracee, with accessors for the system call ABI.
 #[derive(Clone, Copy)]

@@ -1,0 +1,186 @@
+//! Reports which consistency levels a register history satisfies.
+
+use super::register_sessions::{describe_access, parse_accesses};
+use crate::budget::{Budget, Exhausted};
+use crate::consistency::{
+    ConsistencyReport, DuplicateWriteError, LevelStatus, SessionOp, UnknownReason, Witness,
+    check_all, check_selected, measure_staleness,
+};
+use crate::history::{History, Val};
+use crate::level::Level;
+use crate::linearizability::explainer::capitalize;
+use crate::models::{FailedCas, Settings};
+use crate::report::{LevelReport, LevelResult, UnsupportedOp, Violation};
+
+/// The fixed part of the step limit for levels that were not requested. Some levels are very
+/// expensive to decide and are rarely needed.
+const BASE_STEPS: u64 = 60_000_000;
+/// The steps added to `BASE_STEPS` for each operation.
+const STEPS_PER_OP: u64 = 300;
+
+/// Checks a register history at every consistency level, using a small part of the budget. The
+/// `requested` level may use the whole budget.
+///
+/// The level checks assume that a failed compare-and-set had no effect. If the settings treat it as
+/// having observed a different value, and the history contains one, all levels are unknown.
+///
+/// See [`crate::consistency::check_all`] for the time complexity.
+///
+/// # Errors
+///
+/// Fails if the history contains an operation that registers do not support.
+pub fn build_level_report(
+    history: &History,
+    settings: &Settings,
+    requested: Option<Level>,
+    budget: &Budget<'_>,
+) -> Result<LevelReport, UnsupportedOp> {
+    let initial = settings.initial;
+    let accesses = parse_accesses(history)?;
+    if settings.failed_cas == FailedCas::Mismatch && accesses.has_failed_cas {
+        return Ok(LevelReport {
+            unknown_reason: Some(
+                "weaker consistency levels cannot be checked with --failed-cas-found-another"
+                    .to_owned(),
+            ),
+            ..LevelReport::default()
+        });
+    }
+    let ops = &accesses.ops;
+    let steps = BASE_STEPS + STEPS_PER_OP * ops.len() as u64;
+    let mut report = match budget.with_step_limit(steps, |budget| check_all(initial, ops, budget)) {
+        Ok(report) => report,
+        Err(repeated) => {
+            return Ok(LevelReport {
+                unknown_reason: Some(describe_duplicate_write(
+                    history,
+                    &accesses.op_indices,
+                    &repeated,
+                )),
+                ..LevelReport::default()
+            });
+        }
+    };
+    if let Some(level) = requested
+        && let LevelStatus::Unknown(UnknownReason::Exhausted(_)) = report.status(level)
+        && let Ok(more) = check_selected(initial, ops, &[level], budget)
+    {
+        report.merge(more);
+    }
+    let times = |number: &u32| {
+        let op = &history.ops[*number as usize];
+        (op.call_ns, op.ret_ns)
+    };
+    let times: Vec<(u64, u64)> = accesses.op_indices.iter().map(times).collect();
+    Ok(LevelReport {
+        levels: level_results(history, &accesses.op_indices, ops, &report),
+        strongest: report.strongest(),
+        staleness: measure_staleness(initial, ops, &times).ok().flatten(),
+        unknown_reason: None,
+    })
+}
+
+fn level_results(
+    history: &History,
+    numbers: &[u32],
+    ops: &[SessionOp<Val>],
+    report: &ConsistencyReport<Val>,
+) -> Vec<LevelResult> {
+    let level = |(level, standing): (Level, &LevelStatus<Val>)| {
+        let (holds, violation, unknown) = match standing {
+            LevelStatus::Holds => (Some(true), None, None),
+            LevelStatus::Violated(witness) => {
+                let violation = build_violation(history, numbers, ops, witness);
+                (Some(false), Some(violation), None)
+            }
+            LevelStatus::Unknown(reason) => (None, None, Some(describe_unknown(level, *reason))),
+        };
+        LevelResult {
+            level,
+            holds,
+            violation,
+            unknown_reason: unknown,
+        }
+    };
+    report.statuses().map(level).collect()
+}
+
+fn build_violation(
+    history: &History,
+    numbers: &[u32],
+    ops: &[SessionOp<Val>],
+    witness: &Witness<Val>,
+) -> Violation {
+    // If all operations have the same key, name it once in the label rather than in each step.
+    let mut keys = witness
+        .ops
+        .iter()
+        .map(|op| history.ops[numbers[*op as usize] as usize].key);
+    let key = keys.next().filter(|first| keys.all(|key| key == *first));
+    let name = |op: u32| history.op_label(numbers[op as usize]);
+    let clause = |op: u32| {
+        let (number, timed) = (numbers[op as usize], &ops[op as usize].timed);
+        describe_access(history, number, timed, key.is_none())
+    };
+    let steps = witness.steps.iter();
+    let mut steps: Vec<String> = steps.map(|step| step.message(name, clause)).collect();
+    let summary = steps.pop().unwrap_or_default();
+    let steps = steps.iter().map(|step| capitalize(step)).collect();
+    // `ops` is sorted by invocation.
+    let at = |call: u32| ops.binary_search_by_key(&call, |op| op.timed.call).ok();
+    let history_index = |op: &SessionOp<Val>| Some(numbers[at(op.timed.call)?]);
+    let sorted = |mut ops: Vec<u32>| {
+        ops.sort_unstable();
+        ops.dedup();
+        ops
+    };
+    let involved = witness.ops.iter().map(|op| numbers[*op as usize]);
+    let involved = sorted(involved.collect());
+    let witness_ops = witness.subhistory.iter().filter_map(history_index);
+    Violation {
+        key: Val::NULL,
+        element: Val::NULL,
+        kind: witness.anomaly.as_str(),
+        summary,
+        steps,
+        witness: sorted(witness_ops.chain(involved.iter().copied()).collect()),
+        ops: involved,
+    }
+    .with_label_for_key(key.unwrap_or(Val::NULL), history)
+}
+
+fn describe_unknown(level: Level, reason: UnknownReason) -> String {
+    match reason {
+        UnknownReason::Exhausted(Exhausted::Steps) => {
+            format!("{} (--level {})", Exhausted::Steps.reason(), level.as_str())
+        }
+        UnknownReason::Exhausted(resource) => resource.reason().to_owned(),
+        UnknownReason::InsufficientReads => {
+            "there are not enough reads after the last writes".to_owned()
+        }
+        UnknownReason::NotChecked => "the checker cannot decide this kind of history".to_owned(),
+    }
+}
+
+fn describe_duplicate_write(
+    history: &History,
+    numbers: &[u32],
+    repeated: &DuplicateWriteError<Val>,
+) -> String {
+    let ops = repeated.ops.iter().flatten();
+    let ops: Vec<String> = ops
+        .map(|op| history.op_label(numbers[*op as usize]))
+        .collect();
+    let problem = match ops.len() {
+        1 => "is the initial value and was also written",
+        _ => "was written more than once",
+    };
+    format!(
+        "reads cannot be matched to writes, because {} {problem} ({})",
+        history.values.display(repeated.value),
+        ops.join(" and ")
+    )
+}
+
+#[cfg(test)]
+mod tests;

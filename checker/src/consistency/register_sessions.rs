@@ -1,0 +1,115 @@
+//! Converts a register history into the per-session accesses that the consistency level checks use.
+
+use crate::consistency::{Access, SessionOp};
+use crate::history::{History, TimedOp, Val};
+use crate::linearizability::by_key::{KeyIndex, parse_parts};
+use crate::linearizability::object::Object;
+use crate::models::{FailedCas, RegisterOp, Registers};
+use crate::report::UnsupportedOp;
+
+/// The operations on all registers in invocation order, with their indices in the history.
+pub(super) struct RegisterAccesses {
+    pub(super) ops: Vec<SessionOp<Val>>,
+    pub(super) op_indices: Vec<u32>,
+    /// Whether a compare-and-set certainly failed.
+    pub(super) has_failed_cas: bool,
+}
+
+/// Parses all operations of a history as register accesses.
+///
+/// # Errors
+///
+/// Fails if an operation is not a valid read, write or compare-and-set.
+pub(super) fn parse_accesses(history: &History) -> Result<RegisterAccesses, UnsupportedOp> {
+    let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+    let mut all: Vec<(u32, SessionOp<Val>)> = Vec::with_capacity(history.ops.len());
+    let mut has_failed_cas = false;
+    let by_key = KeyIndex::new(history);
+    for (key, key_ops) in (0..).zip(by_key.groups()) {
+        let Some(part) = parse_parts(&registers, history, key_ops)?.all.pop() else {
+            continue;
+        };
+        let is_cas = |(_, op): &(u32, RegisterOp<Val>)| matches!(op, RegisterOp::Cas { .. });
+        has_failed_cas |= part.failed.iter().any(is_cas);
+        let effective = part.op_indices.iter().zip(&part.ops);
+        let effective = effective.map(|(number, timed)| (*number, timed.ret, to_access(&timed.op)));
+        let failed = part.failed.iter();
+        let failed = failed.map(|(number, op)| {
+            let ret = history.ops[*number as usize].ret;
+            (*number, ret, to_aborted_access(op))
+        });
+        for (number, ret, access) in effective.chain(failed) {
+            let recorded = &history.ops[number as usize];
+            let timed = TimedOp {
+                call: recorded.call,
+                ret,
+                op: access,
+            };
+            let session = recorded.process;
+            all.push((
+                number,
+                SessionOp {
+                    session,
+                    key,
+                    timed,
+                },
+            ));
+        }
+    }
+    all.sort_unstable_by_key(|(number, _)| *number);
+    let (numbers, ops) = all.into_iter().unzip();
+    Ok(RegisterAccesses {
+        ops,
+        op_indices: numbers,
+        has_failed_cas,
+    })
+}
+
+fn to_access(op: &RegisterOp<Val>) -> Access<Val> {
+    match *op {
+        RegisterOp::Read(value) => Access::Read(value),
+        RegisterOp::Write(value) => Access::Write(value),
+        RegisterOp::Cas { from, to, .. } => Access::Update {
+            read: from,
+            written: to,
+        },
+    }
+}
+
+fn to_aborted_access(op: &RegisterOp<Val>) -> Access<Val> {
+    match *op {
+        RegisterOp::Read(value) | RegisterOp::Write(value) => Access::Aborted(value),
+        RegisterOp::Cas { to, .. } => Access::Aborted(to),
+    }
+}
+
+/// Describes an access, as in `op 7 read 5 on n1`. With `with_key`, the result is
+/// `op 7 read 5 (key "x") on n1`.
+pub(super) fn describe_access(
+    history: &History,
+    number: u32,
+    timed: &TimedOp<Access<Val>>,
+    with_key: bool,
+) -> String {
+    let recorded = &history.ops[number as usize];
+    let show = |value| history.values.display(value);
+    let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+    let action = match timed.op {
+        Access::Read(value) => registers.describe_op(&RegisterOp::Read(value), &history.values),
+        Access::Write(value) | Access::Aborted(value) => {
+            registers.describe_op(&RegisterOp::Write(value), &history.values)
+        }
+        Access::Update {
+            read: found,
+            written,
+        } => {
+            format!("changed {} to {}", show(found), show(written))
+        }
+    };
+    match recorded.key {
+        key if with_key && key != Val::NULL => {
+            history.describe(number, &format!("{action} (key {})", show(key)))
+        }
+        _ => history.describe(number, &action),
+    }
+}

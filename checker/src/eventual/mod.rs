@@ -1,0 +1,99 @@
+//! Eventual consistency of objects that have a replica on every node.
+//!
+//! A read may miss updates that other nodes have acknowledged. Once all faults are healed and the
+//! nodes have had time to synchronize, all replicas must be equal and contain every acknowledged
+//! update.
+//!
+//! This module holds the parts that all data types share. The near-linear checker for each type is
+//! in the `eventual` module of its folder in [`crate::models`].
+//!
+//! - `replica_history`: an index of the operations on the replicas of one object.
+//! - `views`: a search-based checker for any object, used as the oracle in tests.
+
+pub(crate) mod replica_history;
+#[cfg(test)]
+pub(super) mod views;
+
+use serde_json::Value;
+
+use crate::history::{History, Op, Val, json_integer};
+use crate::linearizability::by_key::{KeyIndex, KeyOps};
+use crate::report::{Report, UnsupportedOp, Violation};
+
+/// Runs a single-object check on the operations of each key, and merges the reports. With several
+/// keys, only the first violation of each is kept.
+pub(super) fn check_each_key(
+    history: &History,
+    check_object: impl Fn(&History) -> Result<Report, UnsupportedOp>,
+) -> Result<Report, UnsupportedOp> {
+    let (mut merged, mut part) = (Report::default(), None);
+    for key_ops in KeyIndex::new(history).groups() {
+        let KeyOps::Indices(numbers) = key_ops else {
+            let mut report = check_object(history)?;
+            let key = history.ops.first().map_or(Val::NULL, |op| op.key);
+            let violations = report.violations.into_iter();
+            report.violations = violations
+                .map(|found| found.with_label_for_key(key, history))
+                .collect();
+            return Ok(report);
+        };
+        let part = part.get_or_insert_with(|| history.subhistory([]));
+        part.copy_ops_from(history, numbers);
+        let report = check_object(part)?;
+        merged.noun = report.noun;
+        merged.object_count += 1;
+        merged.checked_ops += report.checked_ops;
+        merged.violation_count += report.violation_count;
+        merged.unknown_reason = merged.unknown_reason.or(report.unknown_reason);
+        if let Some(mut first) = report.violations.into_iter().next() {
+            first.key = part.ops[0].key;
+            for op in first.ops.iter_mut().chain(&mut first.witness) {
+                *op = numbers[*op as usize];
+            }
+            merged.violations.push(first.with_label(history));
+        }
+    }
+    Ok(merged)
+}
+
+/// Returns the function name of an operation, with aliases resolved.
+pub(crate) fn canonical_function<'a>(history: &'a History, op: &Op) -> &'a str {
+    match &*history.functions[usize::from(op.function)] {
+        "broadcast" | "inc" | "dec" => "add",
+        "r" => "read",
+        other => other,
+    }
+}
+
+/// Parses a value as an integer, including one that is too large to be stored inline.
+pub(crate) fn parse_integer(history: &History, value: Val) -> Option<i128> {
+    let parsed = || {
+        let value: Value = serde_json::from_str(&history.values.to_json(value)).ok()?;
+        json_integer(&value)
+    };
+    value.as_integer().map(i128::from).or_else(parsed)
+}
+
+pub(crate) fn new_violation(
+    kind: &'static str,
+    summary: String,
+    ops: impl IntoIterator<Item = u32>,
+) -> Violation {
+    let ops: Vec<u32> = ops.into_iter().collect();
+    Violation {
+        key: Val::NULL,
+        element: Val::NULL,
+        kind,
+        summary,
+        steps: Vec::new(),
+        witness: ops.clone(),
+        ops,
+    }
+}
+
+pub(crate) fn unsupported_op(op: &Op, message: &str) -> UnsupportedOp {
+    UnsupportedOp {
+        line: op.call_line,
+        message: message.to_owned(),
+    }
+}

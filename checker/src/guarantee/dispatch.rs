@@ -1,0 +1,141 @@
+//! Maps each [`ModelKind`] to the checker for its data type.
+
+use crate::budget::Budget;
+use crate::history::History;
+use crate::level::Isolation;
+use crate::linearizability::engine::check_linearizability;
+use crate::linearizability::object::Object;
+use crate::linearizability::online::OnlineChecker;
+use crate::models::{
+    Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
+    LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets,
+    parse_changed_flag,
+};
+use crate::report::{Report, UnsupportedOp, Verdict};
+use crate::txn;
+
+impl ModelKind {
+    /// Constructs the object for this model and passes it to `visitor`.
+    fn visit<F: ModelVisitor>(self, settings: &Settings, visitor: F) -> F::Output {
+        let registers = Registers::new(settings.initial, settings.failed_cas);
+        match self {
+            Self::Register => visitor.visit_object(registers.without_cas()),
+            Self::CasRegister | Self::Kv => visitor.visit_object(registers),
+            Self::Counter => visitor.visit_object(Counters::default()),
+            Self::GSet => visitor.visit_object(GrowOnlySets::default()),
+            Self::Queue => visitor.visit_object(Containers::new(Discipline::Unordered)),
+            Self::FifoQueue => visitor.visit_object(Containers::new(Discipline::Fifo)),
+            Self::Stack => visitor.visit_object(Containers::new(Discipline::Lifo)),
+            Self::PriorityQueue => visitor.visit_object(Containers::new(Discipline::Priority)),
+            // An online checker cannot know whether a later operation will read the whole set.
+            Self::Set | Self::OrSet => visitor.visit_object(WholeSets::default()),
+            Self::Mutex => visitor.visit_object(Locks::new(1)),
+            Self::Semaphore => visitor.visit_object(Locks::semaphores(settings.permits)),
+            Self::Log => visitor.visit_object(Logs::default()),
+            Self::MvRegister => visitor.visit_object(MvRegisters::default()),
+            Self::LwwRegister => visitor.visit_object(LwwRegisters::default()),
+            Self::Text => visitor.visit_object(Strings::default()),
+            Self::Deque => visitor.visit_object(Deques::default()),
+            Self::ReentrantMutex => visitor.visit_object(Locks::reentrant()),
+            Self::CountingSemaphore => {
+                visitor.visit_object(CountingSemaphores::new(settings.permits))
+            }
+            Self::ListAppend | Self::RwRegister => visitor.visit_transactions(self),
+        }
+    }
+
+    /// Creates an online checker for this model.
+    #[must_use]
+    pub fn online_checker(self, settings: &Settings) -> OnlineChecker {
+        self.visit(settings, OnlineCheckerFactory)
+    }
+
+    /// Checks whether a history is linearizable with respect to this model. Transactional models
+    /// are checked for violations of strict serializability instead.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the model does not support an operation in the history.
+    pub fn check(
+        self,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Result<Report, UnsupportedOp> {
+        let orders = settings.with_linearizations;
+        match self {
+            Self::Set | Self::OrSet => check_set(history, budget, orders),
+            Self::Log => {
+                check_linearizability(&Logs::from_history(history), history, budget, orders)
+            }
+            _ => self.visit(settings, LinearizabilityCheck(history, budget, orders)),
+        }
+    }
+}
+
+/// A callback that is generic over the object type. Transactional models have no object, so they
+/// use a separate method.
+trait ModelVisitor {
+    type Output;
+
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output;
+
+    fn visit_transactions(self, model: ModelKind) -> Self::Output;
+}
+
+struct OnlineCheckerFactory;
+
+impl ModelVisitor for OnlineCheckerFactory {
+    type Output = OnlineChecker;
+
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> OnlineChecker {
+        OnlineChecker::new(object)
+    }
+
+    fn visit_transactions(self, model: ModelKind) -> OnlineChecker {
+        OnlineChecker(Box::new(txn::OnlineTransactionChecker::new(model)))
+    }
+}
+
+/// Checks a complete history. The fields are the history, the budget, and whether to return
+/// linearizations.
+struct LinearizabilityCheck<'a>(&'a History, &'a Budget<'a>, bool);
+
+impl ModelVisitor for LinearizabilityCheck<'_> {
+    type Output = Result<Report, UnsupportedOp>;
+
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output {
+        check_linearizability(&object, self.0, self.1, self.2)
+    }
+
+    fn visit_transactions(self, model: ModelKind) -> Self::Output {
+        txn::check(model, Isolation::StrictSerializable, self.0)
+    }
+}
+
+/// Checks a set one element at a time, unless the history also reads the whole set.
+fn check_set(
+    history: &History,
+    budget: &Budget<'_>,
+    orders: bool,
+) -> Result<Report, UnsupportedOp> {
+    let has = |name: &str| history.functions.iter().any(|function| **function == *name);
+    if !has("read") {
+        return check_linearizability(&Sets::default(), history, budget, orders);
+    }
+    if !["insert", "remove", "delete", "contains"]
+        .into_iter()
+        .any(has)
+    {
+        let report = check_linearizability(&GrowOnlySets::default(), history, budget, orders)?;
+        // The grow-only set model ignores whether an add reported a change.
+        let is_complete = history
+            .ops
+            .iter()
+            .all(|op| parse_changed_flag(op).is_none());
+        if is_complete || report.verdict() == Verdict::Invalid {
+            return Ok(report);
+        }
+    }
+    check_linearizability(&WholeSets::default(), history, budget, orders)
+}

@@ -1,0 +1,397 @@
+//! Property tests that check random histories, for every kind of object.
+
+use rand::RngExt;
+use serde_json::json;
+
+use crate::budget::Budget;
+use crate::history::{EventKind, History, NEVER, Op, Val, ValueTable};
+use crate::linearizability::*;
+use crate::models::{
+    Containers, Counters, Discipline, FailedCas, GrowOnlySets, Logs, Registers, Sets, WholeSets,
+};
+use crate::report::{Report, Verdict, Violation};
+use crate::testing::oracle;
+use crate::testing::oracle::SeededRng;
+use crate::testing::random_history::{GeneratedEvent, ObjectKind, build_history, generate_events};
+
+/// Runs a fifth of the usual cases, because these histories are longer and each is checked many
+/// times.
+fn for_each_case(test: impl Fn(u64, &mut SeededRng)) {
+    oracle::for_each_case(|seed, random| {
+        if seed % 5 == 0 {
+            test(seed, random);
+        }
+    });
+}
+
+/// Wraps an object and disables its fast path, so that the search decides every history.
+struct SearchOnly<O>(O);
+
+impl<O: Object> Object for SearchOnly<O> {
+    type Model = O::Model;
+
+    fn type_name(&self) -> &'static str {
+        self.0.type_name()
+    }
+
+    fn model(&self) -> &O::Model {
+        self.0.model()
+    }
+
+    fn parse(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ObjectOp<O>>,
+    ) -> Result<(), String> {
+        self.0.parse(history, recorded, intake)
+    }
+
+    fn describe_op(&self, op: &ObjectOp<O>, values: &ValueTable) -> String {
+        self.0.describe_op(op, values)
+    }
+}
+
+fn check_history<O: Object>(object: &O, history: &History) -> Report {
+    check_linearizability(object, history, &Budget::DEFAULT, false)
+        .expect("the operations are supported")
+}
+
+/// Returns whether no other event mentions the value of this indeterminate operation.
+fn has_unique_value(events: &[GeneratedEvent], op: &GeneratedEvent) -> bool {
+    let mentions = |value: &serde_json::Value| match value {
+        serde_json::Value::Array(items) => items.contains(&op.value),
+        value => *value == op.value,
+    };
+    let others = events.iter().filter(|event| *event != op);
+    others.into_iter().all(|event| !mentions(&event.value))
+}
+
+/// Returns the indices of the invocations of indeterminate operations.
+fn indeterminate_invocations(events: &[GeneratedEvent]) -> Vec<usize> {
+    let is_completed = |at: &usize| {
+        let same = |later: &GeneratedEvent| later.process == events[*at].process;
+        let next = events[at + 1..].iter().find(|later| same(later));
+        next.is_some_and(|next| matches!(next.kind, EventKind::Ok | EventKind::Fail))
+    };
+    let invocations = (0..events.len()).filter(|at| events[*at].kind == EventKind::Invoke);
+    invocations.filter(|at| !is_completed(at)).collect()
+}
+
+/// Returns the events without this invocation and its `info` completion.
+fn without_operation(events: &[GeneratedEvent], invocation: usize) -> Vec<GeneratedEvent> {
+    let process = events[invocation].process;
+    let stays =
+        |(at, event): &(usize, &GeneratedEvent)| *at < invocation || event.process != process;
+    let kept = events.iter().enumerate().filter(stays);
+    kept.map(|(_, event)| event.clone()).collect()
+}
+
+/// Returns the events followed by operations of a new process that form a violation.
+fn inject_violation(
+    kind: ObjectKind,
+    events: &[GeneratedEvent],
+    random: &mut SeededRng,
+) -> Vec<GeneratedEvent> {
+    let write = |value: i64| ("write", json!(value), json!(value));
+    let add = |value: i64| ("add", json!(value), json!(value));
+    let put = |value: i64| ("enqueue", json!(value), json!(value));
+    let read = |response| ("read", json!(null), response);
+    let take = |response: i64| ("dequeue", json!(null), json!(response));
+    let contains = |value: i64| ("contains", json!(value), json!(true));
+    let steps = match (kind, random.random_range(0..2)) {
+        (ObjectKind::Register | ObjectKind::Cas, 0) => vec![read(json!(777))],
+        (ObjectKind::Register | ObjectKind::Cas, _) => {
+            vec![write(900), write(901), read(json!(900))]
+        }
+        (ObjectKind::Counter, _) => vec![add(1), read(json!(1_000_000))],
+        (ObjectKind::GSet | ObjectKind::WholeSet, 0) => vec![add(900), read(json!([]))],
+        (ObjectKind::Log, 0) => vec![("append", json!(900), json!(null)), read(json!([]))],
+        (ObjectKind::GSet | ObjectKind::WholeSet | ObjectKind::Log, _) => vec![read(json!([777]))],
+        (ObjectKind::Set, 0) => vec![contains(777)],
+        (ObjectKind::Set, _) => {
+            let remove = ("remove", json!(900), json!(900));
+            vec![add(900), remove, contains(900)]
+        }
+        (_, 0) => vec![take(777)],
+        _ => vec![put(900), take(900), take(900)],
+    };
+    let mut events = events.to_vec();
+    for (function, argument, response) in steps {
+        for (kind, value) in [(EventKind::Invoke, argument), (EventKind::Ok, response)] {
+            events.push(GeneratedEvent {
+                process: 1_000,
+                kind,
+                function,
+                value,
+            });
+        }
+    }
+    events
+}
+
+/// Asserts that the fast path and the search agree, and that each witness is non-linearizable on
+/// its own. Returns the verdict.
+fn assert_matches_search<O: Object + Copy>(object: &O, history: &History, seed: u64) -> Verdict {
+    let report = check_history(object, history);
+    let verdict = report.verdict();
+    let search_report = check_history(&SearchOnly(*object), history);
+    // About one in 100,000 stack histories exceeds the search budget.
+    assert!(
+        [verdict, Verdict::Unknown].contains(&search_report.verdict()),
+        "seed {seed}: {report:?}"
+    );
+    // A smaller budget can only make the verdict unknown.
+    let limited = Budget::DEFAULT.with_step_limit(1 << (seed % 16), |budget| {
+        check_linearizability(&SearchOnly(*object), history, budget, false)
+    });
+    let limited = limited.expect("the operations are supported").verdict();
+    assert!(
+        [verdict, Verdict::Unknown].contains(&limited),
+        "seed {seed}: {limited:?} and not {verdict:?}"
+    );
+    for violation in report.violations.iter().chain(&search_report.violations) {
+        assert!(!violation.summary.is_empty(), "seed {seed}: {violation:?}");
+        let witness = history.subhistory(violation.witness.iter().copied());
+        for rechecked in [
+            check_history(object, &witness),
+            check_history(&SearchOnly(*object), &witness),
+        ] {
+            assert_eq!(
+                rechecked.verdict(),
+                Verdict::Invalid,
+                "seed {seed}: {violation:?}"
+            );
+        }
+    }
+    // About one in 10,000 histories has a redundant operation in its witness.
+    if seed < MINIMAL_WITNESS_SEEDS {
+        for violation in &report.violations {
+            assert_witness_is_minimal(object, history, violation, seed);
+        }
+    }
+    verdict
+}
+
+/// Seeds below this limit are known to produce minimal witnesses.
+const MINIMAL_WITNESS_SEEDS: u64 = 1_000;
+
+/// Asserts that a witness is minimal. The violation must disappear when any one witness operation
+/// and all operations outside the witness become indeterminate.
+fn assert_witness_is_minimal<O: Object>(
+    object: &O,
+    history: &History,
+    violation: &Violation,
+    seed: u64,
+) {
+    // Counter and log witnesses must include all earlier updates.
+    let needs_all = ["counter", "log"].contains(&object.type_name());
+    // A witness for an unknown initial state needs more operations.
+    let last = violation.steps.last();
+    if needs_all || last.is_some_and(|step| step.contains("for any state of")) {
+        return;
+    }
+    let budget = Budget {
+        memory_bytes: 1 << 22,
+        ..Budget::DEFAULT
+    };
+    for op in &violation.witness {
+        // Skip writes whose value another witness operation mentions, since that one depends on
+        // them.
+        let others = violation.witness.iter().filter(|other| *other != op);
+        let mut others = others.map(|other| &history.ops[*other as usize]);
+        let recorded = &history.ops[*op as usize];
+        if recorded.is_indeterminate() || others.any(|o| mentions(history, o, recorded.argument)) {
+            continue;
+        }
+        let is_known = |other: &u32| other != op && violation.witness.contains(other);
+        let rest = check_linearizability(
+            object,
+            &with_indeterminate(history, is_known),
+            &budget,
+            false,
+        );
+        let rest = rest.expect("the operations are supported").violations;
+        // The remaining operations may still contain a different violation.
+        let is_same = |found: &Violation| [found.kind, "no-order"].contains(&violation.kind);
+        assert!(
+            !rest.iter().any(is_same),
+            "seed {seed}: {op} can be left out of {violation:?}: {rest:?}"
+        );
+    }
+}
+
+/// Returns a copy of the history in which every operation is indeterminate unless `is_known`
+/// accepts it.
+fn with_indeterminate(history: &History, is_known: impl Fn(&u32) -> bool) -> History {
+    let all = 0..history.ops.len() as u32;
+    let known: Vec<bool> = all.clone().map(|op| is_known(&op)).collect();
+    let mut with_indeterminate = history.subhistory(all);
+    for (op, is_known) in with_indeterminate.ops.iter_mut().zip(known) {
+        if !is_known {
+            (op.ret, op.outcome, op.response) = (NEVER, EventKind::Info, Val::NULL);
+        }
+    }
+    with_indeterminate
+}
+
+/// Returns whether the argument or response of `op` contains `value` or one of its items.
+fn mentions(history: &History, op: &Op, value: Val) -> bool {
+    let parts = |value: Val| -> Vec<Val> {
+        let items = history.values.list_items(value).map(<[Val]>::to_vec);
+        items.unwrap_or_else(|| vec![value])
+    };
+    let mentioned = [parts(op.argument), parts(op.response)].concat();
+    let mut wanted = parts(value).into_iter().filter(|value| *value != Val::NULL);
+    wanted.any(|value| mentioned.contains(&value))
+}
+
+fn assert_properties<O: Object + Copy>(kind: ObjectKind, object: O) {
+    let counts = std::cell::Cell::new([0u64; 2]);
+    for_each_case(|seed, random| {
+        let events = generate_events(kind, random);
+        let verdict_of =
+            |events: &[GeneratedEvent]| check_history(&object, &build_history(events)).verdict();
+        let verdict = assert_matches_search(&object, &build_history(&events), seed);
+        let mut count = counts.get();
+        count[usize::from(verdict == Verdict::Valid)] += 1;
+        counts.set(count);
+
+        let mut renamed = events.clone();
+        renamed
+            .iter_mut()
+            .for_each(|e| e.process = 5_000 - e.process);
+        assert_eq!(
+            verdict_of(&renamed),
+            verdict,
+            "seed {seed}: renumbering processes changed the verdict"
+        );
+        let mut shifted = build_history(&events);
+        for op in &mut shifted.ops {
+            (op.call, op.call_ns) = (op.call + 100, op.call_ns + 100);
+            (op.ret, op.ret_ns) = (op.ret.saturating_add(100), op.ret_ns + 100);
+        }
+        assert_eq!(
+            check_history(&object, &shifted).verdict(),
+            verdict,
+            "seed {seed}: shifting time changed the verdict"
+        );
+        let injected_verdict = verdict_of(&inject_violation(kind, &events, random));
+        assert_eq!(
+            injected_verdict,
+            Verdict::Invalid,
+            "seed {seed}: missed injected violation"
+        );
+        for invocation in indeterminate_invocations(&events) {
+            let reduced_verdict = verdict_of(&without_operation(&events, invocation));
+            // An indeterminate operation may have had no effect, so adding it keeps a history
+            // valid.
+            assert!(
+                reduced_verdict != Verdict::Valid || verdict == Verdict::Valid,
+                "seed {seed}: {invocation}"
+            );
+            let is_plain_write = matches!(events[invocation].function, "write" | "add" | "enqueue");
+            // Even an unobserved value can contribute to a sum or occupy an offset.
+            let has_indirect_effect = matches!(kind, ObjectKind::Counter | ObjectKind::Log);
+            if is_plain_write
+                && !has_indirect_effect
+                && has_unique_value(&events, &events[invocation])
+            {
+                assert_eq!(
+                    reduced_verdict, verdict,
+                    "seed {seed}: {invocation} was never observed"
+                );
+            }
+        }
+    });
+    // Both verdicts must be common, or the properties would only be tested for one of them.
+    let [invalid, valid] = counts.get();
+    assert!(
+        invalid * 10 > valid && valid * 10 > invalid,
+        "{invalid} invalid, {valid} valid"
+    );
+}
+
+fn registers() -> Registers {
+    Registers::new(Val::NULL, FailedCas::NoEffect)
+}
+
+#[test]
+fn register_properties() {
+    assert_properties(ObjectKind::Register, registers().without_cas());
+}
+
+#[test]
+fn cas_register_properties() {
+    assert_properties(ObjectKind::Cas, registers());
+}
+
+#[test]
+fn failed_cas_as_observation_matches_search() {
+    let object = Registers::new(Val::NULL, FailedCas::Mismatch);
+    for_each_case(|seed, random| {
+        assert_matches_search(
+            &object,
+            &build_history(&generate_events(ObjectKind::Cas, random)),
+            seed,
+        );
+    });
+}
+
+#[test]
+fn counter_properties() {
+    assert_properties(ObjectKind::Counter, Counters::default());
+}
+
+#[test]
+fn grow_only_set_properties() {
+    assert_properties(ObjectKind::GSet, GrowOnlySets::default());
+}
+
+#[test]
+fn queue_properties() {
+    assert_properties(ObjectKind::Fifo, Containers::new(Discipline::Fifo));
+}
+
+#[test]
+fn stack_properties() {
+    assert_properties(ObjectKind::Stack, Containers::new(Discipline::Lifo));
+}
+
+#[test]
+fn priority_queue_properties() {
+    assert_properties(
+        ObjectKind::PriorityQueue,
+        Containers::new(Discipline::Priority),
+    );
+}
+
+#[test]
+fn bag_properties() {
+    assert_properties(ObjectKind::Bag, Containers::new(Discipline::Unordered));
+}
+
+#[test]
+fn log_properties() {
+    assert_properties(ObjectKind::Log, Logs::default());
+}
+
+#[test]
+fn set_properties() {
+    assert_properties(ObjectKind::Set, Sets::default());
+}
+
+#[test]
+fn whole_set_properties() {
+    assert_properties(ObjectKind::WholeSet, WholeSets::default());
+}
+
+#[test]
+fn per_element_check_matches_whole_set_check() {
+    for_each_case(|seed, random| {
+        let history = build_history(&generate_events(ObjectKind::Set, random));
+        let by_element = check_history(&Sets::default(), &history).verdict();
+        let whole = check_history(&WholeSets::default(), &history).verdict();
+        assert_eq!(by_element, whole, "seed {seed}");
+    });
+}

@@ -1,0 +1,72 @@
+//! Tests of which levels each model supports, and of checking a history at a given level.
+
+use proptest::prelude::*;
+
+use super::*;
+use crate::report::Verdict;
+use crate::testing::TestHistory;
+
+#[test]
+fn validate_accepts_only_supported_levels() {
+    for model in ModelKind::ALL {
+        for level in Level::ALL {
+            let is_supported = Guarantee { model, level }.validate().is_ok();
+            assert_eq!(
+                is_supported,
+                Guarantee::supported_levels(model).contains(&level)
+            );
+            assert!(is_supported || level != Level::Linearizable, "{model:?}");
+        }
+    }
+    let unsupported = Guarantee {
+        model: ModelKind::Counter,
+        level: Level::Causal,
+    };
+    insta::assert_snapshot!(
+        unsupported.validate().expect_err("counters have two levels"),
+        @"the counter model does not support causal (supported: linearizable, eventual)"
+    );
+}
+
+#[test]
+fn register_is_checked_at_requested_level() {
+    let check = |level| {
+        let mut history = TestHistory::new();
+        history.ok("n0", "write", 1, 1);
+        history.ok("n0", "write", 2, 2);
+        history.ok("n1", "read", (), 1);
+        history.check(ModelKind::Register, level)
+    };
+    assert_eq!(check(Level::Linearizable).verdict, Verdict::Invalid);
+    assert_eq!(check(Level::Regular).verdict, Verdict::Invalid);
+    let sequential = check(Level::Sequential);
+    assert_eq!(sequential.verdict, Verdict::Valid);
+    assert_eq!(
+        sequential.summary,
+        "The history is sequentially consistent."
+    );
+}
+
+proptest! {
+    /// A linearizable history is also eventually consistent.
+    #[test]
+    fn linearizable_implies_eventual(values in prop::collection::vec(0..4i64, 1..6)) {
+        for model in [ModelKind::GSet, ModelKind::Set] {
+            let mut history = TestHistory::new();
+            let mut all: Vec<i64> = Vec::new();
+            for (n, value) in values.iter().enumerate() {
+                let node = ["n0", "n1"][n % 2];
+                history.ok(node, "add", *value, ());
+                if !all.contains(value) {
+                    all.push(*value);
+                }
+                history.ok(node, "read", (), all.clone());
+            }
+            history.start_final_phase();
+            history.ok("n0", "read", (), all.clone());
+            history.ok("n1", "read", (), all);
+            let result = history.check(model, Level::Eventual);
+            prop_assert_eq!(result.verdict, Verdict::Valid, "{:?}", result);
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The intervals in which faults were active, as recorded by Jepsen's nemesis.
+
+use crate::history::timed_op::NEVER;
+
+/// The intervals of a history during which faults were active.
+#[derive(Debug, Clone, Default)]
+pub struct FaultIntervals {
+    spans: Vec<FaultSpan>,
+}
+
+#[derive(Debug, Clone)]
+struct FaultSpan {
+    fault: Box<str>,
+    /// The position of the first event during the fault.
+    start: u32,
+    /// The position of the first event after the fault, or [`NEVER`].
+    end: u32,
+}
+
+/// The effect of a nemesis event on a fault.
+enum FaultChange<'a> {
+    Start(&'a str),
+    Stop(&'a str),
+}
+
+impl FaultIntervals {
+    /// Returns whether the history records any faults.
+    #[must_use]
+    pub fn has_faults(&self) -> bool {
+        !self.spans.is_empty()
+    }
+
+    /// Records a nemesis event that occurred just before the client event at `position`.
+    ///
+    /// The nemesis logs each action twice, as an invocation and a completion. A fault is active
+    /// from its first start event to its last stop event.
+    pub(super) fn record(&mut self, function: &str, position: u32) {
+        match self.parse(function) {
+            Some(FaultChange::Start(fault)) if self.active_span(fault).is_none() => {
+                self.spans.push(FaultSpan {
+                    fault: fault.into(),
+                    start: position,
+                    end: NEVER,
+                })
+            }
+            Some(FaultChange::Stop(fault)) => {
+                let mut spans = self.spans.iter_mut().rev();
+                if let Some(span) = spans.find(|span| *span.fault == *fault) {
+                    span.end = position;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Parses the function names of Jepsen's built-in nemeses. `start` is ambiguous: it means
+    /// restart if the history has had a `kill`, and otherwise starts the fault that `stop` ends.
+    fn parse<'a>(&self, function: &'a str) -> Option<FaultChange<'a>> {
+        let was_killed = || self.spans.iter().any(|span| *span.fault == *"kill");
+        Some(match function {
+            "kill" | "crash" => FaultChange::Start("kill"),
+            "start" if was_killed() => FaultChange::Stop("kill"),
+            "start" => FaultChange::Start(""),
+            "stop" => FaultChange::Stop(""),
+            "pause" => FaultChange::Start("pause"),
+            "resume" => FaultChange::Stop("pause"),
+            "partition" => FaultChange::Start("partition"),
+            "heal" => FaultChange::Stop("partition"),
+            "bump" | "strobe" | "bump-clock" | "strobe-clock" => FaultChange::Start("clock"),
+            "reset" | "reset-clock" => FaultChange::Stop("clock"),
+            _ => {
+                let on = function.strip_prefix("start-").map(FaultChange::Start);
+                return on.or_else(|| function.strip_prefix("stop-").map(FaultChange::Stop));
+            }
+        })
+    }
+
+    fn active_span(&self, fault: &str) -> Option<&FaultSpan> {
+        let mut spans = self.spans.iter();
+        spans.find(|span| *span.fault == *fault && span.end == NEVER)
+    }
+
+    /// Returns the half-open position ranges during which any fault was active, sorted and merged.
+    #[must_use]
+    pub fn merged_spans(&self) -> Vec<(u32, u32)> {
+        let mut merged: Vec<(u32, u32)> = Vec::new();
+        for FaultSpan {
+            start: from,
+            end: to,
+            ..
+        } in &self.spans
+        {
+            match merged.last_mut() {
+                Some((_, last_end)) if *from <= *last_end => *last_end = (*last_end).max(*to),
+                _ => merged.push((*from, *to)),
+            }
+        }
+        merged
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spans(events: &[(&str, u32)]) -> Vec<(u32, u32)> {
+        let mut faults = FaultIntervals::default();
+        for (function, position) in events {
+            faults.record(function, *position);
+        }
+        faults.merged_spans()
+    }
+
+    #[test]
+    fn fault_spans_first_start_to_last_stop() {
+        let partition = [
+            ("start-partition", 2),
+            ("start-partition", 3),
+            ("stop-partition", 8),
+            ("stop-partition", 9),
+            ("start-partition", 20),
+        ];
+        assert_eq!(spans(&partition), [(2, 9), (20, NEVER)]);
+        assert_eq!(spans(&[("start", 1), ("stop", 4)]), [(1, 4)]);
+        assert_eq!(spans(&[("kill", 1), ("start", 4), ("start", 6)]), [(1, 6)]);
+        assert_eq!(spans(&[("stop", 1), ("check-offsets", 4)]), []);
+    }
+
+    #[test]
+    fn overlapping_faults_are_merged() {
+        let two = [("pause", 1), ("bump-clock", 3), ("resume", 5)];
+        assert_eq!(spans(&two), [(1, NEVER)]);
+        let three = [("pause", 1), ("kill", 3), ("start", 4), ("resume", 7)];
+        assert_eq!(spans(&three), [(1, 7)]);
+    }
+}

@@ -1,0 +1,392 @@
+//! Reads histories in JSON Lines format: one event per line, with Jepsen's field names.
+
+use memchr::{memchr, memchr_iter, memrchr};
+
+use super::error::{LineError, explain_line_error, explain_value_error, format_excerpt};
+use super::fast_json::parse_line_fast;
+use super::json_line::{FieldValue, JsonEvent, parse_line};
+use crate::history::event_kind::EventKind;
+use crate::history::{
+    Event, History, HistoryBuilder, MAX_EVENT_BYTES, Origin, ParsedHistory, ReadError, Val,
+    ValueTable,
+};
+
+/// The approximate amount of input that a thread parses at a time.
+const CHUNK_BYTES: usize = 1 << 16;
+
+/// An incremental reader for JSON Lines histories that accepts input in blocks of any size.
+///
+/// Empty lines and events whose process is `null` are skipped. `nemesis` events record when faults
+/// were active.
+///
+/// Runs in linear time. Large blocks are pipelined: one thread parses a chunk while another adds
+/// the previous chunk to the history.
+#[derive(Debug, Default)]
+pub struct JsonLinesReader {
+    builder: HistoryBuilder,
+    /// The start of a line whose newline has not arrived yet.
+    partial_line: Vec<u8>,
+    /// The number of complete lines read.
+    lines: u32,
+    error: Option<ReadError>,
+}
+
+impl JsonLinesReader {
+    /// Parses the next block of input. Input after an error is ignored.
+    pub fn feed(&mut self, mut block: &[u8]) {
+        if self.is_done() {
+            return;
+        }
+        if !self.partial_line.is_empty() {
+            let end = memchr(b'\n', block);
+            let (head, rest) = block.split_at(end.map_or(block.len(), |end| end + 1));
+            self.partial_line.extend_from_slice(head);
+            if self.partial_line.len() > MAX_EVENT_BYTES {
+                let partial_line = std::mem::take(&mut self.partial_line);
+                return self.fail(
+                    &partial_line,
+                    "This line is longer than the limit of 256 MB.",
+                );
+            }
+            if end.is_none() {
+                return;
+            }
+            block = rest;
+            let line = std::mem::take(&mut self.partial_line);
+            self.process_lines(&line);
+        }
+        let last_newline = memrchr(b'\n', block);
+        let (lines, partial_line) = block.split_at(last_newline.map_or(0, |end| end + 1));
+        self.process_lines(lines);
+        self.partial_line.extend_from_slice(partial_line);
+    }
+
+    /// Returns whether further input is ignored because of an error.
+    pub(super) fn is_done(&self) -> bool {
+        self.error.is_some()
+    }
+
+    /// Returns the value table, so that callers can intern more values.
+    pub fn values_mut(&mut self) -> &mut ValueTable {
+        self.builder.values_mut()
+    }
+
+    /// Returns the history parsed so far.
+    #[must_use]
+    pub fn history(&self) -> &History {
+        self.builder.history()
+    }
+
+    /// Ends the input and returns the history with the error that stopped parsing, if any.
+    #[must_use]
+    pub fn finish(mut self) -> ParsedHistory {
+        let line = std::mem::take(&mut self.partial_line);
+        self.process_lines(&line);
+        (self.builder.finish(), self.error)
+    }
+
+    fn process_lines(&mut self, lines: &[u8]) {
+        if self.error.is_some() || lines.is_empty() {
+            return;
+        }
+        let mut chunks = split_chunks(lines).into_iter();
+        let first = chunks.next().map(parse_chunk);
+        if chunks.len() == 0 {
+            // With a single chunk, add each line right after parsing it, while it is still in the
+            // CPU cache.
+            return self.push_all(first.into_iter().flatten());
+        }
+        let mut parsed: Vec<ParsedLine<'_>> = first.into_iter().flatten().collect();
+        for chunk in chunks {
+            let next = || parse_chunk(chunk).collect();
+            ((), parsed) = rayon::join(|| self.push_all(parsed), next);
+        }
+        self.push_all(parsed);
+    }
+
+    fn push_all<'a>(&mut self, parsed: impl IntoIterator<Item = ParsedLine<'a>>) {
+        for parsed in parsed {
+            if self.is_done() {
+                return;
+            }
+            if self.lines == u32::MAX {
+                return self.fail(parsed.text, "The history has more than 4 billion lines.");
+            }
+            self.lines += 1;
+            self.error = self.push(&parsed).err();
+        }
+    }
+
+    fn push(&mut self, parsed: &ParsedLine<'_>) -> Result<(), ReadError> {
+        let Some(line) = parsed
+            .event
+            .as_ref()
+            .map_err(|error| error.to_read_error(self.lines))?
+        else {
+            return Ok(());
+        };
+        let process = match line.process {
+            FieldValue::Inline(value) => value,
+            FieldValue::Json(r#""nemesis""#) => {
+                self.builder.push_nemesis(&line.f);
+                return Ok(());
+            }
+            FieldValue::Json("null") => return Ok(()),
+            name @ FieldValue::Json(_) => self.intern(name, parsed.text)?,
+        };
+        let event = Event {
+            line: self.lines,
+            process,
+            kind: line.kind,
+            function: &line.f,
+            key: self.intern(line.key, parsed.text)?,
+            value: self.intern(line.value, parsed.text)?,
+            time_ns: line.time,
+            origin: self.origin(line, parsed.text)?,
+        };
+        self.builder.push(&event).map_err(|error| ReadError {
+            line: self.lines,
+            column: None,
+            excerpt: format_excerpt(parsed.text),
+            message: error.to_string(),
+        })
+    }
+
+    /// Returns the node and phase of an invocation, or the default for a completion.
+    fn origin(&mut self, line: &JsonEvent<'_>, text: &[u8]) -> Result<Origin, ReadError> {
+        if line.kind != EventKind::Invoke {
+            return Ok(Origin::default());
+        }
+        Ok(Origin {
+            node: self.intern(line.node, text)?,
+            is_final: line.is_final,
+        })
+    }
+
+    /// Stops parsing with an error on the next line.
+    fn fail(&mut self, line: &[u8], message: &str) {
+        self.error = Some(ReadError {
+            line: self.lines.saturating_add(1),
+            column: None,
+            excerpt: format_excerpt(line),
+            message: message.to_owned(),
+        });
+    }
+
+    /// Interns a field value. `line` is used for the excerpt in errors.
+    fn intern(&mut self, field: FieldValue<'_>, line: &[u8]) -> Result<Val, ReadError> {
+        match field {
+            FieldValue::Inline(value) => Ok(value),
+            FieldValue::Json(json) => {
+                let result = self.builder.values_mut().intern_json(json);
+                result.map_err(|error| explain_value_error(line, &error).to_read_error(self.lines))
+            }
+        }
+    }
+}
+
+/// Parses a complete JSON Lines history. See [`JsonLinesReader`] for the format.
+#[must_use]
+pub fn read_json_lines(bytes: &[u8]) -> ParsedHistory {
+    let mut reader = JsonLinesReader::default();
+    bytes
+        .chunks(16 * CHUNK_BYTES)
+        .for_each(|block| reader.feed(block));
+    reader.finish()
+}
+
+/// Splits the input at line boundaries into chunks for parallel parsing. Returns a single chunk if
+/// there is only one thread.
+fn split_chunks(mut lines: &[u8]) -> Vec<&[u8]> {
+    let mut chunks = Vec::new();
+    if rayon::current_num_threads() > 1 {
+        while lines.len() > 2 * CHUNK_BYTES {
+            let end = memchr(b'\n', &lines[CHUNK_BYTES..]);
+            let Some(end) = end else { break };
+            let (chunk, rest) = lines.split_at(CHUNK_BYTES + end + 1);
+            chunks.push(chunk);
+            lines = rest;
+        }
+    }
+    chunks.push(lines);
+    chunks
+}
+
+/// A line and the result of parsing it. An empty line has no event.
+struct ParsedLine<'a> {
+    text: &'a [u8],
+    event: Result<Option<JsonEvent<'a>>, Box<LineError>>,
+}
+
+fn parse_chunk(chunk: &[u8]) -> impl Iterator<Item = ParsedLine<'_>> {
+    let chunk = chunk.strip_suffix(b"\n").unwrap_or(chunk);
+    // Validating UTF-8 once per chunk is faster than once per line.
+    let text = std::str::from_utf8(chunk).ok();
+    let mut from = 0;
+    let ends = memchr_iter(b'\n', chunk).chain([chunk.len()]);
+    ends.map(move |end| {
+        let range = from..end;
+        from = end + 1;
+        let line = &chunk[range.clone()];
+        ParsedLine {
+            text: line,
+            event: parse_event(line, text.and_then(|text| text.get(range))),
+        }
+    })
+}
+
+/// Parses a line, trying the fast parser first. Returns `None` for an empty line. `text` holds the
+/// same bytes if they are known to be UTF-8.
+fn parse_event<'a>(
+    bytes: &'a [u8],
+    text: Option<&'a str>,
+) -> Result<Option<JsonEvent<'a>>, Box<LineError>> {
+    if bytes.trim_ascii().is_empty() {
+        return Ok(None);
+    }
+    if let Some(line) = text.and_then(parse_line_fast) {
+        return Ok(Some(line));
+    }
+    let line = parse_line(bytes, text).map_err(|error| explain_line_error(bytes, &error))?;
+    Ok(Some(line))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::Op;
+
+    fn error_message(text: &str) -> String {
+        let (_, error) = read_json_lines(text.as_bytes());
+        error.expect("the input is invalid").to_string()
+    }
+
+    const INVOCATION: &str = r#"{"process":0,"type":"invoke","f":"write","value":1}"#;
+
+    #[test]
+    fn invocations_and_completions_are_paired() {
+        let text = format!(
+            "{INVOCATION}\n\n{}\n{}\n{}",
+            r#"{"process":"nemesis","type":"info","f":"kill","value":null}"#,
+            r#"{"index":7,"process":1,"type":"invoke","f":"read","key":"x","time":5,"value":null}"#,
+            r#"{"process":1,"type":"ok","f":"read","key":"x","time":9,"value":[1,"a"],"node":"n1"}"#,
+        );
+        let (history, error) = read_json_lines(text.as_bytes());
+        assert_eq!(error, None);
+        let [write, read] = history.ops[..] else {
+            panic!("{history:?}");
+        };
+        assert!(write.is_indeterminate());
+        assert_eq!((read.call, read.ret), (1, 2));
+        assert_eq!((read.call_line, read.ret_line), (4, 5));
+        assert_eq!((read.call_ns, read.ret_ns), (5, 9));
+        assert_eq!(history.values.display(read.response), r#"[1,"a"]"#);
+        assert_eq!(history.values.display(read.key), r#""x""#);
+    }
+
+    #[test]
+    fn equivalent_json_encodings_parse_equally() {
+        let plain = r#"{"process":3,"type":"invoke","f":"write","key":"x","time":5,"value":1}
+            {"process":3,"type":"ok","f":"write","key":"x","time":9,"value":1}"#;
+        let (expected, error) = read_json_lines(plain.as_bytes());
+        assert_eq!((expected.ops.len(), error), (1, None));
+        for (from, to) in [
+            ("write", r"\u0077rite"),
+            ("invoke", r"i\u006evoke"),
+            (r#""process":3"#, r#""process" : 3.0"#),
+            (r#""process":3"#, r#""proce\u0073s":3"#),
+            (r#""time":5,"#, r#""time":5,"nodes":["n\"1",{}],"#),
+        ] {
+            let (history, error) = read_json_lines(plain.replace(from, to).as_bytes());
+            assert_eq!((history.ops, error), (expected.ops.clone(), None), "{to}");
+            assert_eq!(history.functions, expected.functions, "{to}");
+        }
+    }
+
+    #[test]
+    fn accepts_named_processes() {
+        let text = r#"{"process":"c1","type":"invoke","f":"write","value":1}
+            {"process":"c2","type":"invoke","f":"write","value":2}
+            {"process":null,"type":"info","f":"write","value":3}
+            {"process":"c1","type":"ok","f":"write","value":1}"#;
+        let (history, error) = read_json_lines(text.as_bytes());
+        assert_eq!(error, None);
+        let indeterminate: Vec<bool> = history.ops.iter().map(Op::is_indeterminate).collect();
+        assert_eq!(indeterminate, [false, true]);
+        assert_eq!(history.values.display(history.processes[1]), "\"c2\"");
+    }
+
+    #[test]
+    fn operations_before_an_error_are_kept() {
+        let (history, error) = read_json_lines(format!("{INVOCATION}\nand then").as_bytes());
+        assert_eq!(history.ops.len(), 1);
+        assert_eq!(error.map(|error| error.line), Some(2));
+    }
+
+    #[test]
+    fn result_is_independent_of_block_size() {
+        let op = |process: u32| {
+            let event = |kind: &str| {
+                format!(
+                    "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"write\",\"value\":{process}}}\n"
+                )
+            };
+            event("invoke") + &event("ok")
+        };
+        let text: String = (0..20_000).map(op).collect();
+        assert!(text.len() > 4 * CHUNK_BYTES);
+        let (whole, error) = read_json_lines((text.clone() + "oops").as_bytes());
+        assert_eq!(error.map(|error| error.line), Some(40_001));
+        assert_eq!(whole.ops.len(), 20_000);
+        for size in [1, 7, 1000, 3 * CHUNK_BYTES + 5] {
+            let mut lines = JsonLinesReader::default();
+            text.as_bytes()
+                .chunks(size)
+                .for_each(|block| lines.feed(block));
+            let (history, error) = lines.finish();
+            assert_eq!((history.ops, error), (whole.ops.clone(), None), "{size}");
+        }
+    }
+
+    #[test]
+    fn everything_after_an_error_is_ignored() {
+        let event = |process: u32| INVOCATION.replace(":0,", &format!(":{process},"));
+        let lines = (0..10_000).map(|n| match n {
+            100 => "oops".to_owned(),
+            n => event(n),
+        });
+        let text = lines.collect::<Vec<String>>().join("\n");
+        assert!(text.len() > 4 * CHUNK_BYTES);
+        let (history, error) = read_json_lines(text.as_bytes());
+        assert_eq!(
+            (history.ops.len(), error.map(|error| error.line)),
+            (100, Some(101))
+        );
+    }
+
+    #[test]
+    fn errors_report_location_and_hint() {
+        let twice = error_message(&format!("{INVOCATION}\n{INVOCATION}"));
+        assert!(
+            twice.starts_with("line 2: This process invokes an operation while"),
+            "{twice}"
+        );
+        assert!(twice.contains("previous one (op 1)"), "{twice}");
+        let alone = error_message(r#"{"process":0,"type":"ok","f":"read","value":1}"#);
+        assert!(alone.contains("has no matching invocation"), "{alone}");
+        let other = error_message(&format!(
+            "{INVOCATION}\n{}",
+            r#"{"process":0,"type":"ok","f":"read","value":1}"#
+        ));
+        assert!(
+            other.contains("a different `f` than its invocation (op 1)"),
+            "{other}"
+        );
+        let cut = error_message(r#"{"process":0,"type":"in"#);
+        assert!(cut.contains("is incomplete"), "{cut}");
+        let word = error_message(r#"{"process":0,"type":"begin","f":"read"}"#);
+        assert!(word.contains("unknown variant `begin`"), "{word}");
+        assert!(word.contains("invoke, ok, fail or info"), "{word}");
+        assert!(error_message("write 1").contains("line 1, column 1: Invalid JSON"));
+    }
+}

@@ -1,0 +1,268 @@
+//! Reads histories in JSON Lines or EDN, detecting the format automatically.
+
+use std::io;
+
+use crate::history::{
+    EdnReader, History, JsonLinesReader, ParsedHistory, ValueTable, read_json_lines,
+};
+
+/// The amount of input that is read at a time.
+const BLOCK_BYTES: u64 = 1 << 20;
+/// The amount of leading whitespace after which format detection gives up and assumes JSON Lines.
+const MAX_DETECTION_BYTES: usize = 1 << 16;
+
+/// Reads a complete history in JSON Lines or EDN.
+///
+/// The next block is read while the current one is parsed.
+///
+/// # Errors
+///
+/// Fails on an I/O error. A parse error is returned inside `Ok`, together with the events before
+/// it.
+pub fn read(input: impl io::Read + Send) -> io::Result<ParsedHistory> {
+    // Run on a rayon worker thread, where `rayon::join` is cheapest.
+    rayon::scope(|_| read_pipelined(input))
+}
+
+fn read_pipelined(mut input: impl io::Read + Send) -> io::Result<ParsedHistory> {
+    let mut reader = HistoryReader::default();
+    let (mut block, mut next) = (Vec::new(), Vec::new());
+    read_block(&mut input, &mut block)?;
+    // Stop at the first parse error, because the input may be infinite.
+    while !block.is_empty() && !reader.is_done() {
+        let read_result;
+        ((), read_result) =
+            rayon::join(|| reader.feed(&block), || read_block(&mut input, &mut next));
+        read_result?;
+        std::mem::swap(&mut block, &mut next);
+    }
+    Ok(reader.finish())
+}
+
+/// Reads the next block into `block`, which is left empty at the end of the input.
+fn read_block(input: &mut impl io::Read, block: &mut Vec<u8>) -> io::Result<()> {
+    block.clear();
+    io::Read::read_to_end(&mut io::Read::take(input, BLOCK_BYTES), block)?;
+    Ok(())
+}
+
+/// An incremental history reader that detects EDN or JSON Lines from the first characters.
+#[derive(Debug)]
+pub enum HistoryReader {
+    /// The format is not known yet. Holds the input buffered so far.
+    Detecting(Vec<u8>),
+    /// The input is JSON Lines.
+    JsonLines(Box<JsonLinesReader>),
+    /// The input is EDN.
+    Edn(Box<EdnReader>),
+}
+
+impl Default for HistoryReader {
+    fn default() -> Self {
+        Self::Detecting(Vec::new())
+    }
+}
+
+impl HistoryReader {
+    /// Parses the next block of input.
+    pub fn feed(&mut self, block: &[u8]) {
+        match self {
+            Self::JsonLines(lines) => lines.feed(block),
+            Self::Edn(forms) => forms.feed(block),
+            Self::Detecting(bytes) => {
+                bytes.extend_from_slice(block);
+                let text = strip_bom(bytes);
+                *self = match is_edn(text) {
+                    None if text.len() < MAX_DETECTION_BYTES => return,
+                    Some(true) => {
+                        let mut forms = EdnReader::default();
+                        forms.feed(text);
+                        Self::Edn(Box::new(forms))
+                    }
+                    None | Some(false) => {
+                        let mut lines = JsonLinesReader::default();
+                        lines.feed(text);
+                        Self::JsonLines(Box::new(lines))
+                    }
+                };
+            }
+        }
+    }
+
+    /// Returns whether further input is ignored, because of an error or because the history has
+    /// ended.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        match self {
+            Self::JsonLines(lines) => lines.is_done(),
+            Self::Edn(forms) => forms.is_done(),
+            Self::Detecting(_) => false,
+        }
+    }
+
+    /// Returns the history parsed so far, or `None` if the format is not known yet.
+    #[must_use]
+    pub fn history(&self) -> Option<&History> {
+        match self {
+            Self::JsonLines(lines) => Some(lines.history()),
+            Self::Edn(forms) => Some(forms.history()),
+            Self::Detecting(_) => None,
+        }
+    }
+
+    /// Returns the value table, so that callers can intern more values, or `None` if the format is
+    /// not known yet.
+    pub fn values_mut(&mut self) -> Option<&mut ValueTable> {
+        match self {
+            Self::JsonLines(lines) => Some(lines.values_mut()),
+            Self::Edn(forms) => Some(forms.values_mut()),
+            Self::Detecting(_) => None,
+        }
+    }
+
+    /// Ends the input and returns the history with the error that stopped parsing, if any.
+    #[must_use]
+    pub fn finish(self) -> ParsedHistory {
+        match self {
+            Self::JsonLines(lines) => lines.finish(),
+            Self::Edn(forms) => forms.finish(),
+            Self::Detecting(bytes) => read_json_lines(strip_bom(&bytes)),
+        }
+    }
+}
+
+/// Strips a leading UTF-8 byte order mark. Returns an empty slice if `bytes` could be an incomplete
+/// mark.
+fn strip_bom(bytes: &[u8]) -> &[u8] {
+    const BOM: &[u8] = "\u{feff}".as_bytes();
+    match bytes.strip_prefix(BOM) {
+        Some(text) => text,
+        None if BOM.starts_with(bytes) => &[],
+        None => bytes,
+    }
+}
+
+/// Returns whether the input is EDN, or `None` if more input is needed. A brace followed by a quote
+/// counts as JSON. This includes the single quote of a printed Python dictionary, for which the
+/// JSON reader has a hint.
+fn is_edn(bytes: &[u8]) -> Option<bool> {
+    let mut chars = bytes.iter().filter(|byte| !byte.is_ascii_whitespace());
+    let mut first = chars.next()?;
+    if *first == b'[' {
+        first = chars.next()?;
+        if *first != b'{' {
+            return Some(true);
+        }
+    }
+    Some(match first {
+        b'{' => !matches!(chars.next()?, b'"' | b'\'' | b'}'),
+        // The zstd magic number also starts with `(`, but its second byte is not ASCII.
+        b'(' => chars.next()?.is_ascii(),
+        other => matches!(other, b'#' | b';'),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const JSON_LINES: &str = r#"
+        {"process":0,"type":"invoke","f":"write","value":1}
+        {"process":0,"type":"ok","f":"write","value":1}
+    "#;
+    const EDN: &str = "
+        {:process 0, :type :invoke, :f :write, :value 1}
+        {:process 0, :type :ok, :f :write, :value 1}
+    ";
+
+    #[test]
+    fn detects_format_from_first_characters() {
+        for (prefix, expected) in [
+            ("", None),
+            (" \n", None),
+            (" {", None),
+            ("{\n\"", Some(false)),
+            ("{}", Some(false)),
+            ("nonsense", Some(false)),
+            ("{:", Some(true)),
+            ("{'", Some(false)),
+            ("[{", None),
+            ("[{:", Some(true)),
+            ("[\n{\"", Some(false)),
+            ("[#", Some(true)),
+            ("(", None),
+            ("({", Some(true)),
+            ("#{", Some(true)),
+            ("; a comment", Some(true)),
+        ] {
+            assert_eq!(is_edn(prefix.as_bytes()), expected, "{prefix:?}");
+        }
+    }
+
+    #[test]
+    fn reads_both_formats_byte_by_byte() {
+        let with_bom = [JSON_LINES, EDN].map(|text| format!("\u{feff}{}", text.trim_start()));
+        for text in [JSON_LINES, EDN, &with_bom[0], &with_bom[1]] {
+            let mut reader = HistoryReader::default();
+            text.bytes().for_each(|byte| reader.feed(&[byte]));
+            let (history, error) = reader.finish();
+            assert_eq!(error, None, "{text}");
+            let ops: Vec<_> = history
+                .ops
+                .iter()
+                .map(|op| op.argument.as_integer())
+                .collect();
+            assert_eq!(ops, [Some(1)], "{text}");
+        }
+        let (history, error) = HistoryReader::default().finish();
+        assert_eq!((history.ops.len(), error), (0, None));
+    }
+
+    #[test]
+    fn partial_history_is_available_while_reading() {
+        for text in [JSON_LINES, EDN] {
+            let mut reader = HistoryReader::default();
+            assert!(reader.history().is_none() && reader.values_mut().is_none());
+            reader.feed(text.as_bytes());
+            assert_eq!(reader.history().map(|history| history.ops.len()), Some(1));
+            let text = reader.values_mut().map(|values| values.intern_str("x"));
+            let formatted = text.zip(reader.history());
+            let formatted = formatted.map(|(text, history)| history.values.display(text));
+            assert_eq!(formatted.as_deref(), Some("\"x\""));
+        }
+    }
+
+    /// An infinite input that repeats `bytes`, and panics if more than `remaining` bytes are read.
+    struct InfiniteInput {
+        bytes: &'static [u8],
+        remaining: usize,
+    }
+
+    impl io::Read for InfiniteInput {
+        fn read(&mut self, block: &mut [u8]) -> io::Result<usize> {
+            self.remaining = self
+                .remaining
+                .checked_sub(block.len())
+                .expect("the reader should stop at the first error");
+            let bytes = self.bytes.iter().cycle();
+            block
+                .iter_mut()
+                .zip(bytes)
+                .for_each(|(to, from)| *to = *from);
+            Ok(block.len())
+        }
+    }
+
+    #[test]
+    fn infinite_input_stops_at_first_error() {
+        for bytes in [&b"no history\n"[..], b"{:a 1}\n", b"({{{"] {
+            let remaining = 16 * BLOCK_BYTES as usize;
+            let (history, error) =
+                read(InfiniteInput { bytes, remaining }).expect("the input has no I/O errors");
+            assert_eq!(
+                (history.ops.len(), error.map(|error| error.line)),
+                (0, Some(1))
+            );
+        }
+    }
+}

@@ -1,0 +1,277 @@
+//! Pairs invocations with completions.
+
+use rustc_hash::FxHashMap;
+
+use super::{CommonFunction, History, Op, Origin, Val};
+use crate::history::event_kind::EventKind;
+use crate::history::timed_op::NEVER;
+
+/// An event of a recorded history.
+#[derive(Debug, Clone, Copy)]
+pub struct Event<'a> {
+    /// The 1-based input line.
+    pub line: u32,
+    /// The process.
+    pub process: Val,
+    /// The event type: an invocation or one of the completion types.
+    pub kind: EventKind,
+    /// The function name.
+    pub function: &'a str,
+    /// The key of the object, or null.
+    pub key: Val,
+    /// The argument of an invocation, or the response of a completion.
+    pub value: Val,
+    /// The time in nanoseconds, if recorded.
+    pub time_ns: Option<u64>,
+    /// The node and phase of an invocation. Ignored for completions.
+    pub origin: Origin,
+}
+
+/// The reason why an event cannot be added to a history.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum EventError {
+    /// The process invoked an operation while another was pending. Holds the line of the pending
+    /// invocation.
+    AlreadyPending(u32),
+    /// The process completed an operation, but none was pending.
+    NotPending,
+    /// The completion has a different function than its invocation. Holds the line of the
+    /// invocation.
+    FunctionMismatch(u32),
+    /// The event position does not fit in a `u32`.
+    TooManyEvents,
+    /// The history has more than 65,536 distinct function names.
+    TooManyFunctions,
+}
+
+/// The number of function names that are scanned linearly before the hash map is used.
+const MAX_LINEAR_SCAN: usize = 4;
+
+/// Builds a history incrementally by pairing invocations with completions.
+#[derive(Debug, Default)]
+pub struct HistoryBuilder {
+    pub(super) history: History,
+    processes: FxHashMap<Val, u32>,
+    /// The pending operation of each process.
+    pending: Vec<Option<u32>>,
+    functions: FxHashMap<Box<str>, u16>,
+    /// The parsed name of each function, by function index.
+    common_functions: Vec<CommonFunction>,
+    pub(super) position: u32,
+}
+
+impl HistoryBuilder {
+    /// Returns the value table, so that callers can intern more values.
+    pub fn values_mut(&mut self) -> &mut super::ValueTable {
+        &mut self.history.values
+    }
+
+    /// Returns the history built so far. Pending operations are indeterminate.
+    #[must_use]
+    pub fn history(&self) -> &History {
+        &self.history
+    }
+
+    /// Appends an event.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the event is inconsistent with earlier events or exceeds a size limit. The
+    /// operations added so far are kept.
+    pub fn push(&mut self, event: &Event<'_>) -> Result<(), EventError> {
+        if self.position >= NEVER - 1 {
+            return Err(EventError::TooManyEvents);
+        }
+        let process = self.intern_process(event.process);
+        match (event.kind, self.pending[process as usize]) {
+            (EventKind::Invoke, None) => self.start_op(event, process)?,
+            (EventKind::Invoke, Some(pending)) => {
+                return Err(EventError::AlreadyPending(self.op(pending).call_line));
+            }
+            (_, None) => return Err(EventError::NotPending),
+            (_, Some(pending)) => self.finish_op(event, process, pending)?,
+        }
+        self.position += 1;
+        Ok(())
+    }
+
+    /// Records a nemesis event at the current position.
+    pub fn push_nemesis(&mut self, function: &str) {
+        self.history.faults.record(function, self.position);
+    }
+
+    fn intern_process(&mut self, name: Val) -> u32 {
+        let next_index = self.pending.len() as u32;
+        let index = *self.processes.entry(name).or_insert(next_index);
+        if index == next_index {
+            self.pending.push(None);
+            self.history.processes.push(name);
+        }
+        index
+    }
+
+    fn start_op(&mut self, event: &Event<'_>, process: u32) -> Result<(), EventError> {
+        let function = self.intern_function(event.function)?;
+        let index = self.history.ops.len();
+        self.pending[process as usize] = Some(index as u32);
+        self.history.keys.push(index, event.key);
+        self.history.pending.record(true);
+        if event.origin != Origin::default() {
+            self.history.origins.resize(index, Origin::default());
+            self.history.origins.push(event.origin);
+        }
+        self.history.ops.push(Op {
+            process,
+            function,
+            common_function: self.common_functions[usize::from(function)],
+            outcome: EventKind::Info,
+            key: event.key,
+            argument: event.value,
+            response: Val::NULL,
+            call: self.position,
+            ret: NEVER,
+            call_line: event.line,
+            ret_line: 0,
+            call_ns: event.time_ns.unwrap_or(0),
+            ret_ns: event.time_ns.unwrap_or(0),
+        });
+        Ok(())
+    }
+
+    fn finish_op(
+        &mut self,
+        event: &Event<'_>,
+        process: u32,
+        pending: u32,
+    ) -> Result<(), EventError> {
+        let line = self.op(pending).call_line;
+        if *self.history.functions[usize::from(self.op(pending).function)] != *event.function {
+            return Err(EventError::FunctionMismatch(line));
+        }
+        let op = &mut self.history.ops[pending as usize];
+        op.outcome = event.kind;
+        op.ret_line = event.line;
+        op.ret_ns = event.time_ns.unwrap_or(op.call_ns);
+        if event.kind != EventKind::Info {
+            op.ret = self.position;
+            op.response = event.value;
+            self.history.pending.record(false);
+        }
+        self.pending[process as usize] = None;
+        Ok(())
+    }
+
+    fn op(&self, index: u32) -> &Op {
+        &self.history.ops[index as usize]
+    }
+
+    fn intern_function(&mut self, name: &str) -> Result<u16, EventError> {
+        // Most histories have few functions, for which a linear scan is faster than hashing.
+        let mut first = (0..).zip(self.history.functions.iter().take(MAX_LINEAR_SCAN));
+        if let Some((known, _)) = first.find(|(_, known)| ***known == *name) {
+            return Ok(known);
+        }
+        if let Some(known) = self.functions.get(name) {
+            return Ok(*known);
+        }
+        let index = u16::try_from(self.history.functions.len());
+        let index = index.map_err(|_| EventError::TooManyFunctions)?;
+        self.history.functions.push(name.into());
+        self.common_functions.push(CommonFunction::from_name(name));
+        self.functions.insert(name.into(), index);
+        Ok(index)
+    }
+
+    /// Returns the finished history. Operations that are still pending are indeterminate.
+    #[must_use]
+    pub fn finish(mut self) -> History {
+        self.history.keys.finish();
+        self.history
+    }
+}
+
+/// Describes the error and how to fix it. The caller adds an excerpt of the event.
+impl std::fmt::Display for EventError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::AlreadyPending(line) => write!(
+                f,
+                "This process invokes an operation while its previous one (op {line}) is still \
+                 pending. Use a separate process for each concurrent operation, and a new process \
+                 number after an `info` completion."
+            ),
+            Self::NotPending => f.write_str(
+                "This completion has no matching invocation. Either the invocation is missing, or \
+                 the operation has already completed.",
+            ),
+            Self::FunctionMismatch(line) => write!(
+                f,
+                "This completion has a different `f` than its invocation (op {line}). The two \
+                 must match."
+            ),
+            Self::TooManyEvents => f.write_str("The history has more than 4 billion events."),
+            Self::TooManyFunctions => f.write_str(
+                "The history has more than 65,536 distinct values of `f`. Use `f` only for the \
+                 function name, and put arguments in `key` and `value`.",
+            ),
+        }
+    }
+}
+
+impl std::error::Error for EventError {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn push_invocation(
+        builder: &mut HistoryBuilder,
+        process: i64,
+        function: &str,
+    ) -> Result<(), EventError> {
+        builder.push(&Event {
+            line: 1,
+            process: Val::from_integer(process).expect("the process number fits in 63 bits"),
+            kind: EventKind::Invoke,
+            function,
+            key: Val::NULL,
+            value: Val::NULL,
+            time_ns: None,
+            origin: Origin::default(),
+        })
+    }
+
+    #[test]
+    fn interns_functions_up_to_limit() {
+        let mut builder = HistoryBuilder::default();
+        let names: Vec<String> = (0..=u16::MAX).map(|n| format!("f{n}")).collect();
+        for (process, name) in (0..).zip(names.iter().chain(&names)) {
+            assert_eq!(push_invocation(&mut builder, process, name), Ok(()));
+        }
+        let one_more = push_invocation(&mut builder, -1, "one more");
+        assert_eq!(one_more, Err(EventError::TooManyFunctions));
+        let history = builder.finish();
+        let expected = (0..=u16::MAX).chain(0..=u16::MAX);
+        assert!(history.ops.iter().map(|op| op.function).eq(expected));
+        assert!(history.functions.iter().map(|name| &**name).eq(&names));
+    }
+
+    #[test]
+    fn recognizes_common_functions_and_aliases() {
+        let mut builder = HistoryBuilder::default();
+        let names = ["read", "r", "write", "w", "cas", "c", "Read", ""];
+        for (process, name) in (0..).zip(names) {
+            push_invocation(&mut builder, process, name).expect("the invocation is valid");
+        }
+        let history = builder.finish();
+        let common: Vec<CommonFunction> = history.ops.iter().map(|op| op.common_function).collect();
+        let (read, write) = ([CommonFunction::Read; 2], [CommonFunction::Write; 2]);
+        let rest = [
+            CommonFunction::Cas,
+            CommonFunction::Other,
+            CommonFunction::Other,
+            CommonFunction::Other,
+        ];
+        assert_eq!(common, [&read[..], &write, &rest].concat());
+    }
+}

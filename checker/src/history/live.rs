@@ -1,0 +1,70 @@
+//! Builds a history during a run, as clients invoke and complete operations.
+
+use serde_json::Value;
+
+use super::{Event, EventError, HistoryBuilder, Origin, Val};
+use crate::history::event_kind::EventKind;
+use crate::history::operation::{Invocation, Operation};
+
+impl HistoryBuilder {
+    /// Appends the invocation of an operation.
+    ///
+    /// # Errors
+    ///
+    /// See [`push`](Self::push).
+    pub fn invoke(&mut self, op: &Invocation) -> Result<(), EventError> {
+        let origin = Origin {
+            node: self.values_mut().intern_str(&op.node),
+            is_final: op.is_final,
+        };
+        self.skip_to(op.index);
+        self.push_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
+    }
+
+    /// Appends the completion of an operation.
+    ///
+    /// # Errors
+    ///
+    /// See [`push`](Self::push).
+    pub fn complete(&mut self, op: &Operation) -> Result<(), EventError> {
+        let completion = &op.completion;
+        self.skip_to(completion.index);
+        let value_and_time = (&completion.value, completion.time_ns);
+        self.push_live(
+            &op.invocation,
+            completion.kind,
+            value_and_time,
+            Origin::default(),
+        )
+    }
+
+    /// Skips the positions of events on other objects, so that line numbers in reports match the
+    /// run's full history.
+    fn skip_to(&mut self, index: u64) {
+        self.position = self.position.max(index.try_into().unwrap_or(u32::MAX));
+    }
+
+    fn push_live(
+        &mut self,
+        op: &Invocation,
+        kind: EventKind,
+        (value, time_ns): (&Value, u64),
+        origin: Origin,
+    ) -> Result<(), EventError> {
+        // The event's line number in `history.jsonl`.
+        let line = self.position.saturating_add(1);
+        let values = self.values_mut();
+        let key = op.key.as_ref().map_or(Val::NULL, |key| values.intern(key));
+        let event = Event {
+            line,
+            process: values.intern(&op.process.into()),
+            kind,
+            function: &op.f,
+            key,
+            value: values.intern(value),
+            time_ns: Some(time_ns),
+            origin,
+        };
+        self.push(&event)
+    }
+}

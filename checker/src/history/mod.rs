@@ -1,0 +1,253 @@
+//! Parses and validates histories, and pairs invocations with their completions.
+//!
+//! ```text
+//! bytes ──► format (JSON Lines, EDN, diagram) ──► Event ──► HistoryBuilder ──► History
+//! ```
+//!
+//! Validation checks that a process has at most one pending operation, and that a completion has
+//! the same function as its invocation. Events are assumed to be in real-time order. An invocation
+//! without a completion is indeterminate. Nemesis events are not paired and only record when faults
+//! were active.
+//!
+//! A [`History`] stores compact [`Op`]s, whose values are interned as [`Val`]s. [`TimedOp`] is an
+//! operation that has been parsed for a model. [`Operation`] pairs an [`Invocation`] with its
+//! [`Completion`] during a test run, and [`HistoryLine`] is the serialized form of either.
+
+mod canonical;
+mod event_kind;
+mod faults;
+mod format;
+mod history_builder;
+mod intern;
+mod keys;
+mod live;
+mod operation;
+mod origin;
+mod timed_op;
+mod value;
+
+pub use canonical::{canonical_json, json_integer};
+pub use event_kind::EventKind;
+pub use faults::FaultIntervals;
+pub use format::diagram::read_diagram;
+pub use format::edn_reader::{EdnReader, read_edn};
+pub use format::json_lines::{JsonLinesReader, read_json_lines};
+pub use format::reader::{HistoryReader, read};
+pub use format::tuples::NotAPairError;
+pub use history_builder::{Event, EventError, HistoryBuilder};
+pub(crate) use intern::Interner;
+pub(crate) use keys::{KeyGroups, KeyIndex};
+pub use operation::{Completion, HistoryLine, Invocation, OpError, Operation};
+pub use origin::Origin;
+pub(crate) use origin::Replicas;
+pub(crate) use timed_op::sort_by_call;
+pub use timed_op::{NEVER, TimedOp, assign_positions};
+pub use value::{Val, ValueTable};
+
+/// The maximum size of one event: a JSON line or an EDN form.
+const MAX_EVENT_BYTES: usize = 1 << 28;
+
+/// A sequence of recorded operations, in invocation order.
+#[derive(Debug, Clone, Default)]
+pub struct History {
+    pub(crate) ops: Vec<Op>,
+    /// An index of the operations by key. Must be kept in sync with `ops`.
+    pub(crate) keys: KeyIndex,
+    pub(crate) pending: PendingCount,
+    /// The interned values.
+    pub values: ValueTable,
+    /// The distinct function names.
+    pub functions: Vec<Box<str>>,
+    /// The distinct process names.
+    pub processes: Vec<Val>,
+    /// The intervals in which faults were active.
+    pub faults: FaultIntervals,
+    /// The origin of each operation. Trailing default origins may be omitted, so this can be
+    /// shorter than `ops`.
+    pub(crate) origins: Vec<Origin>,
+}
+
+/// The current and peak number of pending operations.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct PendingCount {
+    /// The current number, including indeterminate operations.
+    pub(crate) current: usize,
+    /// The highest number reached.
+    pub(crate) peak: usize,
+}
+
+impl PendingCount {
+    /// Computes the counts after all events of `ops`.
+    fn from_ops(ops: &[Op]) -> Self {
+        let calls = ops.iter().map(|op| (op.call, true));
+        let returns = ops.iter().map(|op| (op.ret, false));
+        let mut events: Vec<(u32, bool)> = calls.chain(returns).collect();
+        events.retain(|(position, _)| *position != NEVER);
+        events.sort_unstable();
+        let mut pending = Self::default();
+        events
+            .iter()
+            .for_each(|(_, is_invocation)| pending.record(*is_invocation));
+        pending
+    }
+
+    /// Records an invocation or a completion.
+    pub(crate) fn record(&mut self, is_invocation: bool) {
+        if is_invocation {
+            self.current += 1;
+            self.peak = self.peak.max(self.current);
+        } else {
+            self.current -= 1;
+        }
+    }
+}
+
+impl History {
+    /// Returns the operations in invocation order.
+    #[must_use]
+    pub fn ops(&self) -> &[Op] {
+        &self.ops
+    }
+
+    /// Returns the prefix of the history that ends just before `line`. Operations that are pending
+    /// at that point become indeterminate.
+    #[must_use]
+    pub fn prefix(&self, line: u32) -> Self {
+        let is_invoked = |number: &u32| self.ops[*number as usize].call_line < line;
+        let mut prefix = self.subhistory((0..self.ops.len() as u32).filter(is_invoked));
+        for op in &mut prefix.ops {
+            if op.ret_line >= line {
+                op.response = Val::NULL;
+                op.outcome = EventKind::Info;
+                op.ret = NEVER;
+                op.ret_line = 0;
+            }
+        }
+        prefix.pending = PendingCount::from_ops(&prefix.ops);
+        prefix
+    }
+
+    /// Returns a history that contains only the operations at `indices`, in that order.
+    ///
+    /// # Panics
+    ///
+    /// Panics if an index is out of bounds.
+    #[must_use]
+    pub fn subhistory(&self, indices: impl IntoIterator<Item = u32>) -> Self {
+        let indices: Vec<u32> = indices.into_iter().collect();
+        let mut part = Self {
+            values: self.values.clone(),
+            functions: self.functions.clone(),
+            processes: self.processes.clone(),
+            faults: self.faults.clone(),
+            ..Self::default()
+        };
+        part.copy_ops_from(self, &indices);
+        part
+    }
+
+    /// Replaces the operations with those of `source` at `indices`. The interned values are not
+    /// copied, so `self` must already be a subhistory of `source`.
+    pub(crate) fn copy_ops_from(&mut self, source: &Self, indices: &[u32]) {
+        self.ops = indices.iter().map(|n| source.ops[*n as usize]).collect();
+        self.origins = indices.iter().map(|n| source.origin(*n)).collect();
+        self.keys = KeyIndex::from_keys(self.ops.iter().map(|op| op.key));
+        self.pending = PendingCount::from_ops(&self.ops);
+    }
+}
+
+/// A recorded operation: an invocation paired with its completion, if any.
+// `repr(C)` keeps fields that are accessed together adjacent in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(C)]
+pub struct Op {
+    /// The key of the object, or null.
+    pub key: Val,
+    /// The value of the invocation.
+    pub argument: Val,
+    /// The value of the completion, or null if the operation is indeterminate.
+    pub response: Val,
+    /// The position of its invocation among all events.
+    pub call: u32,
+    /// The position of its completion, or [`NEVER`].
+    pub ret: u32,
+    /// The process: an index into [`History::processes`].
+    pub process: u32,
+    /// The function: an index into [`History::functions`].
+    pub function: u16,
+    /// The type of completion: `Ok`, `Fail` or `Info`.
+    pub outcome: EventKind,
+    /// The pre-parsed function name, which avoids string comparisons.
+    pub(crate) common_function: CommonFunction,
+    /// The 1-based input line of the invocation.
+    pub call_line: u32,
+    /// The 1-based input line of the completion, or 0 if there is none.
+    pub ret_line: u32,
+    /// The invocation time in nanoseconds, or 0 if it was not recorded.
+    pub call_ns: u64,
+    /// The completion time in nanoseconds, or the invocation time if it was not recorded.
+    pub ret_ns: u64,
+}
+
+/// A frequently used function name, parsed once per history instead of once per operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CommonFunction {
+    Read,
+    Write,
+    Cas,
+    /// Any other function. Callers must compare its name.
+    Other,
+}
+
+impl CommonFunction {
+    fn from_name(function: &str) -> Self {
+        match function {
+            "read" | "r" => Self::Read,
+            "write" | "w" => Self::Write,
+            "cas" => Self::Cas,
+            _ => Self::Other,
+        }
+    }
+}
+
+impl Op {
+    /// Returns whether the outcome is unknown, because the operation completed with `info` or never
+    /// completed.
+    #[must_use]
+    pub fn is_indeterminate(&self) -> bool {
+        self.ret == NEVER
+    }
+}
+
+/// A syntax or validation error in a history file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReadError {
+    /// The 1-based line number.
+    pub line: u32,
+    /// The 1-based column, if known.
+    pub column: Option<u32>,
+    /// The offending input, truncated if it is long. May be empty.
+    pub excerpt: String,
+    /// A description of the error.
+    pub message: String,
+}
+
+impl std::fmt::Display for ReadError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "line {}", self.line)?;
+        if let Some(column) = self.column {
+            write!(f, ", column {column}")?;
+        }
+        write!(f, ": {}", self.message)?;
+        if !self.excerpt.is_empty() {
+            write!(f, " Input: `{}`.", self.excerpt)?;
+        }
+        Ok(())
+    }
+}
+
+impl std::error::Error for ReadError {}
+
+/// A parsed history and the error that stopped parsing, if any. The history contains all events
+/// before the error.
+pub type ParsedHistory = (History, Option<ReadError>);

@@ -1,0 +1,149 @@
+//! The origin of an operation: the node that received it, and whether it ran in the final phase.
+
+use rustc_hash::FxHashMap;
+
+use super::{History, Op, Val};
+use crate::history::timed_op::NEVER;
+
+/// The node and phase of an operation, if they were recorded.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Origin {
+    /// The node that received the request, or null.
+    pub node: Val,
+    /// Whether the operation was invoked in the final phase, after all faults were healed.
+    pub is_final: bool,
+}
+
+/// The replicas of an object, and the replica that served each operation.
+///
+/// If no node was recorded, each process is assumed to have its own replica. Only reads marked as
+/// final count as final reads, because other reads may happen before the replicas have converged.
+pub(crate) struct Replicas {
+    /// The display name of each replica.
+    pub(crate) names: Vec<String>,
+    /// The replica of each operation, as an index into `names`.
+    pub(crate) replica_by_op: Vec<u32>,
+    /// For each operation, whether it is a read in the final phase.
+    pub(crate) is_final: Vec<bool>,
+}
+
+impl Replicas {
+    /// Assigns each operation to a replica, in `O(n)` time for n operations.
+    pub(crate) fn from_history(history: &History, is_read: impl Fn(&Op) -> bool) -> Self {
+        let mut indices: FxHashMap<(Val, bool), u32> = FxHashMap::default();
+        let (mut names, mut replica_by_op, mut is_final) = (Vec::new(), Vec::new(), Vec::new());
+        for (index, op) in (0..).zip(&history.ops) {
+            let origin = history.origin(index);
+            is_final.push(origin.is_final && is_read(op));
+            let (name, is_process) = match origin.node {
+                Val::NULL => (history.processes[op.process as usize], true),
+                node => (node, false),
+            };
+            let next_index = names.len() as u32;
+            let replica = *indices.entry((name, is_process)).or_insert(next_index);
+            if replica == next_index {
+                let label = history.values.display(name);
+                let label = label.trim_matches('"');
+                names.push(match is_process {
+                    true => format!("process {label}"),
+                    false => label.to_owned(),
+                });
+            }
+            replica_by_op.push(replica);
+        }
+        Self {
+            names,
+            replica_by_op,
+            is_final,
+        }
+    }
+}
+
+impl History {
+    /// Returns the node and phase of the operation at `index`.
+    #[must_use]
+    pub fn origin(&self, index: u32) -> Origin {
+        let origin = self.origins.get(index as usize);
+        origin.copied().unwrap_or_default()
+    }
+
+    /// Returns an operation's label and node for use in messages: `op 7 on n1`.
+    pub(crate) fn op_label_with_node(&self, op: u32) -> String {
+        format!("{}{}", self.op_label(op), self.node_suffix(op))
+    }
+
+    /// Returns an operation's label, such as `op 7`. The number is the line of its invocation.
+    pub(crate) fn op_label(&self, op: u32) -> String {
+        format!("op {}", self.ops[op as usize].call_line)
+    }
+
+    /// Returns a clause that describes an operation: `op 7 read 5 on n1` for the action `read 5`.
+    pub(crate) fn describe(&self, op: u32, action: &str) -> String {
+        format!("{} {action}{}", self.op_label(op), self.node_suffix(op))
+    }
+
+    /// Returns ` on n1`, or an empty string if the node was not recorded.
+    fn node_suffix(&self, op: u32) -> String {
+        match self.origin(op).node {
+            Val::NULL => String::new(),
+            node => format!(" on {}", self.values.display(node).trim_matches('"')),
+        }
+    }
+
+    /// Returns all events in history order as `(operation index, is_completion)`. `info`
+    /// completions carry no information and are omitted.
+    pub(crate) fn events(&self) -> impl Iterator<Item = (u32, bool)> + use<> {
+        let last = self.ops.iter().map(|op| match op.ret {
+            NEVER => op.call,
+            ret => ret,
+        });
+        let mut events = vec![None; last.max().map_or(0, |last| last as usize + 1)];
+        for (index, op) in (0..).zip(&self.ops) {
+            events[op.call as usize] = Some((index, false));
+            if op.ret != NEVER {
+                events[op.ret as usize] = Some((index, true));
+            }
+        }
+        events.into_iter().flatten()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::read_json_lines;
+    use super::*;
+
+    /// Returns the replica name of each operation, and whether the operation is a final read.
+    fn replicas(lines: &[&str]) -> Vec<(String, bool)> {
+        let (history, error) = read_json_lines(lines.join("\n").as_bytes());
+        assert_eq!(error, None);
+        let is_read = |op: &Op| *history.functions[usize::from(op.function)] == *"read";
+        let replicas = Replicas::from_history(&history, is_read);
+        let name = |replica: &u32| replicas.names[*replica as usize].clone();
+        let names = replicas.replica_by_op.iter().map(name);
+        names.zip(replicas.is_final.iter().copied()).collect()
+    }
+
+    #[test]
+    fn replicas_follow_recorded_nodes_and_phases() {
+        let found = replicas(&[
+            r#"{"process":0,"type":"invoke","f":"add","value":1,"node":"n1"}"#,
+            r#"{"process":0,"type":"ok","f":"add","value":1,"node":"n1"}"#,
+            r#"{"process":0,"type":"invoke","f":"read","value":null,"node":"n1"}"#,
+            r#"{"process":1,"type":"invoke","f":"read","value":null,"node":"n\u0032","final":true}"#,
+        ]);
+        let expected = [("n1", false), ("n1", false), ("n2", true)];
+        assert_eq!(found, expected.map(|(name, last)| (name.to_owned(), last)));
+    }
+
+    #[test]
+    fn replicas_fall_back_to_processes() {
+        let found = replicas(&[
+            r#"{"process":"c1","type":"invoke","f":"read","value":null,"final":"no"}"#,
+            r#"{"process":"c1","type":"ok","f":"read","value":0,"node":null}"#,
+            r#"{"process":7,"type":"invoke","f":"add","value":1}"#,
+        ]);
+        let expected = [("process c1", false), ("process 7", false)];
+        assert_eq!(found, expected.map(|(name, last)| (name.to_owned(), last)));
+    }
+}

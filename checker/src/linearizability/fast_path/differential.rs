@@ -1,0 +1,183 @@
+//! Differential testing: compares fast paths with the brute-force oracle, and verifies their
+//! linearizations and witnesses.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use rand::RngExt;
+
+use super::FastPathResult;
+use crate::history::TimedOp;
+use crate::linearizability::model::Model;
+use crate::linearizability::search::verify;
+use crate::models::{Container, ContainerOp, Discipline};
+use crate::testing::oracle::{
+    HistoryShape, SeededRng, choose, for_each_case, is_linearizable, one_in,
+};
+
+/// The number of histories per outcome, such as `linearizable` or the name of an anomaly.
+pub(crate) type OutcomeCounts = BTreeMap<&'static str, u64>;
+
+/// Asserts that a fast path agrees with the oracle on random histories, and returns how often each
+/// outcome occurred.
+pub(crate) fn compare_with_oracle<M: Model>(
+    model: &M,
+    generate_history: impl Fn(&mut SeededRng) -> Vec<TimedOp<M::Op>>,
+    fast_path: impl Fn(&[TimedOp<M::Op>], bool) -> Option<FastPathResult<M::Op>>,
+) -> OutcomeCounts
+where
+    M::Op: Debug,
+{
+    let counts = std::cell::RefCell::new(OutcomeCounts::new());
+    for_each_case(|seed, random| {
+        let mut ops = generate_history(random);
+        ops.sort_by_key(|timed| timed.call);
+        let outcome = check_case(model, &ops, &fast_path, seed);
+        *counts.borrow_mut().entry(outcome).or_insert(0) += 1;
+    });
+    counts.into_inner()
+}
+
+fn check_case<M: Model>(
+    model: &M,
+    ops: &[TimedOp<M::Op>],
+    fast_path: impl Fn(&[TimedOp<M::Op>], bool) -> Option<FastPathResult<M::Op>>,
+    seed: u64,
+) -> &'static str
+where
+    M::Op: Debug,
+{
+    let expected = is_linearizable(model, ops);
+    let without_order = fast_path(ops, false);
+    match fast_path(ops, true) {
+        None => {
+            assert_eq!(without_order, None);
+            "left to the search"
+        }
+        Some(FastPathResult::Linearizable(order)) => {
+            assert!(expected, "seed {seed}: {ops:#?}");
+            let verified = verify(model, ops, &order);
+            assert_eq!(verified, Ok(()), "seed {seed}: {order:?} {ops:#?}");
+            assert_eq!(
+                without_order,
+                Some(FastPathResult::Linearizable(Vec::new()))
+            );
+            "linearizable"
+        }
+        Some(FastPathResult::NotLinearizable(witness)) => {
+            assert!(!expected, "seed {seed}: {witness:?} of {ops:#?}");
+            let subhistory = &witness.subhistory;
+            assert!(
+                subhistory.is_sorted_by_key(|timed| timed.call)
+                    && !is_linearizable(model, subhistory),
+                "seed {seed}: {witness:#?}, {ops:#?}"
+            );
+            assert!(witness.ops.iter().all(|op| (*op as usize) < ops.len()));
+            assert!(subhistory.len() <= ops.len());
+            let outcome = witness.kind.as_str();
+            assert_eq!(
+                without_order,
+                Some(FastPathResult::NotLinearizable(witness)),
+                "seed {seed}"
+            );
+            outcome
+        }
+    }
+}
+
+/// Asserts that exactly the `expected` outcomes occurred.
+pub(crate) fn assert_outcomes(counts: &OutcomeCounts, expected: &[&str]) {
+    let mut expected = expected.to_vec();
+    expected.sort_unstable();
+    let actual: Vec<&str> = counts.keys().copied().collect();
+    assert_eq!(actual, expected, "{counts:?}");
+}
+
+/// Generates a container history that puts distinct values in random order and takes them. In about
+/// half of the histories, a result is corrupted.
+pub(crate) fn generate_container_history(
+    random: &mut SeededRng,
+    discipline: Discipline,
+) -> Vec<TimedOp<ContainerOp<u8>>> {
+    let container = Container::new(discipline);
+    let mut unused: Vec<u8> = (1..=9).collect();
+    let mut contents = container.initial();
+    let has_indeterminate_takes = one_in(random, 2);
+    let puts = random.random_range(2..=3);
+    let shape = HistoryShape::generate(random).with_many_indeterminate(random);
+    let mut ops = shape.build_history(random, |random, completes, has_effect| {
+        if one_in(random, puts) || !completes && !has_indeterminate_takes {
+            let value = unused.swap_remove(random.random_range(0..unused.len()));
+            if has_effect {
+                contents = container
+                    .step(&contents, &ContainerOp::Put(value))
+                    .remove(0);
+            }
+            return ContainerOp::Put(value);
+        }
+        let mut next = container.step(&contents, &ContainerOp::TakeUnknown);
+        let remaining = next.swap_remove(random.random_range(0..next.len()));
+        let taken = contents
+            .iter()
+            .find(|value| !remaining.contains(value))
+            .copied();
+        if has_effect {
+            contents = remaining;
+        }
+        match taken {
+            _ if !completes => ContainerOp::TakeUnknown,
+            Some(taken) => ContainerOp::Take(taken),
+            None => ContainerOp::ObserveEmpty,
+        }
+    });
+    if one_in(random, 2) {
+        corrupt_take(random, &mut ops);
+    }
+    ops
+}
+
+/// Swaps the results of two takes, or replaces one result with a random one.
+fn corrupt_take(random: &mut SeededRng, ops: &mut [TimedOp<ContainerOp<u8>>]) {
+    let is_take = |op| matches!(op, ContainerOp::Take(_) | ContainerOp::ObserveEmpty);
+    let takes = (0..ops.len()).filter(|at| !ops[*at].is_indeterminate() && is_take(ops[*at].op));
+    let takes: Vec<usize> = takes.collect();
+    let (Some(&one), Some(&other)) = (choose(random, &takes), choose(random, &takes)) else {
+        return;
+    };
+    if one != other && !one_in(random, 3) {
+        (ops[one].op, ops[other].op) = (ops[other].op, ops[one].op);
+        return;
+    }
+    let puts = ops.iter().filter_map(|timed| match timed.op {
+        ContainerOp::Put(value) => Some(value),
+        _ => None,
+    });
+    let mut candidates: Vec<u8> = puts.collect();
+    candidates.push(10);
+    ops[one].op = match choose(random, &candidates) {
+        Some(value) if !one_in(random, 4) => ContainerOp::Take(*value),
+        _ => ContainerOp::ObserveEmpty,
+    };
+}
+
+/// Asserts that a witness contains only unmodified operations and omits no put of a value that it
+/// takes. Returns `result` unchanged.
+pub(crate) fn assert_faithful_witness(
+    ops: &[TimedOp<ContainerOp<u8>>],
+    result: Option<FastPathResult<ContainerOp<u8>>>,
+) -> Option<FastPathResult<ContainerOp<u8>>> {
+    if let Some(FastPathResult::NotLinearizable(witness)) = &result {
+        let puts = |ops: &[TimedOp<_>], value| {
+            let put = ContainerOp::Put(value);
+            ops.iter().any(|timed| timed.op == put)
+        };
+        for timed in &witness.subhistory {
+            assert!(ops.contains(timed), "{timed:?} of {ops:#?}");
+            if let ContainerOp::Take(value) = timed.op {
+                let includes_put = !puts(ops, value) || puts(&witness.subhistory, value);
+                assert!(includes_put, "{timed:?} in {witness:#?} of {ops:#?}");
+            }
+        }
+    }
+    result
+}

@@ -1,0 +1,101 @@
+//! Minimizes a non-linearizable set of operations with [`delta_debug`].
+//!
+//! Not every removal is sound. For example, removing a write would make the reads of its value
+//! invalid for an unrelated reason. The remaining operations must be non-linearizable whether or
+//! not the removed ones took effect, which allows these removals:
+//!
+//! - All operations on one value, together, if no other operation depends on them.
+//! - Any read.
+//! - Any other operation that no remaining read needs, if the violation persists when that
+//!   operation is treated as indeterminate.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::is_linearizable::run_prechecks;
+use super::object::{Object, ObjectOp, ObjectState};
+use super::window::{Window, is_non_linearizable};
+use crate::budget::Budget;
+use crate::delta_debug::delta_debug;
+use crate::history::{NEVER, Val};
+use crate::linearizability::model::{Model, Role};
+
+/// Maximum window size for removing operations one by one. Larger windows take too long to search.
+const MAX_OPS: usize = 60;
+
+/// A window over the states and operations of the object type `O`.
+pub(super) type ObjectWindow<O> = Window<ObjectState<O>, ObjectOp<O>>;
+
+/// Removes the operations that are not needed to show the violation. Always keeps `stuck`, the
+/// operation that cannot be linearized.
+pub(super) fn minimize<O: Object>(
+    object: &O,
+    window: &ObjectWindow<O>,
+    stuck: u32,
+    budget: &Budget<'_>,
+) -> ObjectWindow<O> {
+    let fails = |window: &ObjectWindow<O>| {
+        budget.run_trial(|budget| is_non_linearizable(object.model(), window, budget))
+    };
+    let window = remove_unrelated(object, window, &[stuck], budget, fails);
+    if window.ops.len() > MAX_OPS {
+        return window;
+    }
+    // The window may already fail the prechecks, because it can read values written before it
+    // starts.
+    let passes_prechecks = run_prechecks(object, &window.witness).is_none();
+    let only = |kept: &[u32]| window.filter(|at| kept.contains(&window.ops[at]));
+    let kept = delta_debug(window.ops.clone(), budget, |kept| {
+        if !kept.contains(&stuck)
+            || passes_prechecks && run_prechecks(object, &only(kept).witness).is_some()
+        {
+            return false;
+        }
+        let mut with_removed = window.filter(|at| {
+            kept.contains(&window.ops[at]) || !is_read_only(object, &window.witness[at].op)
+        });
+        for (op, timed) in with_removed.ops.iter().zip(&mut with_removed.witness) {
+            if !kept.contains(op) {
+                timed.ret = NEVER;
+            }
+        }
+        fails(&with_removed)
+    });
+    only(&kept)
+}
+
+/// Removes reads, and whole groups of operations on one value, for as long as `fails` holds. Keeps
+/// the `involved` operations and all updates of their values.
+pub(super) fn remove_unrelated<O: Object>(
+    object: &O,
+    window: &ObjectWindow<O>,
+    involved: &[u32],
+    budget: &Budget<'_>,
+    fails: impl Fn(&ObjectWindow<O>) -> bool,
+) -> ObjectWindow<O> {
+    let value = |at: usize| object.independent_value(&window.witness[at].op);
+    let is_involved = |at: &usize| involved.contains(&window.ops[*at]);
+    let all = 0..window.ops.len();
+    let involved_values: FxHashSet<Val> =
+        all.clone().filter(is_involved).filter_map(value).collect();
+    let mut groups: FxHashMap<Result<Val, usize>, u32> = FxHashMap::default();
+    let group_of: Vec<Option<u32>> = all
+        .map(|at| {
+            let group = match value(at) {
+                Some(value) if !involved_values.contains(&value) => Ok(value),
+                _ if is_read_only(object, &window.witness[at].op) && !is_involved(&at) => Err(at),
+                _ => return None,
+            };
+            let next = groups.len() as u32;
+            Some(*groups.entry(group).or_insert(next))
+        })
+        .collect();
+    let only = |kept: &[u32]| {
+        window.filter(|at| group_of[at].is_none_or(|group| kept.binary_search(&group).is_ok()))
+    };
+    let all = (0..groups.len() as u32).collect();
+    only(&delta_debug(all, budget, |kept| fails(&only(kept))))
+}
+
+fn is_read_only<O: Object>(object: &O, op: &ObjectOp<O>) -> bool {
+    object.model().role(op) == Role::Observer
+}

@@ -1,0 +1,39 @@
+//! Checks linearizability for any model. Operations are parsed and partitioned by object. Each
+//! object is then checked by a fast path if one applies, and by search otherwise.
+//!
+//! - `model`: the [`Model`] trait, a sequential specification.
+//! - `object`: the [`Object`] trait, which connects a model to recorded histories.
+//! - `by_key`, `subhistory`: partitioning of a history.
+//! - [`search`]: the exact search.
+//! - `fast_path`: the result types and helpers that all fast paths share.
+//! - `engine`: runs fast paths and searches, and builds the report.
+//! - `is_linearizable`: the same check without a report.
+//! - `online`: incremental checking of a growing history.
+//! - `window`, `minimize`: shrink a failed search to a small witness.
+//! - `evidence`, `explainer`: human-readable explanations of violations.
+//! - `coverage`: statistics on how well the history could have exposed a bug.
+//!
+//! The built-in models are in [`crate::models`].
+
+pub(crate) mod by_key;
+mod coverage;
+pub(crate) mod engine;
+mod evidence;
+pub(crate) mod explainer;
+pub(crate) mod fast_path;
+pub(crate) mod is_linearizable;
+mod minimize;
+mod model;
+pub(crate) mod object;
+pub(crate) mod online;
+pub mod search;
+pub(crate) mod subhistory;
+mod window;
+
+pub use engine::check_linearizability;
+pub use explainer::Explainer;
+pub use fast_path::{AnomalyKind, FastPathResult, Witness};
+pub use model::{Model, Role};
+pub use object::{FinalState, Object, ObjectOp, ObjectState};
+pub use online::OnlineChecker;
+pub use subhistory::OpSink;

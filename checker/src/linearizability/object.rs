@@ -1,0 +1,140 @@
+//! The `Object` trait, which connects a model to recorded histories and reports.
+
+use crate::history::{History, Op, TimedOp, Val, ValueTable};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
+use crate::linearizability::model::Model;
+
+use super::explainer::Explainer;
+use super::subhistory::OpSink;
+
+/// The operation type of an object's model.
+pub type ObjectOp<O> = <<O as Object>::Model as Model>::Op;
+/// The state type of an object's model.
+pub type ObjectState<O> = <<O as Object>::Model as Model>::State;
+
+/// A type of object that the checker supports, such as a register or a queue. An implementation
+/// parses recorded operations, describes them in reports, and may provide a near-linear fast path.
+///
+/// Only [`type_name`](Self::type_name), [`model`](Self::model), [`parse`](Self::parse) and
+/// [`describe_op`](Self::describe_op) are required, because any model can be checked by search.
+pub trait Object: Sync {
+    /// The sequential specification.
+    type Model: Model<Op: Send + Sync, State: Send> + Sync;
+
+    /// Returns the singular name of the object type for reports, such as `register`.
+    fn type_name(&self) -> &'static str;
+
+    /// Returns the sequential specification.
+    fn model(&self) -> &Self::Model;
+
+    /// Parses a recorded operation and adds the resulting model operations to `intake`. Most
+    /// operations yield exactly one. An operation that carries no information yields none, and a
+    /// drain yields several.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the function is unknown or its argument or result is malformed.
+    fn parse(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ObjectOp<Self>>,
+    ) -> Result<(), String>;
+
+    /// Decides linearizability exactly without a search, or returns `None` if no fast path applies.
+    /// If `with_order` is set, a positive result includes a linearization.
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ObjectOp<Self>>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ObjectOp<Self>>> {
+        let _ = (ops, with_order);
+        None
+    }
+
+    /// Returns the name of the fast path for reports.
+    fn fast_path_name(&self) -> &'static str {
+        "rule"
+    }
+
+    /// Tests cheap necessary conditions before the search starts. Returns the name of a violated
+    /// condition and a witness. The test is sound but incomplete, so `None` does not imply
+    /// linearizability.
+    fn precheck(
+        &self,
+        ops: &[TimedOp<ObjectOp<Self>>],
+    ) -> Option<(&'static str, Witness<ObjectOp<Self>>)> {
+        let _ = ops;
+        None
+    }
+
+    /// Returns the properties that are known to hold when [`precheck`](Self::precheck) passes and
+    /// there is no thin-air read. Reports list them for undecided objects.
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Describes an operation as a past-tense verb phrase, such as `read 5`.
+    fn describe_op(&self, op: &ObjectOp<Self>, values: &ValueTable) -> String;
+
+    /// Explains why a witness is not linearizable. Returns a summary and one sentence for each step
+    /// of the argument. The summary follows the anomaly's label, so it starts in lowercase.
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ObjectOp<Self>>,
+        witness: &Witness<ObjectOp<Self>>,
+    ) -> (String, Vec<String>)
+    where
+        Self: Sized,
+    {
+        (explainer.describe_conflict(&witness.ops), Vec::new())
+    }
+
+    /// Describes a state as a past-tense verb phrase, such as `held 3`. Returns `None` if a
+    /// description would not help the reader.
+    fn describe_state(&self, state: &ObjectState<Self>, values: &ValueTable) -> Option<String> {
+        let _ = (state, values);
+        None
+    }
+
+    /// Returns a superset of the states that are possible after `ops`, which must all have
+    /// completed. The online checker uses these states to discard old operations. Returns `None` if
+    /// they cannot be computed cheaply.
+    fn final_states(
+        &self,
+        ops: &[TimedOp<ObjectOp<Self>>],
+    ) -> Option<Vec<FinalState<ObjectState<Self>, ObjectOp<Self>>>> {
+        let _ = ops;
+        None
+    }
+
+    /// Returns the values that `op` observed and that another operation must have written.
+    fn read_values<'a>(&self, op: &'a ObjectOp<Self>) -> &'a [Val] {
+        let _ = op;
+        &[]
+    }
+
+    /// Returns the value of `op` if all operations on that value can be removed together without
+    /// affecting any others. Used to minimize witnesses.
+    fn independent_value(&self, op: &ObjectOp<Self>) -> Option<Val> {
+        let _ = op;
+        None
+    }
+
+    /// Returns the value that `op` writes, if any.
+    fn written_value(&self, op: &ObjectOp<Self>) -> Option<Val> {
+        let _ = op;
+        None
+    }
+}
+
+/// A possible final state of an object, when no operation is pending.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FinalState<S, O> {
+    /// The state of the model.
+    pub state: S,
+    /// A sequence of operations that leads from the initial state to this state.
+    pub setup: Vec<O>,
+    /// A read-only operation that is valid only in this state.
+    pub probe: O,
+}

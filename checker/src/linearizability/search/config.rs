@@ -1,0 +1,113 @@
+//! Search configurations, and the pruning of those that others subsume.
+
+use std::hash::{Hash, Hasher};
+
+use rustc_hash::FxHashMap;
+
+use super::slot_set::SlotSet;
+use super::state_space::UsageTable;
+
+/// A search configuration: a model state and the set of pending operations that are linearized.
+///
+/// Operations that have returned are not stored, so the size depends on the concurrency of the
+/// history and not on its length.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Config<B> {
+    pub(crate) state: u32,
+    /// The `UsageTable` ID of the per-kind counts of linearized indeterminate operations.
+    pub(crate) usage: u32,
+    /// Pending operations that are linearized.
+    pub(crate) linearized: B,
+    /// Pending operations that may return without further steps:
+    ///
+    /// - linearized operations
+    /// - observers whose result matched some state while they were pending
+    /// - overwrites that were pending when another overwrite was linearized, and so can be placed
+    ///   just before it
+    pub(crate) satisfied: B,
+    /// Whether the last step was an overwrite that satisfied no observer. See the `successors`
+    /// module.
+    pub(crate) is_idle: bool,
+    /// The trail index of the last step that led to this configuration.
+    pub(crate) trail: u32,
+}
+
+impl<B: SlotSet> Config<B> {
+    /// Returns whether every continuation of `other` is also possible from this configuration.
+    ///
+    /// An operation that is linearized in neither can still be linearized in both. An operation
+    /// that is linearized only in `other` is already satisfied here, and remains available for
+    /// later use. An update is satisfied only if it is linearized, so both have linearized the same
+    /// updates.
+    pub(crate) fn subsumes(&self, other: &Self, usages: &UsageTable) -> bool {
+        self.state == other.state
+            && other.satisfied.is_subset(self.satisfied)
+            && self.linearized.is_subset(other.linearized)
+            && usages.is_subset(self.usage, other.usage)
+    }
+
+    /// Frees the slot of an operation that has returned.
+    pub(crate) fn release_slot(&mut self, slot: usize) {
+        self.linearized = self.linearized.difference(B::singleton(slot));
+        self.satisfied = self.satisfied.difference(B::singleton(slot));
+    }
+}
+
+impl<B: SlotSet> PartialEq for Config<B> {
+    fn eq(&self, other: &Self) -> bool {
+        (
+            self.state,
+            self.usage,
+            self.linearized,
+            self.satisfied,
+            self.is_idle,
+        ) == (
+            other.state,
+            other.usage,
+            other.linearized,
+            other.satisfied,
+            other.is_idle,
+        )
+    }
+}
+
+impl<B: SlotSet> Eq for Config<B> {}
+
+impl<B: SlotSet> Hash for Config<B> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (
+            self.state,
+            self.usage,
+            self.linearized,
+            self.satisfied,
+            self.is_idle,
+        )
+            .hash(hasher);
+    }
+}
+
+/// Maximum number of configurations with the same state that a new one is compared with.
+const MAX_COMPARISONS: usize = 64;
+
+/// Removes duplicates and configurations that another one subsumes. The number of comparisons is
+/// bounded, so some subsumed configurations may remain.
+pub(crate) fn remove_subsumed<B: SlotSet>(configs: &mut Vec<Config<B>>, usages: &UsageTable) {
+    if configs.len() < 2 {
+        return;
+    }
+    let mut best: FxHashMap<u32, Vec<Config<B>>> = FxHashMap::default();
+    for config in configs.drain(..) {
+        let kept = best.entry(config.state).or_default();
+        let from = kept.len().saturating_sub(MAX_COMPARISONS);
+        if kept[from..].iter().any(|k| k.subsumes(&config, usages)) {
+            continue;
+        }
+        if kept.len() <= MAX_COMPARISONS {
+            kept.retain(|k| !config.subsumes(k, usages));
+        }
+        kept.push(config);
+    }
+    configs.extend(best.into_values().flatten());
+    configs.sort_unstable_by_key(|c| (c.state, c.usage, c.linearized, c.satisfied));
+    configs.dedup();
+}

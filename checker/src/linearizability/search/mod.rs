@@ -1,0 +1,195 @@
+//! Exact linearizability search for any model.
+//!
+//! ```text
+//! TimedOp ──► Problem ──► SuccessorGenerator ─┬─► BreadthFirstSearch ─┬─► first result
+//!                                             └─► DepthFirstSearch ───┘
+//! ```
+//!
+//! - `problem`: the ordered events, and the role and kind of each operation.
+//! - `pending_ops`: the operations that are pending at a position in the history.
+//! - `config`: search configurations and their subsumption.
+//! - `successors`: successor generation, and the reductions that prune it.
+//! - `breadth_first`, `depth_first`: the two search strategies.
+//! - `linearization`: builds a linearization from the steps of a search, and verifies one.
+//! - `state_space`: interned states and cached transitions.
+//! - `trail`: the steps that led to each configuration.
+//! - `slot_set`: bit sets of pending operations.
+//!
+//! Only `state_space`, `verify` and the constructor of `Problem` are generic over the model, so the
+//! rest is not compiled again for each model.
+//!
+//! Checking linearizability is NP-complete (Gibbons and Korach, *Testing shared memories*, 1997).
+//! In the worst case, the search takes time exponential in the number of pending operations. The
+//! budget bounds its memory.
+
+mod breadth_first;
+mod config;
+mod depth_first;
+mod linearization;
+mod pending_ops;
+mod problem;
+mod slot_set;
+mod state_space;
+mod successors;
+#[cfg(test)]
+mod tests;
+mod trail;
+
+pub use linearization::{VerifyError, verify};
+
+use std::cell::RefCell;
+
+use crate::budget::{Budget, Exhausted};
+use crate::history::TimedOp;
+use crate::linearizability::model::Model;
+use crate::report::Hotspot;
+use breadth_first::BreadthFirstSearch;
+use depth_first::DepthFirstSearch;
+use problem::{OpId, Problem};
+use slot_set::{SlotSet, WideSlotSet};
+use state_space::{ModelAdapter, StateSpace, TransitionSystem};
+
+/// The result of a linearizability search.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SearchResult {
+    /// The history is linearizable. Holds the operation indices in linearization order, or is empty
+    /// if the order was not requested.
+    Linearizable(Vec<u32>),
+    /// The history is not linearizable.
+    NotLinearizable {
+        /// The index of the first operation that cannot return in any configuration.
+        op: u32,
+    },
+    /// The budget was exhausted before the search finished.
+    Undecided(SearchProgress),
+}
+
+/// The progress of a search that exhausted its budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SearchProgress {
+    /// The history position reached. All operations that returned before it can be linearized.
+    pub position: u32,
+    /// Number of events for which the breadth-first search enumerated all configurations.
+    pub explored: usize,
+    /// Total number of events in the history.
+    pub events: usize,
+    /// The position that consumed a large share of the search steps, if any.
+    pub hotspot: Option<Hotspot>,
+    /// The resource that ran out.
+    pub exhausted: Exhausted,
+}
+
+/// Searches for a linearization of `ops`, which need not be sorted. The result includes the
+/// linearization only if `with_order` is set.
+///
+/// A depth-first and a breadth-first search alternate on the calling thread until one finishes, so
+/// the result is deterministic. At most 2,048 operations may be pending at once, not counting
+/// indeterminate ones.
+pub fn search<M: Model>(
+    model: &M,
+    ops: &[TimedOp<M::Op>],
+    budget: &Budget<'_>,
+    with_order: bool,
+) -> SearchResult {
+    let problem = Problem::new(model, ops);
+    solve(
+        &problem,
+        &mut ModelAdapter::new(model, ops),
+        budget,
+        with_order,
+    )
+}
+
+fn solve(
+    problem: &Problem,
+    states: &mut dyn TransitionSystem,
+    budget: &Budget<'_>,
+    with_order: bool,
+) -> SearchResult {
+    let space = &RefCell::new(StateSpace::new(states));
+    if problem.fits_in::<u64>() {
+        run_interleaved::<u64>(problem, space, budget, with_order)
+    } else if problem.fits_in::<u128>() {
+        run_interleaved::<u128>(problem, space, budget, with_order)
+    } else if problem.fits_in::<WideSlotSet>() {
+        run_interleaved::<WideSlotSet>(problem, space, budget, with_order)
+    } else {
+        SearchResult::Undecided(SearchProgress {
+            position: 0,
+            explored: 0,
+            events: problem.events.len(),
+            hotspot: None,
+            exhausted: Exhausted::PendingOps,
+        })
+    }
+}
+
+/// A search that can be paused and resumed.
+trait IncrementalSearch {
+    /// Runs at most `steps` steps. Returns the outcome if the search has finished.
+    fn advance(&mut self, steps: u64) -> Option<SearchOutcome>;
+
+    /// Returns the approximate memory usage in bytes.
+    fn memory_bytes(&self) -> usize;
+
+    /// Returns the number of events that the search has passed.
+    fn position(&self) -> usize;
+}
+
+/// The outcome of a finished search.
+enum SearchOutcome {
+    /// The history is linearizable. Holds the linearization if the trail is enabled.
+    Linearizable(Vec<OpId>),
+    /// The history is not linearizable. Holds the operation that could not return.
+    NotLinearizable(OpId),
+}
+
+/// Maximum number of steps between budget checks. They take well under a millisecond.
+const MAX_SLICE_STEPS: u64 = 256;
+/// The slice is halved when memory usage grows by more than the memory budget divided by this.
+const MEMORY_GROWTH_DIVISOR: usize = 64;
+/// Number of budget steps charged per search step.
+const STEP_COST: u64 = 32;
+
+fn run_interleaved<'a, B: SlotSet>(
+    problem: &'a Problem,
+    space: &'a RefCell<StateSpace<'a>>,
+    budget: &Budget<'_>,
+    with_order: bool,
+) -> SearchResult {
+    let mut breadth = BreadthFirstSearch::<B>::new(problem, space, with_order);
+    let mut depth = DepthFirstSearch::<B>::new(problem, space, with_order);
+    let (mut slice, mut previous_bytes) = (1, 0);
+    loop {
+        let outcome = depth.advance(slice).or_else(|| breadth.advance(slice));
+        match outcome {
+            Some(SearchOutcome::Linearizable(order)) => return SearchResult::Linearizable(order),
+            Some(SearchOutcome::NotLinearizable(stuck)) => {
+                return SearchResult::NotLinearizable { op: stuck };
+            }
+            None => {}
+        }
+        let bytes = space.borrow().memory_bytes() + breadth.memory_bytes() + depth.memory_bytes();
+        let Some(exhausted) = budget.spend(2 * slice * STEP_COST, bytes) else {
+            // With large states, a few steps can exhaust the memory budget, so check more often.
+            let is_growing_fast =
+                bytes.saturating_sub(previous_bytes) > budget.memory_bytes / MEMORY_GROWTH_DIVISOR;
+            slice = if is_growing_fast {
+                slice / 2
+            } else {
+                slice * 2
+            }
+            .clamp(1, MAX_SLICE_STEPS);
+            previous_bytes = bytes;
+            continue;
+        };
+        let events = breadth.position().max(depth.position());
+        return SearchResult::Undecided(SearchProgress {
+            position: problem.event_position(events),
+            explored: breadth.position(),
+            events: problem.events.len(),
+            hotspot: breadth.hotspot(),
+            exhausted,
+        });
+    }
+}

@@ -1,0 +1,168 @@
+//! Interns states and caches transitions, so that configurations are small and cheap to compare.
+
+use rustc_hash::FxHashMap;
+
+use super::problem::OpId;
+use crate::history::{Interner, TimedOp};
+use crate::linearizability::model::Model;
+
+/// Maximum number of operation kinds with cached transitions. With more kinds, few entries would be
+/// reused.
+const MAX_CACHED_KINDS: u32 = 4096;
+
+/// A type-erased model with interned states, so that the search is not compiled again for each
+/// model.
+pub(crate) trait TransitionSystem {
+    /// Returns the ID of the initial state.
+    fn initial(&mut self) -> u32;
+
+    /// Appends the IDs of the states that operation `id` can produce from `state` to `next`.
+    fn step(&mut self, state: u32, id: OpId, next: &mut Vec<u32>);
+
+    /// Returns the approximate memory usage in bytes.
+    fn memory_bytes(&self) -> usize;
+}
+
+/// Implements `TransitionSystem` for a model and the operations of a history.
+pub(crate) struct ModelAdapter<'a, M: Model> {
+    model: &'a M,
+    ops: &'a [TimedOp<M::Op>],
+    states: Interner<M::State>,
+}
+
+impl<'a, M: Model> ModelAdapter<'a, M> {
+    pub(crate) fn new(model: &'a M, ops: &'a [TimedOp<M::Op>]) -> Self {
+        Self {
+            model,
+            ops,
+            states: Interner::default(),
+        }
+    }
+}
+
+impl<M: Model> TransitionSystem for ModelAdapter<'_, M> {
+    fn initial(&mut self) -> u32 {
+        self.states.intern(self.model.initial())
+    }
+
+    fn step(&mut self, state: u32, id: OpId, next: &mut Vec<u32>) {
+        let (state, op) = (
+            &self.states.as_slice()[state as usize],
+            &self.ops[id as usize].op,
+        );
+        for after in self.model.step(state, op) {
+            next.push(self.states.intern(after));
+        }
+    }
+
+    fn memory_bytes(&self) -> usize {
+        self.states.memory_bytes()
+    }
+}
+
+/// The explored states and a cache of the transitions between them.
+pub(crate) struct StateSpace<'a> {
+    system: &'a mut dyn TransitionSystem,
+    /// Maps a state and operation kind to the offset and length of its successors in `next_states`.
+    transitions: FxHashMap<(u32, u32), (u32, u32)>,
+    next_states: Vec<u32>,
+}
+
+impl<'a> StateSpace<'a> {
+    pub(crate) fn new(system: &'a mut dyn TransitionSystem) -> Self {
+        Self {
+            system,
+            transitions: FxHashMap::default(),
+            next_states: Vec::new(),
+        }
+    }
+
+    /// Returns the ID of the initial state.
+    pub(crate) fn initial(&mut self) -> u32 {
+        self.system.initial()
+    }
+
+    /// Appends the states that operation `id` can produce from `state` to `next`. The result is
+    /// cached by the operation's `kind`.
+    pub(crate) fn step(&mut self, state: u32, id: OpId, kind: u32, next: &mut Vec<u32>) {
+        if let Some((start, count)) = self.transitions.get(&(state, kind)) {
+            let range = *start as usize..(*start + *count) as usize;
+            next.extend_from_slice(&self.next_states[range]);
+            return;
+        }
+        let start = next.len();
+        self.system.step(state, id, next);
+        if kind < MAX_CACHED_KINDS {
+            let range = (self.next_states.len() as u32, (next.len() - start) as u32);
+            self.next_states.extend_from_slice(&next[start..]);
+            self.transitions.insert((state, kind), range);
+        }
+    }
+
+    /// Returns whether the model allows operation `id`, of the given `kind`, in `state`.
+    pub(crate) fn is_enabled(&mut self, state: u32, id: OpId, kind: u32) -> bool {
+        if let Some((_, count)) = self.transitions.get(&(state, kind)) {
+            return *count > 0;
+        }
+        let mut next = Vec::new();
+        self.step(state, id, kind, &mut next);
+        !next.is_empty()
+    }
+
+    /// Returns the approximate memory usage in bytes.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.system.memory_bytes()
+            + self.transitions.capacity() * 24
+            + self.next_states.capacity() * 4
+    }
+}
+
+/// Interns usages. A usage counts the linearized indeterminate operations of each kind. It is
+/// stored as `(kind, count)` pairs, sorted by kind and without zero counts.
+#[derive(Default)]
+pub(crate) struct UsageTable(Interner<Box<[(u32, u32)]>>);
+
+impl UsageTable {
+    pub(crate) fn new() -> Self {
+        let mut usages = Self::default();
+        usages.0.intern(Box::default());
+        usages
+    }
+
+    /// The ID of the usage in which all counts are zero.
+    pub(crate) const EMPTY: u32 = 0;
+
+    fn counts(&self, usage: u32) -> &[(u32, u32)] {
+        &self.0.as_slice()[usage as usize]
+    }
+
+    /// Returns the count for `kind` in a usage.
+    pub(crate) fn count(&self, usage: u32, kind: u32) -> u32 {
+        let counts = self.counts(usage);
+        match counts.binary_search_by_key(&kind, |(kind, _)| *kind) {
+            Ok(at) => counts[at].1,
+            Err(_) => 0,
+        }
+    }
+
+    /// Returns the ID of the usage that results from incrementing the count for `kind`.
+    pub(crate) fn increment(&mut self, usage: u32, kind: u32) -> u32 {
+        let mut counts = self.counts(usage).to_vec();
+        match counts.binary_search_by_key(&kind, |(kind, _)| *kind) {
+            Ok(at) => counts[at].1 += 1,
+            Err(at) => counts.insert(at, (kind, 1)),
+        }
+        self.0.intern(counts.into())
+    }
+
+    /// Returns whether every count in `usage` is at most the corresponding count in `other`.
+    pub(crate) fn is_subset(&self, usage: u32, other: u32) -> bool {
+        let mut counts = self.counts(usage).iter();
+        usage == other || counts.all(|(kind, n)| *n <= self.count(other, *kind))
+    }
+
+    /// Returns the approximate memory usage in bytes.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.0.memory_bytes()
+    }
+}

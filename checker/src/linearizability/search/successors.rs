@@ -1,0 +1,225 @@
+//! Generates the successors of a search configuration.
+//!
+//! These reductions keep the number of successors small without changing the verdict:
+//!
+//! - An observer, such as a read, is linearized at the first state that matches its result. It does
+//!   not affect other operations, so the search never branches on it.
+//! - An overwrite, such as a write, needs no step of its own if another overwrite is linearized
+//!   while it is pending. Placed just before that one, it has no visible effect. It is then
+//!   *satisfied*, but can still be linearized later if its value is needed.
+//! - An overwrite is therefore useful only if its value is observed: it satisfies an observer, or
+//!   enables the update in the next step. An overwrite that satisfies no observer is *idle*, and is
+//!   never directly followed by another overwrite.
+//! - A returning overwrite is either already satisfied or is linearized now, after any other steps.
+//!   No other overwrite is tried just to satisfy it, because that one could equally well follow it.
+//! - Among identical operations, the one that returns first is linearized first.
+//! - Identical indeterminate operations are counted rather than distinguished.
+//!
+//! Linearizing as late as possible is Lowe's just-in-time linearization (*Testing for
+//! linearizability*, 2017). The reductions for overwrites are specific to this crate, and are
+//! tested against a brute-force search.
+
+use std::cell::RefCell;
+
+use super::config::Config;
+use super::linearization::build_linearization;
+use super::pending_ops::PendingOps;
+use super::problem::{OpId, Problem};
+use super::slot_set::SlotSet;
+use super::state_space::{StateSpace, UsageTable};
+use super::trail::Trail;
+use crate::linearizability::model::Role;
+
+/// Generates the successors of configurations.
+pub(crate) struct SuccessorGenerator<'a, B> {
+    pub(crate) problem: &'a Problem,
+    /// The state space, shared by the breadth-first and depth-first searches.
+    space: &'a RefCell<StateSpace<'a>>,
+    pub(crate) usages: UsageTable,
+    pub(crate) trail: Trail,
+    pub(crate) pending: PendingOps<B>,
+    /// The slot of the returning operation, as a singleton set.
+    returning: B,
+    next_states: Vec<u32>,
+}
+
+impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
+    pub(crate) fn new(
+        problem: &'a Problem,
+        space: &'a RefCell<StateSpace<'a>>,
+        with_order: bool,
+    ) -> Self {
+        Self {
+            space,
+            usages: UsageTable::new(),
+            trail: Trail::new(with_order),
+            pending: PendingOps::new(problem),
+            returning: B::default(),
+            next_states: Vec::new(),
+            problem,
+        }
+    }
+
+    /// Returns the configuration before the first event.
+    pub(crate) fn initial(&self) -> Config<B> {
+        Config {
+            state: self.space.borrow_mut().initial(),
+            usage: UsageTable::EMPTY,
+            linearized: B::default(),
+            satisfied: B::default(),
+            is_idle: false,
+            trail: Trail::ROOT,
+        }
+    }
+
+    /// Handles the invocation of an observer, which is satisfied if its result matches the current
+    /// state.
+    pub(crate) fn on_observer_call(&self, config: &mut Config<B>, id: OpId) {
+        if self.is_enabled(config.state, id) {
+            config.satisfied = config.satisfied.union(B::singleton(self.problem.slot(id)));
+        }
+    }
+
+    /// Returns a copy of `config` in which the returning overwrite is unsatisfied, which forces it
+    /// to be linearized now. This is the last position at which its value can be used. Returns
+    /// `None` if the operation is not an overwrite or is already linearized.
+    pub(crate) fn unsatisfied_alternative(
+        &self,
+        config: &Config<B>,
+        returning: OpId,
+    ) -> Option<Config<B>> {
+        let bit = B::singleton(self.problem.slot(returning));
+        let is_unused =
+            self.problem.role(returning) == Role::Overwrite && !config.linearized.intersects(bit);
+        is_unused.then(|| Config {
+            satisfied: config.satisfied.difference(bit),
+            ..*config
+        })
+    }
+
+    /// Appends the successors of a configuration in which the returning operation is not satisfied.
+    /// The most promising successors come last.
+    pub(crate) fn expand(&mut self, config: &Config<B>, returning: OpId, out: &mut Vec<Config<B>>) {
+        self.returning = B::singleton(self.problem.slot(returning));
+        self.linearize_indeterminate(config, out);
+        let (mut last, candidates) = (None, self.pending.candidates(config.linearized));
+        for slot in candidates.collect::<Vec<_>>() {
+            if config.is_idle && self.pending.overwrites.contains(slot) {
+                continue;
+            }
+            if self.returning.contains(slot) {
+                last = Some(slot);
+            } else {
+                self.linearize_slot(config, slot, out);
+            }
+        }
+        if let Some(returning_slot) = last {
+            self.linearize_slot(config, returning_slot, out);
+        }
+    }
+
+    fn linearize_slot(&mut self, config: &Config<B>, slot: usize, out: &mut Vec<Config<B>>) {
+        let id = self.pending.op_by_slot[slot];
+        let bit = B::singleton(slot);
+        let mut base = *config;
+        base.linearized = base.linearized.union(bit);
+        base.satisfied = base.satisfied.union(bit);
+        self.push_successors(&base, config.state, id, id, out);
+    }
+
+    fn linearize_indeterminate(&mut self, config: &Config<B>, out: &mut Vec<Config<B>>) {
+        for kind in 0..self.pending.indeterminate_counts.len() as u32 {
+            let used = self.usages.count(config.usage, kind);
+            if used == self.pending.indeterminate_counts[kind as usize] {
+                continue;
+            }
+            let identical = &self.problem.indeterminate[kind as usize];
+            let (id, instance_id) = (identical[0], identical[used as usize]);
+            let overwrites = self.problem.role(id) == Role::Overwrite;
+            if overwrites && config.is_idle {
+                continue;
+            }
+            let mut base = *config;
+            base.usage = self.usages.increment(config.usage, kind);
+            self.push_successors(&base, config.state, id, instance_id, out);
+        }
+    }
+
+    /// Appends one successor for each state that `id` can produce from `before`. `base` must
+    /// already count the operation as linearized. `trail_id` is the operation to record in the
+    /// trail.
+    fn push_successors(
+        &mut self,
+        base: &Config<B>,
+        before: u32,
+        id: OpId,
+        trail_id: OpId,
+        out: &mut Vec<Config<B>>,
+    ) {
+        let overwrites = self.problem.role(id) == Role::Overwrite;
+        let mut next = std::mem::take(&mut self.next_states);
+        next.clear();
+        let kind = self.problem.kinds[id as usize];
+        self.space.borrow_mut().step(before, id, kind, &mut next);
+        for &state in &next {
+            let is_indeterminate = self.problem.op(id).is_indeterminate();
+            if is_indeterminate && state == before && !overwrites {
+                continue;
+            }
+            let mut config = *base;
+            config.state = state;
+            if overwrites {
+                // Exclude the returning overwrite. `unsatisfied_alternative` handles both of its
+                // cases.
+                config.satisfied = config
+                    .satisfied
+                    .union(self.pending.overwrites.difference(self.returning));
+            }
+            // Observers that match the previous state are already satisfied.
+            let newly_satisfied = if state == before {
+                B::default()
+            } else {
+                self.newly_satisfied(&config)
+            };
+            config.satisfied = config.satisfied.union(newly_satisfied);
+            config.is_idle = overwrites && newly_satisfied == B::default();
+            config.trail = self
+                .trail
+                .push(base.trail, trail_id, self.pending.position, state);
+            out.push(config);
+        }
+        self.next_states = next;
+    }
+
+    /// Returns the unsatisfied pending observers whose results match the state of `config`.
+    fn newly_satisfied(&self, config: &Config<B>) -> B {
+        let mut newly_satisfied = B::default();
+        for slot in self.pending.observers.difference(config.satisfied).slots() {
+            let id = self.pending.op_by_slot[slot];
+            if self.is_enabled(config.state, id) {
+                newly_satisfied = newly_satisfied.union(B::singleton(slot));
+            }
+        }
+        newly_satisfied
+    }
+
+    fn is_enabled(&self, state: u32, id: OpId) -> bool {
+        let kind = self.problem.kinds[id as usize];
+        self.space.borrow_mut().is_enabled(state, id, kind)
+    }
+
+    /// Builds the linearization that ends at this trail index. It is empty if the trail is
+    /// disabled.
+    pub(crate) fn linearization(&self, trail: u32) -> Vec<OpId> {
+        let steps = self.trail.path(trail);
+        let space = &mut self.space.borrow_mut();
+        steps.map_or_else(Vec::new, |steps| {
+            build_linearization(self.problem, space, &steps)
+        })
+    }
+
+    /// Returns the approximate memory usage in bytes, excluding the shared state space.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.usages.memory_bytes() + self.trail.memory_bytes()
+    }
+}

@@ -1,0 +1,169 @@
+//! Splits a history into subhistories, one for each object, that can be checked independently.
+
+use rustc_hash::FxHashMap;
+
+use crate::history::{EventKind, Op, TimedOp, Val};
+
+/// The operations on one object, in invocation order.
+#[derive(Debug)]
+pub(crate) struct Subhistory<O> {
+    pub(crate) key: Val,
+    /// The set element, if elements are checked independently. Null otherwise.
+    pub(crate) element: Val,
+    pub(crate) ops: Vec<TimedOp<O>>,
+    /// The index in the history of each operation in `ops`.
+    pub(crate) op_indices: Vec<u32>,
+    /// Operations that certainly had no effect, with their indices in the history.
+    pub(crate) failed: Vec<(u32, O)>,
+}
+
+/// The subhistories of a history, in order of first appearance.
+#[derive(Debug)]
+pub(crate) struct Subhistories<O> {
+    pub(crate) all: Vec<Subhistory<O>>,
+    /// Indices of the subhistories that the last operation touched, or `None` if tracking is off.
+    touched: Option<Vec<u32>>,
+    index_by_object: FxHashMap<(Val, Val), u32>,
+    /// Capacity to reserve for the first subhistory, which usually receives all operations.
+    capacity: usize,
+}
+
+impl<O> Default for Subhistories<O> {
+    fn default() -> Self {
+        Self {
+            all: Vec::new(),
+            touched: None,
+            index_by_object: FxHashMap::default(),
+            capacity: 0,
+        }
+    }
+}
+
+impl<O> Subhistories<O> {
+    /// Creates an empty collection that expects `capacity` operations.
+    pub(crate) fn with_capacity(capacity: usize) -> Self {
+        Self {
+            capacity,
+            ..Self::default()
+        }
+    }
+
+    /// Creates an empty collection that tracks which subhistories each operation touches.
+    pub(super) fn with_tracking() -> Self {
+        Self {
+            touched: Some(Vec::new()),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the indices of the subhistories that the last operation touched. Empty if tracking
+    /// is off.
+    pub(super) fn touched(&self) -> &[u32] {
+        self.touched.as_deref().unwrap_or_default()
+    }
+
+    /// Returns a sink for the model operations parsed from `recorded`, whose index in the history
+    /// is `number`.
+    pub(crate) fn sink<'a>(&'a mut self, number: u32, recorded: &'a Op) -> OpSink<'a, O> {
+        if let Some(touched) = &mut self.touched {
+            touched.clear();
+        }
+        OpSink {
+            subhistories: self,
+            op_index: number,
+            recorded,
+        }
+    }
+
+    /// Returns the index of the subhistory for this key and element, creating it if necessary.
+    #[inline(never)]
+    fn get_or_insert(&mut self, key: Val, element: Val) -> u32 {
+        let next_index = self.all.len() as u32;
+        let index = *self
+            .index_by_object
+            .entry((key, element))
+            .or_insert(next_index);
+        if index == next_index {
+            let capacity = std::mem::take(&mut self.capacity);
+            self.all.push(Subhistory {
+                key,
+                element,
+                ops: Vec::with_capacity(capacity),
+                op_indices: Vec::with_capacity(capacity),
+                failed: Vec::new(),
+            });
+        }
+        index
+    }
+
+    /// Returns the subhistory for this key and element, if there is one.
+    pub(super) fn get(&self, key: Val, element: Val) -> Option<&Subhistory<O>> {
+        let index = *self.index_by_object.get(&(key, element))?;
+        self.all.get(index as usize)
+    }
+}
+
+/// Receives the model operations parsed from one recorded operation, and adds them to their
+/// subhistories.
+pub struct OpSink<'a, O> {
+    subhistories: &'a mut Subhistories<O>,
+    op_index: u32,
+    recorded: &'a Op,
+}
+
+impl<O> OpSink<'_, O> {
+    /// Adds an operation that took effect or may have taken effect.
+    #[inline(always)]
+    pub fn push(&mut self, op: O) {
+        self.push_for_element(Val::NULL, op);
+    }
+
+    /// Adds an operation that may have taken effect on an independently checked element.
+    #[inline(always)]
+    pub fn push_for_element(&mut self, element: Val, op: O) {
+        let (number, recorded) = (self.op_index, self.recorded);
+        let subhistory = self.subhistory_mut(element);
+        subhistory.op_indices.push(number);
+        subhistory.ops.push(TimedOp {
+            call: recorded.call,
+            ret: recorded.ret,
+            op,
+        });
+    }
+
+    /// Adds an operation that certainly had no effect.
+    pub fn push_failed(&mut self, op: O) {
+        self.push_failed_for_element(Val::NULL, op);
+    }
+
+    /// Adds an operation that certainly had no effect on an independently checked element.
+    #[cold]
+    pub fn push_failed_for_element(&mut self, element: Val, op: O) {
+        let number = self.op_index;
+        self.subhistory_mut(element).failed.push((number, op));
+    }
+
+    /// Adds an operation as failed if it completed with `fail`, and as possibly effective
+    /// otherwise.
+    #[inline(always)]
+    pub fn push_by_outcome(&mut self, op: O) {
+        if self.recorded.outcome == EventKind::Fail {
+            self.push_failed(op);
+        } else {
+            self.push(op);
+        }
+    }
+
+    #[inline(always)]
+    fn subhistory_mut(&mut self, element: Val) -> &mut Subhistory<O> {
+        let (subhistories, key) = (&mut *self.subhistories, self.recorded.key);
+        let index = match &subhistories.all[..] {
+            [only] if (only.key, only.element) == (key, element) => 0,
+            _ => subhistories.get_or_insert(key, element),
+        };
+        if let Some(touched) = &mut subhistories.touched {
+            touched.push(index);
+        }
+        &mut subhistories.all[index as usize]
+    }
+}

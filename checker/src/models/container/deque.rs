@@ -1,0 +1,135 @@
+//! Double-ended queues.
+
+use std::collections::VecDeque;
+
+use crate::history::{EventKind, History, Op, Val, ValueTable};
+use crate::linearizability::object::Object;
+use crate::linearizability::subhistory::OpSink;
+use crate::linearizability::{Model, Role};
+use crate::models::function_name;
+
+/// Deques with the functions `push_front`, `push_back`, `pop_front` and `pop_back`.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Deques(Deque);
+
+/// The model of a double-ended queue, which is initially empty.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Deque;
+
+/// One end of a deque.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum DequeEnd {
+    /// The end with the first value.
+    Front,
+    /// The end with the last value.
+    Back,
+}
+
+/// An operation on a deque.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum DequeOp {
+    /// Pushes a value.
+    Push(DequeEnd, Val),
+    /// Pops the given value, or finds the deque empty (`None`).
+    Pop(DequeEnd, Option<Val>),
+    /// An indeterminate pop, which removes an unknown value unless the deque is empty.
+    PopUnknown(DequeEnd),
+}
+
+impl Model for Deque {
+    type Op = DequeOp;
+    type State = VecDeque<Val>;
+    type Next = Option<VecDeque<Val>>;
+
+    fn initial(&self) -> VecDeque<Val> {
+        VecDeque::new()
+    }
+
+    fn step(&self, state: &VecDeque<Val>, op: &DequeOp) -> Option<VecDeque<Val>> {
+        let mut items = state.clone();
+        let pop = |items: &mut VecDeque<Val>, side: &DequeEnd| match side {
+            DequeEnd::Front => items.pop_front(),
+            DequeEnd::Back => items.pop_back(),
+        };
+        match op {
+            DequeOp::Push(DequeEnd::Front, value) => items.push_front(*value),
+            DequeOp::Push(DequeEnd::Back, value) => items.push_back(*value),
+            DequeOp::Pop(side, found) if pop(&mut items, side) != *found => return None,
+            DequeOp::Pop(..) => {}
+            DequeOp::PopUnknown(side) => _ = pop(&mut items, side),
+        }
+        Some(items)
+    }
+
+    fn role(&self, op: &DequeOp) -> Role {
+        match op {
+            DequeOp::Pop(_, None) => Role::Observer,
+            _ => Role::Update,
+        }
+    }
+}
+
+impl Object for Deques {
+    type Model = Deque;
+
+    fn type_name(&self) -> &'static str {
+        "deque"
+    }
+
+    fn model(&self) -> &Deque {
+        &self.0
+    }
+
+    fn parse(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, DequeOp>,
+    ) -> Result<(), String> {
+        let pop = |side| match recorded.outcome {
+            EventKind::Ok => DequeOp::Pop(
+                side,
+                Some(recorded.response).filter(|found| *found != Val::NULL),
+            ),
+            _ => DequeOp::PopUnknown(side),
+        };
+        intake.push_by_outcome(match function_name(history, recorded) {
+            "push_front" => DequeOp::Push(DequeEnd::Front, recorded.argument),
+            "push_back" => DequeOp::Push(DequeEnd::Back, recorded.argument),
+            "pop_front" => pop(DequeEnd::Front),
+            "pop_back" => pop(DequeEnd::Back),
+            other => {
+                return Err(format!(
+                    "unknown deque function `{other}` (expected push_front, push_back, pop_front \
+                     or pop_back)"
+                ));
+            }
+        });
+        Ok(())
+    }
+
+    fn describe_op(&self, op: &DequeOp, values: &ValueTable) -> String {
+        let end = |side: DequeEnd| match side {
+            DequeEnd::Front => "front",
+            DequeEnd::Back => "back",
+        };
+        match *op {
+            DequeOp::Push(side, value) => {
+                format!("pushed {} to the {}", values.display(value), end(side))
+            }
+            DequeOp::Pop(side, Some(value)) => {
+                format!("popped {} from the {}", values.display(value), end(side))
+            }
+            DequeOp::Pop(_, None) => "found the deque empty".to_owned(),
+            DequeOp::PopUnknown(side) => format!("popped an unknown value from the {}", end(side)),
+        }
+    }
+
+    fn describe_state(&self, state: &VecDeque<Val>, values: &ValueTable) -> Option<String> {
+        let items: Vec<String> = state.iter().map(|value| values.display(*value)).collect();
+        Some(match &items[..] {
+            [] => "was empty".to_owned(),
+            items => format!("held {}", items.join(", ")),
+        })
+    }
+}

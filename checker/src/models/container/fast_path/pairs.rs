@@ -1,0 +1,180 @@
+//! Matches the put of each value in a container with its take.
+
+use std::hash::Hash;
+
+use rustc_hash::FxHashMap;
+
+use crate::history::{NEVER, TimedOp};
+use crate::linearizability::fast_path::AnomalyKind;
+use crate::models::container::spec::ContainerOp;
+
+/// An anomaly kind and the indices of the operations involved.
+pub(super) type Contradiction = (AnomalyKind, Vec<u32>);
+
+/// The indices of a container's operations, grouped by type and result.
+pub(super) struct ClassifiedOps<V> {
+    /// The put of each value.
+    pub(super) puts: FxHashMap<V, u32>,
+    /// The takes that returned a value, with that value, in invocation order.
+    pub(super) takes: Vec<(V, u32)>,
+    /// The takes that found the container empty.
+    pub(super) empty_takes: Vec<u32>,
+    /// The takes whose result is unknown.
+    pub(super) indeterminate_takes: Vec<u32>,
+}
+
+/// The put and take of one value, with their invocation and completion positions. A position is
+/// `NEVER` if the event did not happen.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ValueOps {
+    pub(super) put: u32,
+    pub(super) put_call: u32,
+    pub(super) put_ret: u32,
+    /// The operation that took the value, if known.
+    pub(super) take: Option<u32>,
+    pub(super) take_call: u32,
+    pub(super) take_ret: u32,
+}
+
+impl ValueOps {
+    /// Returns whether the put completed before the take was invoked, so that the value is
+    /// definitely present in between.
+    pub(super) fn has_presence_interval(&self) -> bool {
+        self.put_ret < self.take_call
+    }
+
+    /// Returns the index of the put, followed by that of the take if there is one.
+    pub(super) fn ops(&self) -> impl Iterator<Item = u32> {
+        [Some(self.put), self.take].into_iter().flatten()
+    }
+}
+
+impl<V: Copy + Eq + Hash> ClassifiedOps<V> {
+    /// Classifies `ops`. Returns `None` if a value was put twice, an operation is a peek, or an
+    /// indeterminate take has a result.
+    pub(super) fn from_ops(ops: &[TimedOp<ContainerOp<V>>]) -> Option<Self> {
+        let mut classified = Self {
+            puts: FxHashMap::default(),
+            takes: Vec::new(),
+            empty_takes: Vec::new(),
+            indeterminate_takes: Vec::new(),
+        };
+        classified.puts.reserve(ops.len() / 2);
+        for (id, timed) in (0..).zip(ops) {
+            match timed.op {
+                ContainerOp::Put(value) => {
+                    if classified.puts.insert(value, id).is_some() {
+                        return None;
+                    }
+                }
+                ContainerOp::Take(_) if timed.is_indeterminate() => return None,
+                ContainerOp::Take(value) => classified.takes.push((value, id)),
+                ContainerOp::ObserveEmpty if timed.is_indeterminate() => {}
+                ContainerOp::ObserveEmpty => classified.empty_takes.push(id),
+                ContainerOp::TakeUnknown => classified.indeterminate_takes.push(id),
+                ContainerOp::Peek(_) => return None,
+            }
+        }
+        Some(classified)
+    }
+
+    /// Matches each put with its take and returns the pairs in put order. Omits values that have an
+    /// indeterminate put and no take.
+    ///
+    /// Fails if a value was taken without being put, taken twice, or taken before it was put.
+    pub(super) fn match_pairs(
+        &self,
+        ops: &[TimedOp<ContainerOp<V>>],
+    ) -> Result<Vec<ValueOps>, Contradiction> {
+        let mut take_by_put: Vec<u32> = vec![NEVER; ops.len()];
+        for (value, take) in &self.takes {
+            let Some(put) = self.puts.get(value) else {
+                return Err((AnomalyKind::UnexpectedValue, vec![*take]));
+            };
+            let previous = std::mem::replace(&mut take_by_put[*put as usize], *take);
+            if previous != NEVER {
+                return Err((AnomalyKind::DuplicateTake, vec![previous, *take, *put]));
+            }
+            if ops[*take as usize].precedes(&ops[*put as usize]) {
+                return Err((AnomalyKind::TakeBeforePut, vec![*take, *put]));
+            }
+        }
+        let mut values = Vec::with_capacity(self.puts.len());
+        for (put, timed) in (0..).zip(ops) {
+            if !matches!(timed.op, ContainerOp::Put(_)) {
+                continue;
+            }
+            let take = take_by_put[put as usize];
+            if take == NEVER && timed.is_indeterminate() {
+                continue;
+            }
+            let taken = ops.get(take as usize);
+            values.push(ValueOps {
+                put,
+                put_call: timed.call,
+                put_ret: timed.ret,
+                take: taken.map(|_| take),
+                take_call: taken.map_or(NEVER, |taken| taken.call),
+                take_ret: taken.map_or(NEVER, |taken| taken.ret),
+            });
+        }
+        Ok(values)
+    }
+}
+
+/// Returns the operations at the `involved` indices, sorted by invocation.
+pub(super) fn subhistory<V: Copy>(
+    ops: &[TimedOp<ContainerOp<V>>],
+    involved: &[u32],
+) -> Vec<TimedOp<ContainerOp<V>>> {
+    let mut selected: Vec<_> = involved.iter().map(|op| ops[*op as usize]).collect();
+    selected.sort_unstable_by_key(|timed| timed.call);
+    selected
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::linearizability::fast_path::FastPathResult;
+    use crate::models::container::fast_path::{bag, priority_queue, queue, stack};
+
+    type Op = ContainerOp<u8>;
+
+    fn check_all_containers(ops: &[TimedOp<Op>]) -> [Option<FastPathResult<Op>>; 4] {
+        [
+            queue::check(ops, false),
+            stack::check(ops, false),
+            priority_queue::check(ops, false),
+            bag::check(ops, false),
+        ]
+    }
+
+    fn put_then_indeterminate(op: Op) -> [TimedOp<Op>; 2] {
+        let op = TimedOp {
+            call: 2,
+            ret: NEVER,
+            op,
+        };
+        let put = TimedOp {
+            call: 0,
+            ret: 1,
+            op: ContainerOp::Put(1),
+        };
+        [put, op]
+    }
+
+    #[test]
+    fn indeterminate_take_with_result_falls_back_to_search() {
+        // 7 was never put, but the take may not have taken effect.
+        let ops = put_then_indeterminate(ContainerOp::Take(7));
+        assert_eq!(check_all_containers(&ops), [const { None }; 4]);
+    }
+
+    #[test]
+    fn indeterminate_empty_take_is_ignored() {
+        let ops = put_then_indeterminate(ContainerOp::ObserveEmpty);
+        for result in check_all_containers(&ops) {
+            assert_eq!(result, Some(FastPathResult::Linearizable(Vec::new())));
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Fast path for first-in-first-out (FIFO) queues of distinct values.
+//!
+//! A history is linearizable unless it has one of four violations:
+//!
+//! - A value is taken that was never put.
+//! - A value is taken twice.
+//! - Two values are taken in the opposite order of their puts.
+//! - A take finds the queue empty, although some value is definitely present at every point during
+//!   the take.
+//!
+//! Source: Henzinger, Sezgin and Vafeiadis, *Aspect-oriented linearizability proofs* (CONCUR 2013),
+//! where the violations are called VFresh, VRepet, VOrd and VWit. This module adds indeterminate
+//! operations. Takes `O(n log n)` time and `O(n)` memory for n operations.
+
+mod order;
+#[cfg(test)]
+mod tests;
+
+use std::hash::Hash;
+
+use super::empty_takes;
+use super::interface::{ContainerFastPath, ContainerInput, Deadline};
+use super::pairs::{Contradiction, ValueOps};
+use super::suffix_min::SuffixMinTree;
+use crate::history::TimedOp;
+use crate::linearizability::fast_path::{AnomalyKind, FastPathResult};
+use crate::models::container::spec::ContainerOp;
+
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was put twice or an
+/// operation is a peek.
+#[must_use]
+pub(crate) fn check<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<ContainerOp<V>>],
+    with_order: bool,
+) -> Option<FastPathResult<ContainerOp<V>>> {
+    super::check::<V, Queue>(ops, with_order)
+}
+
+struct Queue;
+
+impl<V> ContainerFastPath<V> for Queue {
+    fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
+        check_fifo_order(input.values)?;
+        let empty_at =
+            empty_takes::linearization_points(input.values, input.empty_takes, input.ops)?;
+        Ok(if input.with_order {
+            order::linearize(input, &empty_at)
+        } else {
+            Vec::new()
+        })
+    }
+
+    /// A lost value must be taken before every value that was put after it.
+    fn deadlines(input: &ContainerInput<'_, V>, _: bool) -> Vec<Deadline> {
+        let values = || (0..).zip(input.values);
+        let mut later = SuffixMinTree::new(input.values.iter().map(|value| value.put_call));
+        for (at, value) in values() {
+            later.insert(value.put_call, value.take_ret, at);
+        }
+        let lost = values().filter(|(_, value)| value.take.is_none());
+        let deadlines = lost.filter_map(|(lost, value)| {
+            let (before, other) = later.suffix_min(value.put_ret)?;
+            Some(Deadline {
+                lost,
+                before,
+                other,
+            })
+        });
+        deadlines.collect()
+    }
+
+    fn precedes(_: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
+        lost.put_ret < other.put_call
+    }
+
+    fn missed_deadline(lost: &ValueOps, other: &ValueOps) -> Contradiction {
+        fifo_violation(lost, other)
+    }
+}
+
+/// Checks that no two values are put in one real-time order and taken in the opposite order.
+fn check_fifo_order(values: &[ValueOps]) -> Result<(), Contradiction> {
+    let mut by_ret: Vec<&ValueOps> = values.iter().collect();
+    by_ret.sort_unstable_by_key(|value| value.put_ret);
+    let mut earlier = by_ret.into_iter().peekable();
+    // Among the values put before the current one, the value whose take was invoked last.
+    let mut last: Option<&ValueOps> = None;
+    for value in values {
+        while let Some(before) = earlier.next_if(|before| before.put_ret < value.put_call) {
+            if last.is_none_or(|last| last.take_call < before.take_call) {
+                last = Some(before);
+            }
+        }
+        let Some(last) = last else { continue };
+        if value.take_ret < last.take_call {
+            return Err(fifo_violation(last, value));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the contradiction for `second` being taken ahead of `first`, although `first` was put
+/// earlier.
+fn fifo_violation(first: &ValueOps, second: &ValueOps) -> Contradiction {
+    let ops = [Some(first.put), Some(second.put), second.take, first.take];
+    let kind = if first.take.is_some() {
+        AnomalyKind::OutOfOrder
+    } else {
+        AnomalyKind::LostValue
+    };
+    (kind, ops.into_iter().flatten().collect())
+}

@@ -1,0 +1,191 @@
+//! Models of queues, stacks, priority queues and bags, which differ only in their removal order.
+
+use std::hash::Hash;
+use std::marker::PhantomData;
+
+use crate::linearizability::{Model, Role};
+
+/// The order in which a container removes values (its queueing discipline).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Discipline {
+    /// Removes the oldest value, like a queue.
+    Fifo,
+    /// Removes the newest value, like a stack.
+    Lifo,
+    /// Removes the greatest value, like a priority queue.
+    Priority,
+    /// Removes any value, like a bag (an unordered queue).
+    Unordered,
+}
+
+/// The model of a queue, stack, priority queue or bag that is initially empty.
+#[derive(Debug, Clone, Copy)]
+pub struct Container<V> {
+    /// The order in which values are removed.
+    pub discipline: Discipline,
+    /// Marker for the value type.
+    pub marker: PhantomData<V>,
+}
+
+impl<V> Container<V> {
+    /// Creates a container model with the given removal order.
+    #[must_use]
+    pub fn new(discipline: Discipline) -> Self {
+        Self {
+            discipline,
+            marker: PhantomData,
+        }
+    }
+}
+
+/// An operation on a container of values `V`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum ContainerOp<V> {
+    /// Inserts a value.
+    Put(V),
+    /// Removes the next value, which must equal the given one.
+    Take(V),
+    /// Reads the next value without removing it.
+    Peek(V),
+    /// Observes that the container is empty.
+    ObserveEmpty,
+    /// Removes the next value, if there is one. The removed value is unknown.
+    TakeUnknown,
+}
+
+impl<V: Copy + Ord + Hash> Model for Container<V> {
+    type Op = ContainerOp<V>;
+    type State = Vec<V>;
+    type Next = Vec<Vec<V>>;
+
+    fn initial(&self) -> Vec<V> {
+        Vec::new()
+    }
+
+    fn step(&self, values: &Vec<V>, op: &ContainerOp<V>) -> Vec<Vec<V>> {
+        match op {
+            ContainerOp::Put(value) => vec![self.with_value(values, *value)],
+            ContainerOp::Take(value) => {
+                let found = self
+                    .removable_indices(values)
+                    .find(|at| values[*at] == *value);
+                found
+                    .map(|at| without_index(values, at))
+                    .into_iter()
+                    .collect()
+            }
+            ContainerOp::Peek(value) => {
+                let is_next = self
+                    .removable_indices(values)
+                    .any(|at| values[at] == *value);
+                is_next.then(|| values.clone()).into_iter().collect()
+            }
+            ContainerOp::ObserveEmpty => {
+                let is_empty = values.is_empty();
+                is_empty.then(Vec::new).into_iter().collect()
+            }
+            ContainerOp::TakeUnknown if values.is_empty() => vec![Vec::new()],
+            ContainerOp::TakeUnknown => self
+                .removable_indices(values)
+                .map(|at| without_index(values, at))
+                .collect(),
+        }
+    }
+
+    fn role(&self, op: &ContainerOp<V>) -> Role {
+        match op {
+            ContainerOp::Peek(_) | ContainerOp::ObserveEmpty => Role::Observer,
+            _ => Role::Update,
+        }
+    }
+}
+
+impl<V: Copy + Ord> Container<V> {
+    /// Returns a copy of `values` with `value` inserted. If the insertion order is irrelevant,
+    /// values are kept sorted so that equal contents are equal states.
+    fn with_value(&self, values: &[V], value: V) -> Vec<V> {
+        let mut values = values.to_vec();
+        values.push(value);
+        if matches!(
+            self.discipline,
+            Discipline::Priority | Discipline::Unordered
+        ) {
+            values.sort_unstable();
+        }
+        values
+    }
+
+    /// Returns the indices of the values that may be removed next.
+    fn removable_indices(&self, values: &[V]) -> std::ops::Range<usize> {
+        let count = values.len();
+        match self.discipline {
+            Discipline::Fifo => 0..count.min(1),
+            Discipline::Lifo | Discipline::Priority => count.saturating_sub(1)..count,
+            Discipline::Unordered => 0..count,
+        }
+    }
+}
+
+fn without_index<V: Copy>(values: &[V], at: usize) -> Vec<V> {
+    let mut values = values.to_vec();
+    values.remove(at);
+    values
+}
+
+#[cfg(test)]
+mod tests {
+    use std::slice::from_ref;
+
+    use super::*;
+
+    fn removable_values(discipline: Discipline) -> Vec<u8> {
+        let container = Container::new(discipline);
+        let full = [2, 3, 1].iter().fold(container.initial(), |values, value| {
+            container.step(&values, &ContainerOp::Put(*value)).remove(0)
+        });
+        let is_next = |value: &u8| !container.step(&full, &ContainerOp::Take(*value)).is_empty();
+        (1..=3).filter(is_next).collect()
+    }
+
+    #[test]
+    fn discipline_determines_next_value() {
+        assert_eq!(removable_values(Discipline::Fifo), [2]);
+        assert_eq!(removable_values(Discipline::Lifo), [1]);
+        assert_eq!(removable_values(Discipline::Priority), [3]);
+        assert_eq!(removable_values(Discipline::Unordered), [1, 2, 3]);
+    }
+
+    #[test]
+    fn peek_returns_next_value_without_removing_it() {
+        for (discipline, seen) in [
+            (Discipline::Fifo, &[2][..]),
+            (Discipline::Lifo, &[1]),
+            (Discipline::Priority, &[3]),
+            (Discipline::Unordered, &[1, 2, 3]),
+        ] {
+            let container = Container::new(discipline);
+            let full = [2, 3, 1].iter().fold(container.initial(), |values, value| {
+                container.step(&values, &ContainerOp::Put(*value)).remove(0)
+            });
+            for value in 0..5 {
+                let after = container.step(&full, &ContainerOp::Peek(value));
+                let expected: &[_] = if seen.contains(&value) {
+                    from_ref(&full)
+                } else {
+                    &[]
+                };
+                assert_eq!(after, expected, "{discipline:?} {value}");
+            }
+        }
+    }
+
+    #[test]
+    fn empty_container_yields_no_value() {
+        let queue = Container::<u8>::new(Discipline::Fifo);
+        let empty = queue.initial();
+        assert!(queue.step(&empty, &ContainerOp::Take(1)).is_empty());
+        assert_eq!(queue.step(&empty, &ContainerOp::TakeUnknown).len(), 1);
+        assert_eq!(queue.step(&empty, &ContainerOp::ObserveEmpty).len(), 1);
+        assert!(queue.step(&vec![1], &ContainerOp::ObserveEmpty).is_empty());
+    }
+}

@@ -1,0 +1,83 @@
+//! Explanations of impossible counter values. A history does not show which adds make up a total,
+//! so the explanations never blame a particular add.
+
+use super::{CounterChecker, ObservedRead, SubsetSums, new_violation};
+use crate::formatting::format_list;
+use crate::report::Violation;
+
+impl CounterChecker<'_> {
+    /// Builds the violation for final reads whose value no subset of the indeterminate adds
+    /// explains.
+    pub(super) fn final_value_violation(
+        &self,
+        value: i128,
+        reads: &[u32],
+        sums: &SubsetSums,
+    ) -> Violation {
+        let sum = self.acknowledged.sum();
+        let (least, most) = (sums.min_sum(), sums.max_sum());
+        let [low, high] = [least, most].map(|more| sum.saturating_add(more));
+        let lower_bound = self.lower_bounds.max().filter(|_| least > 0 && value < low);
+        let expected = match lower_bound {
+            Some((_, ObservedRead { op, value, .. })) => format!(
+                "at least {low}. Acknowledged adds total {sum}, and {} read {value}, which proves \
+                 that indeterminate adds contributed at least {least}.",
+                self.op_label(op)
+            ),
+            None if (least, most) == (0, 0) => format!("{sum} (the sum of acknowledged adds)."),
+            None if least == most => format!(
+                "{low} ({sum} from acknowledged adds, plus {least} from indeterminate adds)."
+            ),
+            None => format!(
+                "{low} to {high} ({sum} from acknowledged adds, plus {least} to {most} from \
+                 indeterminate adds)."
+            ),
+        };
+        let mut summary = format!(
+            "{} returned {value}, expected {expected}",
+            self.format_final_reads(reads)
+        );
+        if (low..=high).contains(&value) {
+            summary += " No subset of the indeterminate adds gives that total.";
+        }
+        let kind = if value < low {
+            "lost-add"
+        } else {
+            "phantom-add"
+        };
+        new_violation(kind, summary, reads.iter().copied())
+    }
+
+    /// Formats references to final reads, as in "n2's final read (op 705)".
+    fn format_final_reads(&self, reads: &[u32]) -> String {
+        if let [read] = *reads {
+            return format!(
+                "{}'s final read ({})",
+                self.node_name(read),
+                self.op_label(read)
+            );
+        }
+        let label = |read: &u32| format!("{} ({})", self.node_name(*read), self.op_label(*read));
+        let labels: Vec<String> = reads.iter().map(label).collect();
+        format!("the final reads on {}", format_list(&labels))
+    }
+
+    /// Builds the violation for a read that exceeds the highest total possible at its time by
+    /// `excess`.
+    pub(super) fn excess_violation(&self, observed: ObservedRead, excess: i128) -> Violation {
+        let summary = format!(
+            "{} read {} on {}, which is {excess} more than the highest total possible at that time \
+             (excluding failed adds).",
+            self.op_label(observed.op),
+            observed.value,
+            self.node_name(observed.op)
+        );
+        new_violation("phantom-add", summary, [observed.op])
+    }
+
+    /// Formats the nodes that served `reads`, as in "n0, n1 and n2".
+    pub(super) fn format_nodes(&self, reads: &[u32]) -> String {
+        let names = reads.iter().map(|read| self.node_name(*read).to_owned());
+        format_list(&names.collect::<Vec<String>>())
+    }
+}

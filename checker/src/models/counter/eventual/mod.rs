@@ -1,0 +1,457 @@
+//! Eventual consistency of a replicated counter.
+//!
+//! - The last final read of each node must equal the sum of all acknowledged adds plus some subset
+//!   of the indeterminate adds. All nodes must return the same value.
+//! - A read must include the adds that its node acknowledged before the read started. It must not
+//!   include adds that started after it completed.
+//! - If nothing is subtracted, reads are monotonic. A node must return at least its previous read
+//!   plus the adds it has acknowledged since. Likewise, final reads must return at least any
+//!   earlier read plus the adds that any node has acknowledged since. A read can therefore prove
+//!   that indeterminate adds took effect.
+//!
+//! A read may miss adds that *other* nodes have acknowledged, which is unavoidable during a
+//! partition. Such reads are only counted, in the `stale_reads` statistic.
+//!
+//! Runs in `O(n log n)` for `n` operations, plus the time to compute the subset sums of the
+//! indeterminate adds.
+
+mod explain;
+mod lower_bounds;
+mod subset_sums;
+
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
+use serde_json::{Map, Number, Value};
+
+use crate::eventual::{canonical_function, new_violation, parse_integer, unsupported_op};
+use crate::formatting::natural_cmp;
+use crate::history::{EventKind, History, Op, Replicas};
+use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation, not_tested_summary};
+use lower_bounds::{LowerBounds, ObservedRead};
+use subset_sums::SubsetSums;
+
+/// Checks a history of `add` (whose argument is the delta) and `read` for eventual consistency.
+///
+/// # Errors
+///
+/// Fails if the history contains any other function.
+pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
+    Ok(CounterChecker::from_history(history)?.into_report())
+}
+
+/// Returns whether there is at least one final read, and all nodes' last final reads agree on a
+/// possible total.
+pub(crate) fn has_converged(history: &History) -> bool {
+    CounterChecker::from_history(history).is_ok_and(|counter| {
+        let (violations, _) = counter.check_final_reads();
+        violations.is_empty() && counter.final_reads().next().is_some()
+    })
+}
+
+/// The state accumulated by processing the events of a counter history in order.
+struct CounterChecker<'a> {
+    history: &'a History,
+    replicas: Replicas,
+    attempted: DeltaSum,
+    acknowledged: DeltaSum,
+    /// Indexed by replica.
+    nodes: Vec<ReplicaState>,
+    indeterminate: Vec<IndeterminateAdd>,
+    /// Lower bounds from the non-final reads of all nodes. Final reads are compared with each other
+    /// instead.
+    lower_bounds: LowerBounds,
+    pending_reads: FxHashMap<u32, ReadBounds>,
+    reads: u64,
+    non_integer_count: u64,
+    stale_reads: u64,
+    max_staleness: i128,
+    out_of_bounds: AnomalyCollector<Violation>,
+    regressions: AnomalyCollector<Violation>,
+}
+
+/// A sum of deltas that tracks the positive and the negative ones separately.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct DeltaSum {
+    positive: i128,
+    negative: i128,
+}
+
+impl DeltaSum {
+    fn add(&mut self, delta: i128) {
+        self.positive = self.positive.saturating_add(delta.max(0));
+        self.negative = self.negative.saturating_add(delta.min(0));
+    }
+
+    fn remove(&mut self, delta: i128) {
+        self.positive = self.positive.saturating_sub(delta.max(0));
+        self.negative = self.negative.saturating_sub(delta.min(0));
+    }
+
+    fn sum(self) -> i128 {
+        self.positive.saturating_add(self.negative)
+    }
+}
+
+/// An add that may have taken effect.
+#[derive(Debug, Clone)]
+struct IndeterminateAdd {
+    op: u32,
+    delta: i128,
+}
+
+/// The acknowledged adds and observed reads of one replica.
+#[derive(Debug, Default)]
+struct ReplicaState {
+    acknowledged: DeltaSum,
+    /// Lower bounds from this replica's own reads and adds.
+    lower_bounds: LowerBounds,
+    /// The last final read of this replica.
+    final_read: Option<FinalRead>,
+}
+
+/// The acknowledged adds and the lower bound at the time when a read was invoked.
+#[derive(Debug, Clone, Copy)]
+struct ReadBounds {
+    local: DeltaSum,
+    global: DeltaSum,
+    lower_bound: Option<(i128, ObservedRead)>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct FinalRead {
+    value: i128,
+    op: u32,
+}
+
+impl<'a> CounterChecker<'a> {
+    fn from_history(history: &'a History) -> Result<Self, UnsupportedOp> {
+        let replicas =
+            Replicas::from_history(history, |op| canonical_function(history, op) == "read");
+        let mut counter = Self {
+            history,
+            attempted: DeltaSum::default(),
+            acknowledged: DeltaSum::default(),
+            nodes: replicas
+                .names
+                .iter()
+                .map(|_| ReplicaState::default())
+                .collect(),
+            replicas,
+            indeterminate: Vec::new(),
+            lower_bounds: LowerBounds::default(),
+            pending_reads: FxHashMap::default(),
+            reads: 0,
+            non_integer_count: 0,
+            stale_reads: 0,
+            max_staleness: 0,
+            out_of_bounds: AnomalyCollector::new(),
+            regressions: AnomalyCollector::new(),
+        };
+        for (number, is_completion) in history.events() {
+            let op = &history.ops[number as usize];
+            match (canonical_function(history, op), is_completion) {
+                ("add", false) => counter.on_add_invoke(number, op),
+                ("add", true) => counter.on_add_complete(number, op),
+                ("read", false) => counter.on_read_invoke(number),
+                ("read", true) => counter.on_read_complete(number, op),
+                _ => {
+                    return Err(unsupported_op(
+                        op,
+                        "unknown counter function (expected add or read)",
+                    ));
+                }
+            }
+        }
+        Ok(counter)
+    }
+
+    fn node_index(&self, op: u32) -> u32 {
+        self.replicas.replica_by_op[op as usize]
+    }
+
+    fn node_name(&self, op: u32) -> &str {
+        &self.replicas.names[self.node_index(op) as usize]
+    }
+
+    fn op_label(&self, op: u32) -> String {
+        self.history.op_label(op)
+    }
+
+    fn on_add_invoke(&mut self, number: u32, op: &Op) {
+        let Some(delta) = parse_integer(self.history, op.argument) else {
+            self.non_integer_count += 1;
+            return;
+        };
+        self.attempted.add(delta);
+        if op.is_indeterminate() {
+            self.indeterminate
+                .push(IndeterminateAdd { op: number, delta });
+        }
+    }
+
+    fn on_add_complete(&mut self, op: u32, recorded: &Op) {
+        let Some(delta) = parse_integer(self.history, recorded.argument) else {
+            return;
+        };
+        if recorded.outcome == EventKind::Fail {
+            self.attempted.remove(delta);
+            return;
+        }
+        let node = self.node_index(op);
+        let replica = &mut self.nodes[node as usize];
+        replica.acknowledged.add(delta);
+        replica.lower_bounds.record_add(recorded.call, delta);
+        self.lower_bounds.record_add(recorded.call, delta);
+        self.acknowledged.add(delta);
+    }
+
+    fn on_read_invoke(&mut self, op: u32) {
+        let node = &self.nodes[self.node_index(op) as usize];
+        let bounds = ReadBounds {
+            local: node.acknowledged,
+            global: self.acknowledged,
+            lower_bound: node.lower_bounds.max(),
+        };
+        self.pending_reads.insert(op, bounds);
+    }
+
+    fn on_read_complete(&mut self, op: u32, recorded: &Op) {
+        let bounds = self.pending_reads.remove(&op);
+        let (Some(bounds), EventKind::Ok) = (bounds, recorded.outcome) else {
+            return;
+        };
+        let Some(value) = parse_integer(self.history, recorded.response) else {
+            self.non_integer_count += 1;
+            return;
+        };
+        self.reads += 1;
+        self.check_bounds(op, bounds, value);
+        self.check_monotonicity(op, bounds, value);
+        let is_final = self.replicas.is_final[op as usize];
+        // An impossibly high value must not become a lower bound for later reads.
+        if value <= self.attempted.positive {
+            let observed = ObservedRead::new(op, recorded, value);
+            let node = self.node_index(op) as usize;
+            self.nodes[node].lower_bounds.record_read(observed);
+            if !is_final {
+                self.lower_bounds.record_read(observed);
+            }
+        }
+        let last = &mut self.nodes[self.replicas.replica_by_op[op as usize] as usize].final_read;
+        if is_final && last.is_none_or(|last| last.op < op) {
+            *last = Some(FinalRead { value, op });
+        }
+    }
+
+    fn check_bounds(&mut self, op: u32, bounds: ReadBounds, value: i128) {
+        let low = bounds
+            .local
+            .positive
+            .saturating_add(self.attempted.negative);
+        let high = self
+            .attempted
+            .positive
+            .saturating_add(bounds.local.negative);
+        let read = || {
+            format!(
+                "{} read {value} on {}",
+                self.op_label(op),
+                self.node_name(op)
+            )
+        };
+        let found = if value < low {
+            let summary = format!(
+                "{}, expected at least {low} given the adds that this node had already \
+                 acknowledged.",
+                read()
+            );
+            Some(new_violation("lost-add", summary, [op]))
+        } else if value > high {
+            let summary = format!(
+                "{}, expected at most {high} given the adds that had started by then.",
+                read()
+            );
+            Some(new_violation("phantom-add", summary, [op]))
+        } else {
+            None
+        };
+        if let Some(found) = found {
+            self.out_of_bounds.push_with(|| found);
+        }
+        let expected = bounds
+            .global
+            .positive
+            .saturating_add(self.attempted.negative);
+        if value < expected {
+            self.stale_reads += 1;
+            self.max_staleness = self.max_staleness.max(expected.saturating_sub(value));
+        }
+    }
+
+    /// Checks that a read returns at least an earlier read of its node plus the adds that the node
+    /// has acknowledged since. Applies only if nothing has been subtracted.
+    fn check_monotonicity(&mut self, op: u32, bounds: ReadBounds, value: i128) {
+        let only_grows = self.attempted.negative == 0;
+        let floor = bounds.lower_bound.filter(|(floor, _)| value < *floor);
+        let Some((floor, observed)) = floor.filter(|_| only_grows) else {
+            return;
+        };
+        let (node, earlier, before) = (
+            self.node_name(op),
+            self.op_label(observed.op),
+            observed.value,
+        );
+        let this = self.op_label(op);
+        if value < before {
+            let summary = format!(
+                "{this} read {value} on {node}, after {earlier} had read {before} on the same \
+                 node. Nothing had been subtracted."
+            );
+            let ops = [observed.op, op];
+            self.regressions
+                .push_with(|| new_violation("counter-regress", summary, ops));
+        } else {
+            let summary = format!(
+                "{this} read {value} on {node}, expected at least {floor}. The node had returned \
+                 {before} ({earlier}) and then acknowledged adds totaling {}.",
+                floor.saturating_sub(before)
+            );
+            let ops = [observed.op, op];
+            self.out_of_bounds
+                .push_with(|| new_violation("lost-add", summary, ops));
+        }
+    }
+
+    fn final_reads(&self) -> impl Iterator<Item = FinalRead> {
+        self.nodes.iter().filter_map(|node| node.final_read)
+    }
+
+    /// Groups the final reads by value. Each group is sorted by node name.
+    fn final_reads_by_value(&self) -> BTreeMap<i128, Vec<u32>> {
+        let mut groups: BTreeMap<i128, Vec<u32>> = BTreeMap::new();
+        for read in self.final_reads() {
+            groups.entry(read.value).or_default().push(read.op);
+        }
+        for reads in groups.values_mut() {
+            reads.sort_by(|a, b| natural_cmp(self.node_name(*a), self.node_name(*b)));
+        }
+        groups
+    }
+
+    /// Checks the last final read of each node. Returns the violations and the number of values
+    /// that could not be decided.
+    fn check_final_reads(&self) -> (AnomalyCollector<Violation>, u64) {
+        let groups = self.final_reads_by_value();
+        let sum = self.acknowledged.sum();
+        let (mut violations, mut undecided) = (AnomalyCollector::new(), 0);
+        let sums = self.indeterminate_sums(&mut violations);
+        for (value, reads) in &groups {
+            match sums.contains(value.saturating_sub(sum)) {
+                Some(true) => {}
+                Some(false) => {
+                    violations.push_with(|| self.final_value_violation(*value, reads, &sums))
+                }
+                None => undecided += 1,
+            }
+        }
+        let mut disagreement = AnomalyCollector::new();
+        if groups.len() > 1 {
+            disagreement.push_with(|| self.divergence_violation(&groups));
+        }
+        (violations.chain(disagreement), undecided)
+    }
+
+    /// Returns the totals that indeterminate adds can have contributed, given the reads. Reports
+    /// reads that exceed every possible total.
+    fn indeterminate_sums(&self, violations: &mut AnomalyCollector<Violation>) -> SubsetSums {
+        let mut adds = self.indeterminate.iter().peekable();
+        let mut sums = SubsetSums::default();
+        let only_grows = self.attempted.negative == 0;
+        for (lower_bound, observed) in self.lower_bounds.iter().take_while(|_| only_grows) {
+            let call = |add: &IndeterminateAdd| self.history.ops[add.op as usize].call;
+            let invoked = std::iter::from_fn(|| adds.next_if(|add| call(add) < observed.ret));
+            sums.extend(invoked.map(|add| add.delta));
+            let floor = lower_bound.saturating_sub(self.acknowledged.sum());
+            if floor > sums.max_sum() {
+                let excess = floor.saturating_sub(sums.max_sum());
+                violations.push_with(|| self.excess_violation(observed, excess));
+            }
+            sums.retain_at_least(floor);
+        }
+        sums.extend(adds.map(|add| add.delta));
+        sums
+    }
+
+    /// Builds the violation for final reads that returned different values.
+    fn divergence_violation(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Violation {
+        let results = groups.iter();
+        let results =
+            results.map(|(value, reads)| format!("{value} on {}", self.format_nodes(reads)));
+        let results: Vec<String> = results.collect();
+        let summary = format!("the final reads returned {}.", results.join(", and "));
+        new_violation("diverged", summary, groups.values().flatten().copied())
+    }
+
+    fn into_report(mut self) -> Report {
+        let (finals, undecided) = self.check_final_reads();
+        let out_of_bounds = std::mem::take(&mut self.out_of_bounds);
+        let regressions = std::mem::take(&mut self.regressions);
+        let violations = finals.chain(out_of_bounds).chain(regressions);
+        let not_tested = &*not_tested_summary("nothing was added");
+        let unknown_reason = if self.non_integer_count > 0 {
+            Some("Some values are not integers, so the total could not be checked.")
+        } else if self.final_reads().next().is_none() {
+            Some("No final read succeeded, so lost updates could not be checked.")
+        } else if undecided > 0 {
+            Some(
+                "Could not check for lost updates: indeterminate adds leave too many possible \
+                 totals.",
+            )
+        } else if self.acknowledged == DeltaSum::default() {
+            Some(not_tested)
+        } else {
+            None
+        };
+        let sum = self.acknowledged.sum();
+        Report {
+            noun: "counter",
+            object_count: 1,
+            checked_ops: self.history.ops.len(),
+            unknown_reason: unknown_reason.map(str::to_owned),
+            valid_summary: Some(format!(
+                "All nodes converged on a correct total (acknowledged adds sum to {sum})."
+            )),
+            stats: self.stats(),
+            ..Report::from_violations(violations)
+        }
+    }
+
+    fn stats(&self) -> BTreeMap<&'static str, Value> {
+        let finals = self.final_reads();
+        let finals = finals.map(|read| {
+            (
+                self.node_name(read.op).to_owned(),
+                to_json_number(read.value),
+            )
+        });
+        [
+            ("acknowledged_sum", to_json_number(self.acknowledged.sum())),
+            ("unknown_adds", self.indeterminate.len().into()),
+            ("final_values", finals.collect::<Map<_, _>>().into()),
+            ("reads", self.reads.into()),
+            ("stale_reads", self.stale_reads.into()),
+            ("stale_worst", to_json_number(self.max_staleness)),
+        ]
+        .into()
+    }
+}
+
+fn to_json_number(n: i128) -> Value {
+    Number::from_i128(n).map_or(Value::Null, Value::Number)
+}
+
+#[cfg(test)]
+mod oracle;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,509 @@
+//! Example-based tests of the replicated counter checker, and comparisons with brute force.
+
+use proptest::prelude::*;
+
+use serde_json::Value;
+
+use crate::budget::Budget;
+use crate::eventual::views;
+use crate::eventual::views::LocalVisibility;
+use crate::history::Operation;
+use crate::level::Level;
+use crate::models::kind::ModelKind;
+use crate::report::{CheckResult, Verdict};
+use crate::testing::{TestEvent, TestHistory};
+
+/// Checks a counter history for eventual consistency.
+pub(super) fn check(history: TestHistory) -> CheckResult {
+    history.check(ModelKind::Counter, Level::Eventual)
+}
+
+fn anomaly_kinds(result: &CheckResult) -> Vec<&str> {
+    result.anomalies.iter().map(|a| a.kind.as_str()).collect()
+}
+
+/// Returns a history that adds 5 on n0, then 3 and 4 on n1.
+fn three_adds() -> TestHistory {
+    let mut history = TestHistory::new();
+    history.ok("n0", "add", 5, 5);
+    history.ok("n1", "add", 3, 3);
+    history.ok("n1", "add", 4, 4);
+    history
+}
+
+/// Appends final reads that return `values` on n0, n1 and so on, and checks the history.
+fn check_with_final_reads(mut history: TestHistory, values: &[i64]) -> CheckResult {
+    history.start_final_phase();
+    for (n, value) in values.iter().enumerate() {
+        history.ok(&format!("n{n}"), "read", (), *value);
+    }
+    check(history)
+}
+
+#[test]
+fn sum_of_all_adds_is_valid() {
+    let result = check_with_final_reads(three_adds(), &[12, 12]);
+    assert_eq!(result.verdict, Verdict::Valid);
+    assert_eq!(result.figures["acknowledged_sum"], 12);
+    assert_eq!(result.figures["reads"], 2);
+    assert_eq!(result.figures["final_values"]["n1"], 12);
+}
+
+#[test]
+fn unreplicated_adds_are_reported_as_lost() {
+    let result = check_with_final_reads(three_adds(), &[5, 12]);
+    assert_eq!(anomaly_kinds(&result), ["lost-add", "diverged"]);
+    assert_eq!(
+        result.anomalies[0].summary,
+        "Lost updates: n0's final read (op 7) returned 5, expected 12 (the sum of acknowledged \
+         adds)."
+    );
+    assert_eq!(result.anomalies[0].ops, [6]);
+    assert_eq!(
+        result.anomalies[1].summary,
+        "Replicas diverged: the final reads returned 5 on n0, and 12 on n1."
+    );
+}
+
+#[test]
+fn wrong_total_blames_only_final_reads() {
+    for (value, kind) in [(9, "lost-add"), (16, "phantom-add")] {
+        let result = check_with_final_reads(three_adds(), &[value, value]);
+        assert_eq!(anomaly_kinds(&result)[0], kind);
+        assert_eq!(result.anomalies[0].ops, [6, 8], "only the final reads");
+    }
+}
+
+#[test]
+fn indeterminate_adds_are_all_or_nothing() {
+    for (value, expected) in [
+        (12, Verdict::Valid),
+        (15, Verdict::Valid),
+        (18, Verdict::Valid),
+        (13, Verdict::Invalid),
+        (19, Verdict::Invalid),
+    ] {
+        let mut history = three_adds();
+        history.info("n0", "add", 3);
+        history.info("n1", "add", 3);
+        history.fail("n1", "add", 1);
+        assert_eq!(
+            check_with_final_reads(history, &[value, value]).verdict,
+            expected,
+            "{value}"
+        );
+    }
+}
+
+#[test]
+fn only_last_final_read_must_converge() {
+    let mut history = three_adds();
+    history.start_final_phase();
+    history.ok("n0", "read", (), 5);
+    history.ok("n1", "read", (), 7);
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Valid
+    );
+}
+
+#[test]
+fn read_may_miss_remote_adds_but_not_local_ones() {
+    let mut history = three_adds();
+    history.ok("n0", "read", (), 5);
+    let result = check_with_final_reads(history, &[12, 12]);
+    assert_eq!(result.verdict, Verdict::Valid);
+    assert_eq!(result.figures["stale_reads"], 1);
+    assert_eq!(result.figures["stale_worst"], 7);
+
+    let mut history = three_adds();
+    history.ok("n1", "read", (), 6);
+    assert_eq!(
+        anomaly_kinds(&check_with_final_reads(history, &[12, 12])),
+        ["lost-add"]
+    );
+}
+
+#[test]
+fn read_cannot_exceed_invoked_adds() {
+    let mut history = TestHistory::new();
+    let add = history.invoke("n0", "add", 2);
+    history.ok("n1", "read", (), 2);
+    history.ok("n2", "read", (), 3);
+    history.complete_ok(add, 2);
+    let result = check_with_final_reads(history, &[2, 2]);
+    assert_eq!(anomaly_kinds(&result), ["phantom-add"]);
+    assert_eq!(result.anomalies[0].nodes, ["n2"]);
+}
+
+#[test]
+fn reads_are_monotonic_unless_concurrent() {
+    let mut history = three_adds();
+    let slow = history.invoke("n0", "read", ());
+    history.ok("n0", "read", (), 12);
+    history.complete_ok(slow, 5);
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Valid
+    );
+
+    let mut history = three_adds();
+    history.ok("n0", "read", (), 12);
+    history.ok("n0", "read", (), 8);
+    let result = check_with_final_reads(history, &[12, 12]);
+    assert_eq!(anomaly_kinds(&result), ["counter-regress"]);
+    assert_eq!(result.anomalies[0].ops, [6, 8]);
+}
+
+#[test]
+fn some_violations_need_no_final_read() {
+    let is_invalid = |values: &[i64]| {
+        let mut history = three_adds();
+        for value in values {
+            history.ok("n0", "read", (), *value);
+        }
+        check(history).verdict == Verdict::Invalid
+    };
+    assert!(!is_invalid(&[5, 12]));
+    assert!(is_invalid(&[13]), "the read exceeds the total");
+    assert!(is_invalid(&[12, 8]), "the reads decrease");
+}
+
+#[test]
+fn regression_cites_first_higher_read() {
+    let mut history = three_adds();
+    history.ok("n0", "read", (), 12);
+    history.ok("n0", "read", (), 12);
+    history.ok("n0", "read", (), 8);
+    let result = check_with_final_reads(history, &[12, 12]);
+    assert_eq!(result.anomalies[0].ops, [6, 10]);
+}
+
+#[test]
+fn subtractions_allow_decreasing_reads() {
+    let mut history = three_adds();
+    history.ok("n0", "read", (), 12);
+    history.ok("n0", "add", -2, -2);
+    history.ok("n0", "read", (), 10);
+    assert_eq!(
+        check_with_final_reads(history, &[10, 10]).verdict,
+        Verdict::Valid
+    );
+}
+
+#[test]
+fn verdict_is_unknown_without_final_reads() {
+    assert_eq!(check(three_adds()).verdict, Verdict::Unknown);
+}
+
+#[test]
+fn non_integer_values_make_verdict_unknown() {
+    let mut history = three_adds();
+    history.ok("n0", "add", "many", "many");
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Unknown
+    );
+    let mut history = three_adds();
+    history.ok("n0", "read", (), "many");
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Unknown
+    );
+    let mut history = three_adds();
+    history.ok("n0", "read", (), "many");
+    assert_eq!(
+        check_with_final_reads(history, &[11, 12]).verdict,
+        Verdict::Invalid
+    );
+}
+
+#[test]
+fn approximate_sums_still_enforce_bounds() {
+    let unknown = || {
+        let mut history = TestHistory::new();
+        (0..30).for_each(|n| history.info("n0", "add", 2 * 3_i64.pow(n)));
+        history
+    };
+    assert_eq!(
+        check_with_final_reads(unknown(), &[12, 12]).verdict,
+        Verdict::Unknown
+    );
+    assert_eq!(
+        check_with_final_reads(unknown(), &[3_i64.pow(30)]).verdict,
+        Verdict::Invalid
+    );
+    assert_eq!(
+        check_with_final_reads(unknown(), &[12, 13]).verdict,
+        Verdict::Invalid
+    );
+}
+
+#[test]
+fn add_equal_to_discrepancy_is_not_blamed() {
+    for value in [3, 21] {
+        let mut history = TestHistory::new();
+        history.ok("n1", "add", 3, 3);
+        history.ok("n2", "add", 9, 9);
+        assert_eq!(
+            check_with_final_reads(history, &[value]).anomalies[0].ops,
+            [4]
+        );
+    }
+}
+
+#[test]
+fn summary_reports_range_of_possible_totals() {
+    let summary = |deltas: &[i64], value| {
+        let mut history = three_adds();
+        deltas
+            .iter()
+            .for_each(|delta| history.info("n0", "add", *delta));
+        check_with_final_reads(history, &[value]).anomalies[0]
+            .summary
+            .clone()
+    };
+    assert_eq!(
+        summary(&[6], 19),
+        "Unexpected total: n0's final read (op 9) returned 19, expected 12 to 18 (12 from \
+         acknowledged adds, plus 0 to 6 from indeterminate adds)."
+    );
+    assert_eq!(
+        summary(&[6, -2], 9),
+        "Lost updates: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
+         acknowledged adds, plus -2 to 6 from indeterminate adds)."
+    );
+    assert_eq!(
+        summary(&[6], 15),
+        "Unexpected total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
+         acknowledged adds, plus 0 to 6 from indeterminate adds). No subset of the indeterminate \
+         adds gives that total."
+    );
+}
+
+#[test]
+fn observed_indeterminate_add_must_persist() {
+    // One add times out and two are acknowledged. The read proves that the first one took effect.
+    let check_with_final = |last: i64| {
+        let mut history = TestHistory::new();
+        history.info("n0", "add", 1);
+        history.ok("n0", "add", 1, 1);
+        history.ok("n0", "read", (), 2);
+        history.ok("n0", "add", 1, 1);
+        check_with_final_reads(history, &[last])
+    };
+    assert_eq!(check_with_final(3).verdict, Verdict::Valid);
+    let result = check_with_final(2);
+    assert_eq!(anomaly_kinds(&result), ["lost-add", "lost-add"]);
+    assert_eq!(
+        result.summary,
+        "Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
+         total 2, and op 5 read 2, which proves that indeterminate adds contributed at least 1. \
+         (1 more anomaly)"
+    );
+    assert_eq!(
+        result.anomalies[1].summary,
+        "Lost updates: op 9 read 2 on n0, expected at least 3. The node had returned 2 (op 5) and \
+         then acknowledged adds totaling 1."
+    );
+}
+
+#[test]
+fn observed_add_must_reach_all_nodes() {
+    let verdict_for = |last: i64| {
+        let mut history = TestHistory::new();
+        history.info("n0", "add", 3);
+        history.ok("n0", "read", (), 3);
+        history.info("n0", "add", 2);
+        history.ok("n1", "add", 5, 5);
+        check_with_final_reads(history, &[last, last]).verdict
+    };
+    let valid: Vec<i64> = (0..12)
+        .filter(|last| verdict_for(*last) == Verdict::Valid)
+        .collect();
+    assert_eq!(valid, [8, 10]);
+}
+
+#[test]
+fn failed_add_must_not_be_visible() {
+    let mut history = TestHistory::new();
+    let add = history.invoke("n0", "add", 4);
+    history.ok("n1", "read", (), 4);
+    history.complete_fail(add);
+    let result = check_with_final_reads(history, &[0, 0]);
+    assert_eq!(anomaly_kinds(&result), ["phantom-add", "counter-regress"]);
+    assert_eq!(
+        result.anomalies[0].summary,
+        "Unexpected total: op 2 read 4 on n1, which is 4 more than the highest total possible at \
+         that time (excluding failed adds)."
+    );
+}
+
+/// One step in the generation of a random history.
+#[derive(Debug, Clone)]
+pub(super) enum Action {
+    Add { node: u8, delta: i64, end: u8 },
+    Read { node: u8, value: i64 },
+    InvokeRead { node: u8 },
+    CompleteRead { value: i64 },
+}
+
+/// Returns a strategy that generates one action.
+pub(super) fn arb_action() -> impl Strategy<Value = Action> {
+    prop_oneof![
+        4 => (0..2u8, 0..4i64, 0..6u8)
+            .prop_map(|(node, delta, end)| Action::Add { node, delta, end }),
+        2 => (0..2u8, 0..5i64).prop_map(|(node, value)| Action::Read { node, value }),
+        1 => (0..2u8).prop_map(|node| Action::InvokeRead { node }),
+        1 => (0..8i64).prop_map(|value| Action::CompleteRead { value }),
+    ]
+}
+
+/// Returns the sum of the acknowledged adds.
+pub(super) fn acknowledged_sum(actions: &[Action]) -> i64 {
+    let deltas = actions.iter().map(|step| match step {
+        Action::Add {
+            delta, end: 3.., ..
+        } => *delta,
+        _ => 0,
+    });
+    deltas.sum()
+}
+
+/// Builds a history from `actions`, followed by final reads that return `final_values` on n0 and
+/// n1.
+pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestHistory {
+    let mut history = TestHistory::new();
+    let mut pending_reads = Vec::new();
+    for step in actions {
+        match step {
+            Action::Add { node, delta, end } => {
+                let node = format!("n{node}");
+                match end {
+                    0 => history.fail(&node, "add", *delta),
+                    1 | 2 => history.info(&node, "add", *delta),
+                    _ => history.ok(&node, "add", *delta, *delta),
+                }
+            }
+            Action::Read { node, value } => history.ok(&format!("n{node}"), "read", (), *value),
+            Action::InvokeRead { node } => {
+                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()))
+            }
+            Action::CompleteRead { value } => {
+                if let Some(read) = pending_reads.pop() {
+                    history.complete_ok(read, *value);
+                }
+            }
+        }
+    }
+    history.start_final_phase();
+    for (n, value) in final_values.into_iter().enumerate() {
+        history.ok(&format!("n{n}"), "read", (), value);
+    }
+    history
+}
+
+/// Checks the requirements directly, by enumerating all pairs of reads and all subsets of
+/// indeterminate adds.
+fn is_valid_by_brute_force(history: TestHistory) -> bool {
+    let mut ops: Vec<Operation> = Vec::new();
+    for step in history.into_events() {
+        if let TestEvent::Complete(op) = step {
+            ops.push(op);
+        }
+    }
+    let amount = |value: &Value| value.as_i64().expect("an integer");
+    let adds: Vec<&Operation> = ops.iter().filter(|op| op.invocation.f == "add").collect();
+    let reads = ops
+        .iter()
+        .filter(|op| op.invocation.f == "read" && op.is_ok());
+    let reads: Vec<&Operation> = reads.collect();
+    let total = |wanted: &dyn Fn(&Operation) -> bool| -> i64 {
+        let chosen = adds.iter().filter(|op| wanted(op));
+        chosen.map(|op| amount(&op.invocation.value)).sum()
+    };
+    let within_bounds = reads.iter().all(|read| {
+        let low = total(&|add| {
+            add.is_ok()
+                && add.invocation.node == read.invocation.node
+                && add.completion.index < read.invocation.index
+        });
+        let high = total(&|add| {
+            let has_failed = add.is_fail() && add.completion.index < read.completion.index;
+            add.invocation.index < read.completion.index && !has_failed
+        });
+        (low..=high).contains(&amount(&read.completion.value))
+    });
+    let is_monotonic = reads.iter().all(|a| {
+        reads.iter().all(|b| {
+            let since = total(&|add| {
+                add.is_ok()
+                    && add.invocation.node == a.invocation.node
+                    && add.invocation.index > a.completion.index
+                    && add.completion.index < b.invocation.index
+            });
+            a.invocation.node != b.invocation.node
+                || a.completion.index > b.invocation.index
+                || amount(&a.completion.value) + since <= amount(&b.completion.value)
+        })
+    });
+    let unknown: Vec<u64> = adds
+        .iter()
+        .filter(|op| op.is_info())
+        .map(|op| op.invocation.index)
+        .collect();
+    let finals = reads.iter().filter(|op| op.invocation.is_final);
+    let finals: Vec<i64> = finals.map(|op| amount(&op.completion.value)).collect();
+    let possible = (0..1u32 << unknown.len()).any(|subset| {
+        let happened = |add: &Operation| {
+            let place = unknown
+                .iter()
+                .position(|index| *index == add.invocation.index);
+            add.is_ok() || place.is_some_and(|place| subset >> place & 1 == 1)
+        };
+        let reads_are_possible = reads.iter().all(|read| {
+            let is_invoked = |add: &Operation| add.invocation.index < read.completion.index;
+            amount(&read.completion.value) <= total(&|add| happened(add) && is_invoked(add))
+        });
+        reads_are_possible && total(&happened) == finals[0]
+    });
+    within_bounds && is_monotonic && possible && finals[0] == finals[1]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2000))]
+
+    #[test]
+    fn matches_brute_force(
+        actions in prop::collection::vec(arb_action(), 0..9),
+        end in -1..4i64,
+        other in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
+    ) {
+        let end = acknowledged_sum(&actions) + end;
+        let ends = [end, end + other];
+        let expected = is_valid_by_brute_force(build_history(&actions, ends));
+        let result = check(build_history(&actions, ends));
+        prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
+        let is_tested = acknowledged_sum(&actions) > 0;
+        prop_assert!(!is_tested || result.verdict != Verdict::Unknown, "{:?}", result);
+    }
+
+    /// The oracle is stricter, because it also checks that each intermediate read is a possible
+    /// subset sum.
+    #[test]
+    fn violations_are_confirmed_by_generic_oracle(
+        actions in prop::collection::vec(arb_action(), 0..9),
+        end in -1..4i64,
+        other in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
+    ) {
+        let end = acknowledged_sum(&actions) + end;
+        let ends = [end, end + other];
+        let result = check(build_history(&actions, ends));
+        let history = build_history(&actions, ends).into_history();
+        let counters = crate::models::Counters::default();
+        let report = views::check_node_views(&counters, LocalVisibility::Immediate, &history, &Budget::DEFAULT);
+        let report = report.expect("operations of a counter");
+        let is_refuted = !report.violations.is_empty();
+        prop_assert!(is_refuted || result.verdict != Verdict::Invalid, "{:?}", result);
+    }
+}

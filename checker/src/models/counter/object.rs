@@ -1,0 +1,185 @@
+//! Counters with add and read.
+
+use crate::formatting::pluralize;
+use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::linearizability::explainer::Explainer;
+use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::object::{FinalState, Object};
+use crate::linearizability::subhistory::OpSink;
+use crate::models::counter::fast_path;
+use crate::models::counter::spec::{Counter, CounterOp};
+use crate::models::function_name;
+
+/// Counters with the functions `add` (or `inc`, `dec`) and `read`.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Counters(Counter);
+
+impl Counters {
+    fn parse_integer(history: &History, value: Val) -> Result<i64, String> {
+        value.as_integer().ok_or_else(|| {
+            format!(
+                "counter values must be integers of at most 62 bits, got {}",
+                history.values.display(value)
+            )
+        })
+    }
+}
+
+impl Object for Counters {
+    type Model = Counter;
+
+    fn type_name(&self) -> &'static str {
+        "counter"
+    }
+
+    fn model(&self) -> &Counter {
+        &self.0
+    }
+
+    fn parse(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, CounterOp>,
+    ) -> Result<(), String> {
+        let name = function_name(history, recorded);
+        match name {
+            "read" | "r" => {
+                if recorded.outcome == EventKind::Ok {
+                    let found = Self::parse_integer(history, recorded.response)?;
+                    intake.push(CounterOp::Read(found));
+                }
+            }
+            "add" | "inc" | "dec" => {
+                let number = match recorded.argument {
+                    Val::NULL => 1,
+                    value => Self::parse_integer(history, value)?,
+                };
+                let number = if name == "dec" { -number } else { number };
+                intake.push_by_outcome(CounterOp::Add(number));
+            }
+            other => {
+                return Err(format!(
+                    "unknown counter function `{other}` (expected add or read)"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<CounterOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<CounterOp>> {
+        fast_path::check(ops, with_order)
+    }
+
+    fn fast_path_name(&self) -> &'static str {
+        "bounds"
+    }
+
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
+        &["Every read is within the range of possible totals."]
+    }
+
+    fn describe_op(&self, op: &CounterOp, _: &ValueTable) -> String {
+        match op {
+            CounterOp::Add(number) => format!("added {number}"),
+            CounterOp::Read(found) => format!("read {found}"),
+        }
+    }
+
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, CounterOp>,
+        witness: &Witness<CounterOp>,
+    ) -> (String, Vec<String>) {
+        let number = |op: &u32| match explainer.op(*op).op {
+            CounterOp::Add(number) | CounterOp::Read(number) => i128::from(number),
+        };
+        let at_least = |read: &u32, min: i128| {
+            format!("{}, expected at least {min}.", explainer.describe(*read))
+        };
+        let monotonic_note = "No operation in this history decreases the counter.".to_owned();
+        match (witness.kind, &witness.ops[..]) {
+            (AnomalyKind::StaleRead, [first, second]) => (
+                at_least(second, number(first)),
+                vec![
+                    explainer.describe_with_order(*first, *second),
+                    monotonic_note,
+                ],
+            ),
+            (AnomalyKind::MissedAdd, [first, second, between @ ..]) => {
+                let sum: i128 = between.iter().map(number).sum();
+                let added = format!(
+                    "{}, and {} totaling {sum} started and completed between the two reads.",
+                    explainer.describe_capitalized(*first),
+                    pluralize(between.len(), "acknowledged add")
+                );
+                (
+                    at_least(second, number(first) + sum),
+                    vec![added, monotonic_note],
+                )
+            }
+            (_, [read, ..]) => explain_bounds(explainer, witness, *read),
+            _ => (String::new(), Vec::new()),
+        }
+    }
+
+    fn final_states(&self, ops: &[TimedOp<CounterOp>]) -> Option<Vec<FinalState<i128, CounterOp>>> {
+        let sum = ops.iter().try_fold(0i64, |sum, timed| match timed.op {
+            CounterOp::Add(number) => sum.checked_add(number),
+            CounterOp::Read(_) => Some(sum),
+        })?;
+        Some(vec![FinalState {
+            state: sum.into(),
+            setup: (sum != 0)
+                .then_some(CounterOp::Add(sum))
+                .into_iter()
+                .collect(),
+            probe: CounterOp::Read(sum),
+        }])
+    }
+
+    fn describe_state(&self, state: &i128, _: &ValueTable) -> Option<String> {
+        Some(format!("was {state}"))
+    }
+}
+
+/// Explains a read that is below the minimum or above the maximum possible counter value.
+fn explain_bounds(
+    explainer: &Explainer<'_, CounterOp>,
+    witness: &Witness<CounterOp>,
+    read: u32,
+) -> (String, Vec<String>) {
+    let mut sums = [0i128; 2];
+    let mut counts = [0usize; 2];
+    for timed in &witness.subhistory {
+        if let CounterOp::Add(number) = timed.op {
+            sums[usize::from(number < 0)] += i128::from(number);
+            counts[usize::from(number < 0)] += 1;
+        }
+    }
+    let (added, subtracted) = (sums[0], -sums[1]);
+    let (read, limit) = (explainer.describe(read), added - subtracted);
+    let (summary, adds, subtractions) = match witness.kind {
+        AnomalyKind::MissedAdd => (
+            format!("{read}, expected at least {limit}."),
+            format!(
+                "Before the read started, {} had added {added}.",
+                pluralize(counts[0], "acknowledged operation")
+            ),
+            format!("At most {subtracted} could have been subtracted before the read completed."),
+        ),
+        _ => (
+            format!("{read}, expected at most {limit}."),
+            format!("Before the read completed, adds totaling {added} had started."),
+            format!(
+                "Before the read started, acknowledged operations had subtracted {subtracted}."
+            ),
+        ),
+    };
+    let subtractions = (counts[1] > 0).then_some(subtractions);
+    (summary, [adds].into_iter().chain(subtractions).collect())
+}

@@ -1,0 +1,211 @@
+//! The built-in models, selected by name.
+
+use super::FailedCas;
+use crate::history::Val;
+
+/// A built-in model that histories can be checked against.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ModelKind {
+    /// A read/write register for each key.
+    Register,
+    /// A register with read, write and compare-and-set.
+    CasRegister,
+    /// A key-value store: a register for each key.
+    Kv,
+    /// A counter with add and read.
+    Counter,
+    /// A grow-only set whose reads return all elements.
+    GSet,
+    /// An unordered queue that delivers each value once.
+    Queue,
+    /// A FIFO queue.
+    FifoQueue,
+    /// A LIFO stack.
+    Stack,
+    /// A priority queue that returns the greatest value first.
+    PriorityQueue,
+    /// A set with add and remove.
+    Set,
+    /// An observed-remove set, in which an add wins over a concurrent remove.
+    OrSet,
+    /// A lock with one holder.
+    Mutex,
+    /// A lock with up to `Settings::permits` holders.
+    Semaphore,
+    /// An append-only log.
+    Log,
+    /// A multi-value register, which keeps concurrent writes as siblings.
+    MvRegister,
+    /// A last-writer-wins register, by timestamp.
+    LwwRegister,
+    /// A string with put, append and get.
+    Text,
+    /// A double-ended queue.
+    Deque,
+    /// A mutex that its holder can acquire again.
+    ReentrantMutex,
+    /// A semaphore with `Settings::permits` permits, which any process can release.
+    CountingSemaphore,
+    /// Transactions that append to lists and read them.
+    ListAppend,
+    /// Transactions that write and read registers.
+    RwRegister,
+}
+
+/// Model parameters and checker options that are not part of the history.
+#[derive(Debug, Clone, Copy)]
+pub struct Settings {
+    /// The initial value of a register.
+    pub initial: Val,
+    /// The meaning of a failed compare-and-set.
+    pub failed_cas: FailedCas,
+    /// Maximum number of holders of a semaphore.
+    pub permits: u32,
+    /// Whether the report includes a linearization of each linearizable object.
+    pub with_linearizations: bool,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            initial: Val::NULL,
+            failed_cas: FailedCas::NoEffect,
+            permits: 1,
+            with_linearizations: false,
+        }
+    }
+}
+
+impl ModelKind {
+    /// All models.
+    pub const ALL: [Self; 22] = [
+        Self::Register,
+        Self::CasRegister,
+        Self::Kv,
+        Self::Counter,
+        Self::GSet,
+        Self::Queue,
+        Self::FifoQueue,
+        Self::Stack,
+        Self::PriorityQueue,
+        Self::Set,
+        Self::OrSet,
+        Self::Mutex,
+        Self::Semaphore,
+        Self::Log,
+        Self::MvRegister,
+        Self::LwwRegister,
+        Self::Text,
+        Self::Deque,
+        Self::ReentrantMutex,
+        Self::CountingSemaphore,
+        Self::ListAppend,
+        Self::RwRegister,
+    ];
+
+    /// Returns whether [`crate::consistency::build_level_report`] can check this model at weaker
+    /// consistency levels.
+    #[must_use]
+    pub fn has_levels(self) -> bool {
+        matches!(self, Self::Register | Self::CasRegister | Self::Kv)
+    }
+
+    /// Returns whether operations are transactions, which are checked against an [`Isolation`]
+    /// level.
+    #[must_use]
+    pub fn is_transactional(self) -> bool {
+        matches!(self, Self::ListAppend | Self::RwRegister)
+    }
+
+    /// Returns the name used on the command line, such as `cas-register`.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.name_and_description().0
+    }
+
+    /// Returns a one-line description for help output.
+    #[must_use]
+    pub fn description(self) -> &'static str {
+        self.name_and_description().1
+    }
+
+    fn name_and_description(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Register => ("register", "A read/write register for each key"),
+            Self::CasRegister => (
+                "cas-register",
+                "A register with read, write and compare-and-set",
+            ),
+            Self::Kv => ("kv", "A key-value store with one register per key"),
+            Self::Counter => ("counter", "A counter with add and read"),
+            Self::GSet => ("g-set", "A grow-only set whose reads return all elements"),
+            Self::Queue => ("queue", "An unordered queue that delivers each value once"),
+            Self::FifoQueue => ("fifo-queue", "A first-in, first-out queue"),
+            Self::Stack => ("stack", "A last-in, first-out stack"),
+            Self::PriorityQueue => (
+                "priority-queue",
+                "A queue that returns the greatest value first",
+            ),
+            Self::Set => ("set", "A set with add and remove"),
+            Self::OrSet => (
+                "or-set",
+                "An observed-remove set, where an add wins over a concurrent remove",
+            ),
+            Self::Mutex => ("mutex", "A lock with one holder at a time"),
+            Self::Semaphore => (
+                "semaphore",
+                "A lock with a limited number of holders (--permits)",
+            ),
+            Self::Log => ("log", "An append-only log"),
+            Self::MvRegister => (
+                "mv-register",
+                "A multi-value register that keeps concurrent writes as siblings",
+            ),
+            Self::LwwRegister => (
+                "lww-register",
+                "A last-writer-wins register, ordered by timestamp",
+            ),
+            Self::Text => ("text", "A string with put, append and get"),
+            Self::Deque => ("deque", "A double-ended queue"),
+            Self::ReentrantMutex => (
+                "reentrant-mutex",
+                "A lock that its holder can acquire again",
+            ),
+            Self::CountingSemaphore => (
+                "counting-semaphore",
+                "A semaphore that any process can release (--permits)",
+            ),
+            Self::ListAppend => (
+                "list-append",
+                "Transactions that append to lists and read them",
+            ),
+            Self::RwRegister => ("rw-register", "Transactions that write and read registers"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_and_descriptions_are_unique() {
+        let entries: std::collections::BTreeSet<(&str, &str)> = ModelKind::ALL
+            .map(|model| (model.as_str(), model.description()))
+            .into();
+        assert_eq!(entries.len(), ModelKind::ALL.len());
+        assert!(entries.contains(&("fifo-queue", "A first-in, first-out queue")));
+    }
+
+    #[test]
+    fn only_registers_have_levels() {
+        let with_levels: Vec<ModelKind> = ModelKind::ALL
+            .into_iter()
+            .filter(|n| n.has_levels())
+            .collect();
+        assert_eq!(
+            with_levels,
+            [ModelKind::Register, ModelKind::CasRegister, ModelKind::Kv]
+        );
+    }
+}

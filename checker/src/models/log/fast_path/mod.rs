@@ -1,0 +1,84 @@
+//! Fast path for logs of distinct values, with appends, reads of the whole log, and polls at an
+//! offset.
+//!
+//! The offsets of values are inferred from the longest read, the results of appends, and polls.
+//! Every other read must be a prefix of the longest one. An operation that observed a value follows
+//! the appends of that value and of all earlier values. An operation that missed a value precedes
+//! the appends of that value and of all later values. Together with an append's own invocation and
+//! completion, these constraints bound its linearization point. The upper bound at an offset must
+//! not precede the lower bound at any earlier offset.
+//!
+//! Unobserved offsets below the last known one must be filled by the other appends, including
+//! indeterminate ones. The remaining completed appends go at the end of the log. The bounds
+//! increase with the offset, so a greedy matching is optimal. Each offset gets the append that
+//! completed first among those invoked in time (Glover, *Maximum matching in a convex bipartite
+//! graph*, 1967).
+//!
+//! This is the list-append analysis of Kingsbury and Alvaro, *Elle* (VLDB 2020), for one key and
+//! with real-time order. The result is exact. Takes `O(n log n)` time for n operations, plus time
+//! linear in the total length of all reads.
+
+mod bounds;
+mod contradiction;
+mod gaps;
+mod offsets;
+#[cfg(test)]
+mod tests;
+mod witness;
+
+use std::hash::Hash;
+
+use crate::history::{NEVER, TimedOp};
+use crate::linearizability::fast_path::FastPathResult;
+use crate::linearizability::fast_path::linearization_points::LinearizationPoints;
+use crate::models::log::spec::LogOp;
+use bounds::AppendBounds;
+use contradiction::Contradiction;
+use offsets::OffsetMap;
+
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was appended twice or an
+/// indeterminate append has an offset.
+#[must_use]
+pub(crate) fn check<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<LogOp<V>>],
+    with_order: bool,
+) -> Option<FastPathResult<LogOp<V>>> {
+    let result = OffsetMap::from_ops(ops)?.and_then(|mut offsets| {
+        let bounds = AppendBounds::new(ops, &offsets);
+        if let Some((late, early)) = bounds.find_inversion() {
+            return Err(Contradiction::from_inversion(ops, &offsets, late, early));
+        }
+        gaps::fill(ops, &mut offsets, &bounds)?;
+        Ok(offsets)
+    });
+    Some(match result {
+        Err(contradiction) => FastPathResult::NotLinearizable(contradiction.to_witness(ops)),
+        Ok(offsets) if with_order => FastPathResult::Linearizable(linearize(ops, &offsets)),
+        Ok(_) => FastPathResult::Linearizable(Vec::new()),
+    })
+}
+
+/// Returns a linearization in which every operation takes effect as early as possible.
+fn linearize<V>(ops: &[TimedOp<LogOp<V>>], offsets: &OffsetMap) -> Vec<u32> {
+    let earliest = AppendBounds::new(ops, offsets).earliest;
+    let mut points = LinearizationPoints::default();
+    for (offset, append) in offsets.appends.iter().enumerate() {
+        points.insert(earliest[offset].0, 2 * offset + 1, *append);
+    }
+    for (id, timed) in (0..).zip(ops).filter(|(_, timed)| timed.ret != NEVER) {
+        let seen = match &timed.op {
+            LogOp::Append { .. } => continue,
+            LogOp::Read(found) => found.len(),
+            LogOp::Poll {
+                offset,
+                value: found,
+            } => found.as_ref().map_or(0, |_| *offset as usize + 1),
+        };
+        let after = seen.checked_sub(1).map_or(0, |last| earliest[last].0);
+        points.insert(timed.call.max(after), 2 * seen, id);
+    }
+    points.into_order()
+}

@@ -1,0 +1,5 @@
+//! Append-only logs, read in full or by offset.
+
+mod fast_path;
+pub(super) mod object;
+pub(super) mod spec;

@@ -1,0 +1,80 @@
+//! The built-in data types. [`ModelKind`] selects one by name.
+//!
+//! The data types are `register`, `counter`, `grow_set`, `set`, `container`, `lock`, `log`,
+//! `versioned` and `string`. Most have a folder with these modules:
+//!
+//! - `spec`: the sequential specification, a [`Model`](crate::Model) such as [`Register`].
+//! - `object`: an [`Object`] such as [`Registers`], which parses recorded operations and explains
+//!   violations.
+//! - `fast_path`: a near-linear decision procedure for linearizability.
+//! - `eventual`: the eventual consistency check, if the data type has one.
+
+pub(crate) mod container;
+pub(crate) mod counter;
+pub(crate) mod grow_set;
+mod kind;
+mod lock;
+mod log;
+pub(crate) mod register;
+pub(crate) mod set;
+mod string;
+pub(crate) mod versioned;
+
+#[cfg(test)]
+mod tests;
+
+pub use container::deque::Deques;
+pub use container::object::Containers;
+pub use container::spec::{Container, ContainerOp, Discipline};
+pub use counter::object::Counters;
+pub use counter::spec::{Counter, CounterOp};
+pub use grow_set::object::GrowOnlySets;
+pub use grow_set::spec::{GrowOnlySet, GrowOnlySetOp};
+pub use kind::{ModelKind, Settings};
+pub use lock::counting_semaphore::CountingSemaphores;
+pub use lock::object::Locks;
+pub use lock::spec::{Lock, LockOp, LockState};
+pub use log::object::Logs;
+pub use log::spec::{Log, LogOp};
+pub use register::object::{FailedCas, Registers};
+pub use register::spec::{Register, RegisterOp};
+pub use set::full_set_object::WholeSets;
+pub use set::full_set_spec::{FullSet, FullSetOp};
+pub use set::object::Sets;
+pub(super) use set::object::parse_changed_flag;
+pub use set::spec::{SetElement, SetOp};
+pub use string::Strings;
+pub use versioned::lww_register::{LwwReadError, LwwRegister, WriteAttempt};
+pub use versioned::mv_register::{
+    MvRegister, MvRequest, MvResponse, VectorClock, insert_sibling, is_valid_put_response,
+};
+pub use versioned::object::{LwwRegisters, MvRegisters};
+pub(super) use versioned::object::{as_pair, parse_clocked, parse_timestamped};
+pub use versioned::spec::{LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp};
+
+use crate::history::{History, Op, Val};
+use crate::linearizability::explainer::Explainer;
+use crate::linearizability::object::{Object, ObjectOp};
+
+/// Formats the first value that `read` observed and that no operation wrote.
+fn format_unwritten_value<O: Object>(
+    object: &O,
+    explainer: &Explainer<'_, ObjectOp<O>>,
+    read: u32,
+) -> String {
+    let writes = explainer.ops().iter();
+    let written: rustc_hash::FxHashSet<Val> = writes
+        .filter_map(|timed| object.written_value(&timed.op))
+        .collect();
+    let mut seen = object.read_values(&explainer.op(read).op).iter();
+    let value = seen.find(|value| !written.contains(value));
+    value.map_or_else(
+        || "that value".to_owned(),
+        |value| explainer.format_value(*value),
+    )
+}
+
+/// Returns the function name of a recorded operation.
+fn function_name<'a>(history: &'a History, recorded: &Op) -> &'a str {
+    &history.functions[usize::from(recorded.function)]
+}

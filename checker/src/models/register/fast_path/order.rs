@@ -1,0 +1,79 @@
+//! Builds the linearization of a valid register history from its blocks.
+
+use super::NONE;
+use super::blocks::Blocks;
+use super::values::{ValueClusters, read_value};
+use crate::history::TimedOp;
+use crate::models::register::spec::RegisterOp;
+
+/// Returns a linearization that lists the operations block by block.
+///
+/// A forward block is linearized at the start of its zone. A backward block is linearized at its
+/// latest invocation or, if a forward zone covers that point, at the end of that zone.
+pub(super) fn linearize<V: Copy + Eq + std::hash::Hash>(
+    values: &ValueClusters<'_, V>,
+    blocks: &Blocks,
+) -> Vec<u32> {
+    let Blocks { forward, backward } = blocks;
+    let mut points: Vec<(u32, u32)> = Vec::with_capacity(forward.len() + backward.len());
+    for block in backward {
+        let at = block.last_call;
+        let zone = blocks.count_started_before(at).checked_sub(1);
+        let zone_end = zone.map_or(0, |zone| forward[zone].last_call);
+        points.push((at.max(zone_end), block.head));
+    }
+    points.extend(forward.iter().map(|zone| (zone.first_ret, zone.head)));
+    points.sort_unstable();
+    // The initial value precedes all others.
+    points.sort_by_key(|(_, head)| *head != 0);
+
+    let reads = group_reads(values);
+    let mut order = Vec::with_capacity(values.ops.len());
+    for (_, head) in points {
+        let mut id = head;
+        while id != NONE {
+            let cluster = values.cluster(id);
+            order.extend((cluster.writer != NONE).then_some(cluster.writer));
+            order.extend(reads.get(id));
+            id = values.chains.successor(id);
+        }
+    }
+    order
+}
+
+/// The reads of each cluster in invocation order, stored in compressed sparse row format.
+struct ReadsByCluster {
+    starts: Vec<u32>,
+    ops: Vec<u32>,
+}
+
+impl ReadsByCluster {
+    fn get(&self, cluster: u32) -> &[u32] {
+        let at = cluster as usize;
+        &self.ops[self.starts[at] as usize..self.starts[at + 1] as usize]
+    }
+}
+
+/// Groups the completed reads by cluster with a counting sort.
+fn group_reads<V: Copy + Eq + std::hash::Hash>(values: &ValueClusters<'_, V>) -> ReadsByCluster {
+    let read_cluster = |timed: &TimedOp<RegisterOp<V>>| {
+        let value = read_value(&timed.op).filter(|_| !timed.is_indeterminate())?;
+        values.cluster_id(value)
+    };
+    let mut starts = vec![0u32; values.clusters.len() + 2];
+    for cluster in values.ops.iter().filter_map(read_cluster) {
+        starts[cluster as usize + 2] += 1;
+    }
+    for at in 1..starts.len() {
+        starts[at] += starts[at - 1];
+    }
+    let mut ops = vec![0; starts.last().map_or(0, |n| *n as usize)];
+    for (op, timed) in (0..).zip(values.ops) {
+        if let Some(cluster) = read_cluster(timed) {
+            let end = &mut starts[cluster as usize + 1];
+            ops[*end as usize] = op;
+            *end += 1;
+        }
+    }
+    ReadsByCluster { starts, ops }
+}

@@ -1,0 +1,118 @@
+//! Partitions the operations on a register into reads and writes.
+//!
+//! Branching on the type of each operation causes mispredictions that cost more than the actual
+//! work. Operations are therefore classified once, without branching on read versus write, and
+//! later passes iterate over one of the two lists.
+
+use super::values::{read_value, written_value};
+use crate::history::TimedOp;
+use crate::models::register::spec::RegisterOp;
+
+/// The indices of a history's reads and writes, each in invocation order.
+#[derive(Debug)]
+pub(super) struct ReadsAndWrites {
+    /// One buffer for both lists. Writes grow from the front and reads from the back.
+    indices: Vec<u32>,
+    writes: usize,
+    reads: usize,
+    /// Whether the history contains a compare-and-set.
+    pub(super) has_cas: bool,
+}
+
+impl ReadsAndWrites {
+    /// Classifies `ops`, skipping indeterminate reads. Returns `None` if a compare-and-set
+    /// definitely failed.
+    pub(super) fn from_ops<V: Copy + Eq>(ops: &[TimedOp<RegisterOp<V>>]) -> Option<Self> {
+        let mut indices = vec![0; ops.len()];
+        let (mut writes, mut reads, mut has_cas) = (0, 0, false);
+        for (index, timed) in (0..).zip(ops) {
+            let mut is_write = matches!(timed.op, RegisterOp::Write(_));
+            let mut is_read = matches!(timed.op, RegisterOp::Read(_));
+            if let RegisterOp::Cas { succeeded, .. } = timed.op {
+                if succeeded == Some(false) && !timed.is_indeterminate() {
+                    return None;
+                }
+                has_cas = true;
+                is_write = written_value(&timed.op).is_some();
+                is_read = read_value(&timed.op).is_some();
+            }
+            is_read &= !timed.is_indeterminate();
+            // Store at both ends to avoid a branch. Both slots are free, because no operation is
+            // both a read and a write. A slot whose counter does not advance is overwritten later.
+            indices[writes] = index;
+            indices[ops.len() - 1 - reads] = index;
+            writes += usize::from(is_write);
+            reads += usize::from(is_read);
+        }
+        Some(Self {
+            indices,
+            writes,
+            reads,
+            has_cas,
+        })
+    }
+
+    /// Returns the indices of the operations that may have written a value.
+    pub(super) fn writes(&self) -> &[u32] {
+        &self.indices[..self.writes]
+    }
+
+    /// Returns the indices of the operations that read a value and left it unchanged.
+    pub(super) fn reads(&self) -> impl Iterator<Item = u32> {
+        let from = self.indices.len() - self.reads;
+        self.indices[from..].iter().rev().copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::NEVER;
+
+    #[test]
+    fn classifies_reads_and_writes() {
+        let cas = |from, to, succeeded| RegisterOp::Cas {
+            from,
+            to,
+            succeeded,
+        };
+        let timed = |(call, (op, ret)): (u32, (RegisterOp<u8>, u32))| TimedOp { call, ret, op };
+        let ops = [
+            (RegisterOp::Write(1), 10),
+            (RegisterOp::Read(1), 11),
+            (RegisterOp::Read(2), NEVER),
+            (RegisterOp::Write(2), NEVER),
+            (cas(1, 1, Some(true)), 12),
+            (cas(1, 2, Some(true)), 13),
+            (cas(1, 1, None), NEVER),
+            (cas(1, 2, None), NEVER),
+            (cas(1, 2, Some(false)), NEVER),
+            (RegisterOp::Read(2), 14),
+        ];
+        let ops: Vec<_> = (0..).zip(ops).map(timed).collect();
+        let reads_and_writes = ReadsAndWrites::from_ops(&ops).expect("none failed");
+        assert_eq!(reads_and_writes.writes(), [0, 3, 5, 7]);
+        assert_eq!(reads_and_writes.reads().collect::<Vec<_>>(), [1, 4, 9]);
+        assert!(reads_and_writes.has_cas);
+        let reads_and_writes = ReadsAndWrites::from_ops(&ops[..4]).expect("none failed");
+        assert!(!reads_and_writes.has_cas);
+        let reads_and_writes = ReadsAndWrites::from_ops::<u8>(&[]).expect("none failed");
+        assert!(reads_and_writes.writes().is_empty() && reads_and_writes.reads().next().is_none());
+    }
+
+    #[test]
+    fn rejects_history_with_failed_cas() {
+        let failed = RegisterOp::Cas {
+            from: 1_u8,
+            to: 2,
+            succeeded: Some(false),
+        };
+        let op = |ret| TimedOp {
+            call: 0,
+            ret,
+            op: failed,
+        };
+        assert!(ReadsAndWrites::from_ops(&[op(1)]).is_none());
+        assert!(ReadsAndWrites::from_ops(&[op(NEVER)]).is_some());
+    }
+}

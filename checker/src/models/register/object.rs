@@ -1,0 +1,299 @@
+//! Registers with read, write and compare-and-set.
+
+use std::slice::from_ref;
+
+use super::stale_reads;
+use crate::history::{CommonFunction, EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::linearizability::explainer::Explainer;
+use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::object::{FinalState, Object};
+use crate::linearizability::subhistory::OpSink;
+use crate::linearizability::{Model, Role};
+use crate::models::function_name;
+use crate::models::register::fast_path;
+use crate::models::register::spec::{Register, RegisterOp};
+
+/// The meaning of a compare-and-set that completed with `fail`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum FailedCas {
+    /// The operation had no effect, and implies nothing about the register's value.
+    #[default]
+    NoEffect,
+    /// The operation observed a value other than the expected one.
+    Mismatch,
+}
+
+/// Registers with the functions `read`, `write` and `cas`.
+#[derive(Debug, Clone, Copy)]
+pub struct Registers {
+    model: Register<Val>,
+    failed_cas: FailedCas,
+    has_cas: bool,
+}
+
+type ModelOp = RegisterOp<Val>;
+
+impl Registers {
+    /// Creates compare-and-set registers with the given initial value.
+    #[must_use]
+    pub fn new(initial: Val, failed_cas: FailedCas) -> Self {
+        Self {
+            model: Register { initial },
+            failed_cas,
+            has_cas: true,
+        }
+    }
+
+    /// Disables compare-and-set, so that parsing a `cas` operation fails.
+    #[must_use]
+    pub fn without_cas(self) -> Self {
+        Self {
+            has_cas: false,
+            ..self
+        }
+    }
+
+    // Kept out of line so that the hot path for reads and writes stays small.
+    #[inline(never)]
+    fn parse_other(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
+    ) -> Result<(), String> {
+        if recorded.common_function != CommonFunction::Cas {
+            return Err(unknown_function_error(function_name(history, recorded)));
+        }
+        if !self.has_cas {
+            return Err(
+                "the register model does not support cas. Use `--model cas-register`".to_owned(),
+            );
+        }
+        let cas = self.parse_cas(history, recorded)?;
+        let is_failed = matches!(
+            cas,
+            ModelOp::Cas {
+                succeeded: Some(false),
+                ..
+            }
+        );
+        match self.failed_cas {
+            FailedCas::NoEffect if is_failed => intake.push_failed(cas),
+            _ => intake.push(cas),
+        }
+        Ok(())
+    }
+
+    fn parse_cas(&self, history: &History, recorded: &Op) -> Result<ModelOp, String> {
+        let pair = history.values.list_items(recorded.argument);
+        let Some([from, to]) = pair.and_then(|pair| <&[Val; 2]>::try_from(pair).ok()) else {
+            let shown = history.values.display(recorded.argument);
+            return Err(format!(
+                "the value of a cas must be [from, to], got {shown}"
+            ));
+        };
+        // Many clients record a failed compare-and-set as `ok` with the response `false`.
+        let is_fail = recorded.outcome == EventKind::Fail || recorded.response == Val::FALSE;
+        Ok(ModelOp::Cas {
+            from: *from,
+            to: *to,
+            succeeded: (!recorded.is_indeterminate()).then_some(!is_fail),
+        })
+    }
+}
+
+fn unknown_function_error(function: &str) -> String {
+    format!("unknown register function `{function}` (expected read, write or cas)")
+}
+
+impl Object for Registers {
+    type Model = Register<Val>;
+
+    fn type_name(&self) -> &'static str {
+        "register"
+    }
+
+    fn model(&self) -> &Register<Val> {
+        &self.model
+    }
+
+    fn parse(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
+    ) -> Result<(), String> {
+        // The mix of reads and writes is unpredictable, so choose between them without a branch.
+        let is_read = recorded.common_function == CommonFunction::Read;
+        if !is_read && recorded.common_function != CommonFunction::Write {
+            return self.parse_other(history, recorded, intake);
+        }
+        let op = if is_read {
+            ModelOp::Read(recorded.response)
+        } else {
+            ModelOp::Write(recorded.argument)
+        };
+        if recorded.outcome == EventKind::Ok {
+            intake.push(op);
+        } else if !is_read {
+            intake.push_by_outcome(op);
+        }
+        Ok(())
+    }
+
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ModelOp>> {
+        fast_path::check(&self.model, ops, with_order)
+    }
+
+    fn fast_path_name(&self) -> &'static str {
+        "zones"
+    }
+
+    fn precheck(&self, ops: &[TimedOp<ModelOp>]) -> Option<(&'static str, Witness<ModelOp>)> {
+        Some(("overwrites", fast_path::find_violation(&self.model, ops)?))
+    }
+
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
+        &["No read returned a value that was never written or was known to have been overwritten."]
+    }
+
+    fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
+        let show = |value| values.display(value);
+        match *op {
+            ModelOp::Read(value) => format!("read {}", show(value)),
+            ModelOp::Write(value) => format!("wrote {}", show(value)),
+            ModelOp::Cas {
+                from,
+                to,
+                succeeded,
+            } => {
+                let (from, to) = (show(from), show(to));
+                match succeeded {
+                    Some(false) => {
+                        format!("failed to change {from} to {to}")
+                    }
+                    _ => format!("changed {from} to {to}"),
+                }
+            }
+        }
+    }
+
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
+    ) -> (String, Vec<String>) {
+        let found =
+            |op: u32| explainer.format_value(stale_reads::expected_value(&explainer.op(op).op));
+        match (witness.kind, &witness.ops[..]) {
+            (AnomalyKind::ThinAirRead, [op, ..]) => (
+                format!(
+                    "{}, but no operation wrote {}.",
+                    explainer.describe(*op),
+                    found(*op)
+                ),
+                vec![format!(
+                    "The initial value is {}.",
+                    explainer.format_value(self.model.initial)
+                )],
+            ),
+            (AnomalyKind::FutureRead, [read, write]) => (
+                format!(
+                    "{}, but {} had not been written yet.",
+                    explainer.describe(*read),
+                    found(*read)
+                ),
+                vec![format!(
+                    "The first write of that value is {}, which started after {} completed.",
+                    explainer.op_name(*write),
+                    explainer.op_name(*read)
+                )],
+            ),
+            (AnomalyKind::DoubleCas, [one, _]) => (
+                format!(
+                    "{}, but only one of them can succeed.",
+                    explainer.describe_all(&witness.ops)
+                ),
+                vec![format!(
+                    "The register held {} only once, because no value is written twice.",
+                    found(*one)
+                )],
+            ),
+            (AnomalyKind::CasCycle, cycle) => (
+                format!(
+                    "{}, but these operations form a cycle. Each depends on a value that was \
+                     written only by one of the others.",
+                    explainer.describe_all(cycle)
+                ),
+                Vec::new(),
+            ),
+            (AnomalyKind::StaleRead, [later, earlier]) => {
+                stale_reads::explain_stale_after_cas(explainer, *later, *earlier)
+            }
+            (AnomalyKind::OverwrittenRead, [reader, other, writers @ ..]) => {
+                stale_reads::explain_overwritten(
+                    explainer,
+                    *reader,
+                    *other,
+                    writers,
+                    self.model.initial,
+                )
+            }
+            (_, all) => stale_reads::explain_value_cycle(explainer, all, self.model.initial),
+        }
+    }
+
+    fn final_states(&self, ops: &[TimedOp<ModelOp>]) -> Option<Vec<FinalState<Val, ModelOp>>> {
+        let changes = |timed: &&TimedOp<ModelOp>| self.model.role(&timed.op) != Role::Observer;
+        let changes: Vec<&TimedOp<ModelOp>> = ops.iter().filter(changes).collect();
+        let last_call = changes.iter().map(|timed| timed.call).max();
+        // An update that completed before another update was invoked cannot be the last one.
+        let may_be_last = changes.iter().filter(|timed| Some(timed.ret) > last_call);
+        let mut values: Vec<Val> = may_be_last
+            .map(|timed| stale_reads::resulting_value(&timed.op))
+            .collect();
+        if changes.is_empty() {
+            values.push(self.model.initial);
+        }
+        values.sort_unstable();
+        values.dedup();
+        let final_state = |value| FinalState {
+            state: value,
+            setup: match value == self.model.initial {
+                true => Vec::new(),
+                false => vec![ModelOp::Write(value)],
+            },
+            probe: ModelOp::Read(value),
+        };
+        Some(values.into_iter().map(final_state).collect())
+    }
+
+    fn describe_state(&self, state: &Val, values: &ValueTable) -> Option<String> {
+        Some(format!("held {}", values.display(*state)))
+    }
+
+    fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
+        match stale_reads::observed_value(op) {
+            Some(seen) if *seen != self.model.initial => from_ref(seen),
+            _ => &[],
+        }
+    }
+
+    fn independent_value(&self, op: &ModelOp) -> Option<Val> {
+        match *op {
+            ModelOp::Read(value) | ModelOp::Write(value) if !self.has_cas => Some(value),
+            _ => None,
+        }
+    }
+
+    fn written_value(&self, op: &ModelOp) -> Option<Val> {
+        match *op {
+            ModelOp::Write(value) | ModelOp::Cas { to: value, .. } => Some(value),
+            ModelOp::Read(_) => None,
+        }
+    }
+}

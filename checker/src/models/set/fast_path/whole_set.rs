@@ -1,0 +1,130 @@
+//! A necessary condition for sets whose reads return all elements: the operations on each
+//! individual value are linearizable.
+//!
+//! A read of the whole set acts as a membership test for every value. The condition is not
+//! sufficient, because the linearizations of different values may not agree on one order. Takes
+//! `O(n m)` time for n operations and m values, and is skipped if that product is too large.
+
+use std::hash::Hash;
+
+use rustc_hash::FxHashSet;
+
+use crate::history::TimedOp;
+use crate::linearizability::fast_path::{FastPathResult, Witness};
+use crate::models::set::full_set_spec::FullSetOp;
+use crate::models::set::spec::SetOp;
+
+/// The check is skipped if the number of values times the number of operations exceeds this limit.
+const MAX_COST: usize = 1 << 24;
+
+/// Finds a value whose operations are not linearizable. `ops` must be sorted by invocation. Returns
+/// `None` if no violation is found or the history is too large.
+#[must_use]
+pub(crate) fn find_violation<V: Copy + Ord + Hash>(
+    ops: &[TimedOp<FullSetOp<V>>],
+) -> Option<Witness<FullSetOp<V>>> {
+    let changed = ops.iter().filter_map(|timed| match timed.op {
+        FullSetOp::Element(value, _) => Some(value),
+        FullSetOp::Read(_) => None,
+    });
+    let mut seen: FxHashSet<V> = FxHashSet::default();
+    let values: Vec<V> = changed.filter(|value| seen.insert(*value)).collect();
+    if values.len().saturating_mul(ops.len()) > MAX_COST {
+        return None;
+    }
+    values.into_iter().find_map(|value| check_value(ops, value))
+}
+
+/// Projects the history onto `value` and checks it with the single-element fast path.
+fn check_value<V: Copy + Ord>(
+    ops: &[TimedOp<FullSetOp<V>>],
+    value: V,
+) -> Option<Witness<FullSetOp<V>>> {
+    let (mut indices, mut projection) = (Vec::new(), Vec::new());
+    for (index, TimedOp { call, ret, op }) in (0..).zip(ops) {
+        let op = match op {
+            FullSetOp::Element(other, _) if *other != value => continue,
+            FullSetOp::Element(_, op) => *op,
+            FullSetOp::Read(found) => SetOp::Contains(found.binary_search(&value).is_ok()),
+        };
+        let (call, ret) = (*call, *ret);
+        indices.push(index);
+        projection.push(TimedOp { call, ret, op });
+    }
+    let FastPathResult::NotLinearizable(witness) = super::check(&projection, false)? else {
+        return None;
+    };
+    let witness_ops = witness.ops.iter().map(|op| indices[*op as usize]);
+    let mut involved: Vec<u32> = witness_ops.clone().collect();
+    involved.sort_unstable();
+    // Remove all other values from the reads in the witness.
+    let restrict_op = |op: &u32| {
+        let TimedOp { call, ret, op } = &ops[*op as usize];
+        let op = match op {
+            FullSetOp::Read(found) => {
+                let found = found.iter().copied().filter(|found| *found == value);
+                FullSetOp::Read(found.collect())
+            }
+            to => to.clone(),
+        };
+        let (call, ret) = (*call, *ret);
+        TimedOp { call, ret, op }
+    };
+    Some(Witness {
+        kind: witness.kind,
+        ops: witness_ops.collect(),
+        subhistory: involved.iter().map(restrict_op).collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::RngExt;
+
+    use super::*;
+    use crate::linearizability::Model;
+    use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
+    use crate::models::set::full_set_spec::FullSet;
+    use crate::testing::oracle::{HistoryShape, SeededRng, one_in};
+
+    /// Generates a history of adds, removals and reads. One read may be corrupted.
+    fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<FullSetOp<u8>>> {
+        let set = FullSet::default();
+        let mut state = Vec::new();
+        let mut ops =
+            HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
+                let op = match random.random_range(0..5) {
+                    0 | 1 => return FullSetOp::Read(state.clone().into()),
+                    2 => SetOp::Remove { was_present: None },
+                    _ => SetOp::Add { was_new: None },
+                };
+                let op = FullSetOp::Element(random.random_range(1..5), op);
+                if has_effect {
+                    state = set.step(&state, &op).unwrap_or_default();
+                }
+                op
+            });
+        if one_in(random, 2) {
+            let at = random.random_range(0..ops.len());
+            if let FullSetOp::Read(found) = &mut ops[at].op {
+                *found = (1..5).filter(|_| one_in(random, 3)).collect();
+            }
+        }
+        ops
+    }
+
+    #[test]
+    fn violations_are_not_linearizable() {
+        let counts = compare_with_oracle(&FullSet::default(), generate_history, |ops, _| {
+            find_violation(ops).map(FastPathResult::NotLinearizable)
+        });
+        let expected = [
+            "future-read",
+            "left to the search",
+            "missed-value",
+            "seen-after-removal",
+            "thin-air-read",
+        ];
+        assert_outcomes(&counts, &expected);
+    }
+}

@@ -1,0 +1,144 @@
+//! Sets that support removal and reads of their entire contents.
+
+use std::slice::from_ref;
+
+use super::object::{parse_element_op, requires_presence};
+use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::linearizability::explainer::Explainer;
+use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::object::Object;
+use crate::linearizability::subhistory::OpSink;
+use crate::models::grow_set::object::{format_set, parse_set};
+use crate::models::set::fast_path;
+use crate::models::set::full_set_spec::{FullSet, FullSetOp};
+use crate::models::set::spec::SetOp;
+use crate::models::{format_unwritten_value, function_name};
+
+/// Sets with the functions `add`, `remove`, `contains` and `read`. A read observes all elements at
+/// once, so the set is checked as one object, by search.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct WholeSets(FullSet<Val>);
+
+type WholeOp = FullSetOp<Val>;
+
+impl Object for WholeSets {
+    type Model = FullSet<Val>;
+
+    fn type_name(&self) -> &'static str {
+        "set"
+    }
+
+    fn model(&self) -> &FullSet<Val> {
+        &self.0
+    }
+
+    fn parse(
+        &self,
+        history: &History,
+        recorded: &Op,
+        intake: &mut OpSink<'_, WholeOp>,
+    ) -> Result<(), String> {
+        match function_name(history, recorded) {
+            "read" if recorded.outcome == EventKind::Ok => {
+                intake.push(WholeOp::Read(parse_set(history, recorded.response)?));
+            }
+            "read" => {}
+            _ => {
+                let op = parse_element_op(history, recorded)?;
+                let op = op.map(|op| WholeOp::Element(recorded.argument, op));
+                op.into_iter().for_each(|op| intake.push_by_outcome(op));
+            }
+        }
+        Ok(())
+    }
+
+    fn precheck(&self, ops: &[TimedOp<WholeOp>]) -> Option<(&'static str, Witness<WholeOp>)> {
+        Some(("phases", fast_path::find_violation(ops)?))
+    }
+
+    fn describe_op(&self, op: &WholeOp, values: &ValueTable) -> String {
+        let (value, op) = match op {
+            WholeOp::Read(found) => return format!("read {}", format_set(found, values)),
+            WholeOp::Element(value, op) => (values.display(*value), op),
+        };
+        match op {
+            SetOp::Add {
+                was_new: Some(false),
+            } => format!("tried to add {value} but found it present"),
+            SetOp::Add { .. } => format!("added {value}"),
+            SetOp::Remove {
+                was_present: Some(false),
+            } => format!("tried to remove {value} but found it absent"),
+            SetOp::Remove { .. } => format!("removed {value}"),
+            SetOp::Contains(true) => format!("found {value}"),
+            SetOp::Contains(false) => format!("did not find {value}"),
+        }
+    }
+
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, WholeOp>,
+        witness: &Witness<WholeOp>,
+    ) -> (String, Vec<String>) {
+        let first = witness.ops.first().map(|op| explainer.describe(*op));
+        let first = first.unwrap_or_default();
+        if let (AnomalyKind::ThinAirRead, [read, ..]) = (witness.kind, &witness.ops[..]) {
+            let value = format_unwritten_value(self, explainer, *read);
+            return (format!("{first}, but {value} was never added."), Vec::new());
+        }
+        let element = witness.subhistory.iter().find_map(|timed| match timed.op {
+            WholeOp::Element(value, _) => Some(value),
+            WholeOp::Read(_) => None,
+        });
+        let value = element
+            .map(|value| explainer.format_value(value))
+            .unwrap_or_default();
+        let observes_element = |op: &&u32| match &explainer.op(**op).op {
+            WholeOp::Read(found) => element.is_some_and(|value| found.contains(&value)),
+            WholeOp::Element(_, op) => requires_presence(op),
+        };
+        let last = witness
+            .ops
+            .iter()
+            .filter(observes_element)
+            .max_by_key(|op| explainer.op(**op).call);
+        let last = last.map(|op| explainer.describe(*op)).unwrap_or_default();
+        let summary = match witness.kind {
+            AnomalyKind::SeenAfterRemoval => {
+                format!("{last}, but {value} had already been removed.")
+            }
+            AnomalyKind::MissedValue => format!("{first}, but {value} was in the set."),
+            AnomalyKind::FutureRead | AnomalyKind::TakeBeforePut => {
+                format!("{first} before {value} was added.")
+            }
+            _ => format!("{value} was removed more times than it was added."),
+        };
+        let mut steps = explainer.describe_sequence(&witness.ops);
+        steps.push(match witness.kind {
+            AnomalyKind::MissedValue => {
+                format!("No operation could have removed {value} in between.")
+            }
+            _ => format!("Only one operation added {value}."),
+        });
+        (summary, steps)
+    }
+
+    fn read_values<'a>(&self, op: &'a WholeOp) -> &'a [Val] {
+        match op {
+            WholeOp::Read(found) => found,
+            WholeOp::Element(value, op) if requires_presence(op) => from_ref(value),
+            WholeOp::Element(..) => &[],
+        }
+    }
+
+    fn written_value(&self, op: &WholeOp) -> Option<Val> {
+        match op {
+            WholeOp::Element(value, SetOp::Add { .. }) => Some(*value),
+            _ => None,
+        }
+    }
+
+    fn describe_state(&self, state: &Vec<Val>, values: &ValueTable) -> Option<String> {
+        Some(format!("held {}", format_set(state, values)))
+    }
+}

@@ -1,0 +1,574 @@
+//! Tests for parsing operations and explaining violations, for each kind of object.
+
+use super::*;
+use crate::budget::Budget;
+use crate::guarantee::model_tests::explain;
+use crate::history::{Val, ValueTable, read_diagram};
+use crate::linearizability::Object;
+use crate::models::container::spec::Discipline;
+use crate::models::kind::{ModelKind, Settings};
+use crate::models::lock::spec::LockState;
+use crate::report::{Report, UnsupportedOp, Verdict};
+
+fn check_diagram(model: ModelKind, diagram: &str) -> Result<Report, UnsupportedOp> {
+    let (history, error) = read_diagram(diagram);
+    assert_eq!(error, None, "{diagram}");
+    model.check(&Settings::default(), &history, &Budget::DEFAULT)
+}
+
+fn verdict(model: ModelKind, diagram: &str) -> Verdict {
+    check_diagram(model, diagram).expect(diagram).verdict()
+}
+
+/// Returns the kind of the history's only violation.
+fn violation_kind(model: ModelKind, diagram: &str) -> &'static str {
+    let report = check_diagram(model, diagram).expect(diagram);
+    let [violation] = &report.violations[..] else {
+        panic!("{diagram}: {report:?}");
+    };
+    violation.kind
+}
+
+#[test]
+fn rejects_unsupported_operations() {
+    for (model, diagram, expected) in [
+        (
+            ModelKind::Register,
+            "0: |- cas [1,2] -|",
+            "the register model does not support cas. Use `--model cas-register`",
+        ),
+        (
+            ModelKind::Kv,
+            "0: |- cas 1 -|",
+            "the value of a cas must be [from, to], got 1",
+        ),
+        (
+            ModelKind::LwwRegister,
+            "0: |- push 1 -|",
+            "unknown versioned register function `push` (expected write or read)",
+        ),
+        (
+            ModelKind::MvRegister,
+            "0: |- read 5 -|",
+            "a read must return a list of versions, got 5",
+        ),
+        (
+            ModelKind::Set,
+            "0: |- contains 5 = 7 -|",
+            "`contains` must return true or false, got 7",
+        ),
+        (
+            ModelKind::Set,
+            "0: |- contains 5 = 7 -|  |- read [] -|",
+            "`contains` must return true or false, got 7",
+        ),
+        (
+            ModelKind::Set,
+            "0: |- read [1,1] -|",
+            "a set read must not contain duplicate values",
+        ),
+        (
+            ModelKind::Queue,
+            "0: |- drain 5 -|",
+            "a drain must return a list, got 5",
+        ),
+        (
+            ModelKind::Log,
+            "0: |- poll \"a\" = null -|",
+            "the value of a poll must be an offset, got \"a\"",
+        ),
+    ] {
+        let error = check_diagram(model, diagram).expect_err(diagram);
+        assert_eq!((error.line, &*error.message), (1, expected), "{diagram}");
+    }
+}
+
+#[test]
+fn indeterminate_updates_are_checked_and_reads_ignored() {
+    for (model, diagram, expected_ops) in [
+        (ModelKind::Kv, "0: |- write 1 --...", 1),
+        (ModelKind::Kv, "0: |- cas [1,2] --...", 1),
+        (ModelKind::Kv, "0: |- read --...", 0),
+        (ModelKind::Counter, "0: |- add 1 --...", 1),
+        (ModelKind::Counter, "0: |- read --...", 0),
+        (ModelKind::Set, "0: |- remove 1 --...", 1),
+        (ModelKind::Set, "0: |- contains 1 --...", 0),
+        (ModelKind::GSet, "0: |- read --...", 0),
+        (ModelKind::Queue, "0: |- dequeue --...", 1),
+        (ModelKind::Queue, "0: |- peek --...", 0),
+        (ModelKind::Log, "0: |- poll 1 --...", 0),
+        (ModelKind::Mutex, "0: |- acquire --...", 1),
+        (ModelKind::LwwRegister, "0: |- read --...", 0),
+        (ModelKind::MvRegister, "0: |- read --...", 0),
+    ] {
+        let report = check_diagram(model, diagram).expect(diagram);
+        assert_eq!(report.checked_ops, expected_ops, "{model:?}: {diagram}");
+    }
+    let null_read = "0: |- read null -|";
+    assert_eq!(verdict(ModelKind::MvRegister, null_read), Verdict::Valid);
+    assert_eq!(verdict(ModelKind::LwwRegister, null_read), Verdict::Valid);
+    let drained = "0: |- enqueue 1 -|  |- drain -x  |- drain [1] -|";
+    assert_eq!(verdict(ModelKind::Queue, drained), Verdict::Valid);
+    let whole = "0: |- read [] -|  |- contains 1 --...";
+    assert_eq!(
+        check_diagram(ModelKind::Set, whole).map(|report| report.checked_ops),
+        Ok(1)
+    );
+}
+
+#[test]
+fn false_response_means_no_effect() {
+    for (model, diagram) in [
+        (
+            ModelKind::CasRegister,
+            "0: |- write 1 -|  |- cas [1,2] = false -|  |- read 1 -|",
+        ),
+        (
+            ModelKind::Mutex,
+            "0: |- acquire -|\n1:  |- acquire = false -|",
+        ),
+        (
+            ModelKind::Mutex,
+            "0: |- acquire -|  |- release = false -|  |- release -|",
+        ),
+    ] {
+        assert_eq!(verdict(model, diagram), Verdict::Valid, "{diagram}");
+    }
+}
+
+#[test]
+fn priority_queue_requires_integers() {
+    let verdict_for = |first: &str, second: &str, taken: &str| {
+        let diagram =
+            format!("0: |- insert {first} -|  |- insert {second} -|  |- take = {taken} -|");
+        check_diagram(ModelKind::PriorityQueue, &diagram).map(|report| report.verdict())
+    };
+    assert_eq!(verdict_for("-3", "2", "2"), Ok(Verdict::Valid));
+    assert_eq!(verdict_for("-3", "2", "-3"), Ok(Verdict::Invalid));
+    let error = verdict_for("1.5", "2", "2").expect_err("priorities must be integers");
+    assert!(error.message.contains("values must be integers"), "{error}");
+}
+
+#[test]
+fn drain_must_return_all_values() {
+    let verdict = |rest: &str| {
+        let diagram = format!("0: |- enqueue 1 -|  |- enqueue 2 -|  |- drain = {rest} -|");
+        verdict(ModelKind::Queue, &diagram)
+    };
+    assert_eq!(verdict("[2,1]"), Verdict::Valid);
+    assert_eq!(verdict("[2]"), Verdict::Invalid);
+}
+
+#[test]
+fn timestamps_may_have_decimals_and_ties() {
+    let verdict = |first: &str, second: &str, found: &str| {
+        let diagram =
+            format!("0: |- write [1,{first}] -|  |- write [2,{second}] -|  |- read {found} -|");
+        verdict(ModelKind::LwwRegister, &diagram)
+    };
+    assert_eq!(
+        verdict("1700000000.25", "1700000000.5", "[2,1700000000.5]"),
+        Verdict::Valid
+    );
+    assert_eq!(
+        verdict("1700000000.25", "1700000000.5", "[1,1700000000.25]"),
+        Verdict::Invalid
+    );
+    assert_eq!(verdict("1.5", "1", "[1,1.5]"), Verdict::Valid);
+    for either in ["[1,7]", "[2,7]"] {
+        assert_eq!(verdict("7", "7", either), Verdict::Valid);
+    }
+}
+
+#[test]
+fn failed_cas_semantics_are_configurable() {
+    let (history, _) = read_diagram("0: |- write 1 -|  |- cas [1,2] -x  |- read 1 -|");
+    let verdict = |failed_cas| {
+        let settings = Settings {
+            failed_cas,
+            ..Settings::default()
+        };
+        let report = ModelKind::CasRegister.check(&settings, &history, &Budget::DEFAULT);
+        report.expect("the operations are supported").verdict()
+    };
+    assert_eq!(verdict(FailedCas::NoEffect), Verdict::Valid);
+    assert_eq!(verdict(FailedCas::Mismatch), Verdict::Invalid);
+}
+
+#[test]
+fn set_update_responses_are_checked() {
+    let verdict = |diagram: &str| verdict(ModelKind::Set, diagram);
+    // The suffixes make the history be checked per element, as a grow-only set, and as a whole set.
+    for rest in [
+        "",
+        "  |- read [5] -|",
+        "  |- contains 5 = true -|  |- read [5] -|",
+    ] {
+        let set = |adds: &str| verdict(&format!("0: {adds}{rest}"));
+        assert_eq!(set("|- add 5 = true -|"), Verdict::Valid);
+        assert_eq!(set("|- add 5 = false -|"), Verdict::Invalid);
+        assert_eq!(
+            set("|- add 5 = true -|  |- add 5 = false -|"),
+            Verdict::Valid
+        );
+        assert_eq!(
+            set("|- add 5 = true -|  |- add 5 = true -|"),
+            Verdict::Invalid
+        );
+        // A response that echoes the element does not say whether the element was new.
+        assert_eq!(set("|- add 5 -|  |- add 5 -|"), Verdict::Valid);
+    }
+    assert_eq!(verdict("0: |- add true -|  |- add true -|"), Verdict::Valid);
+    assert_eq!(
+        verdict("0: |- add 5 -|  |- remove 5 = false -|"),
+        Verdict::Invalid
+    );
+    let empty = "0: |- add 5 -|  |- remove 5 = false -|  |- read [] -|";
+    assert_eq!(verdict(empty), Verdict::Invalid);
+}
+
+#[test]
+fn set_elements_are_checked_independently() {
+    let diagram = "
+        0: |- add 1 -|  |- add 2 -|  |- remove 1 -|  |- contains 2 = true -|
+        1:                |- contains 1 = true -|       |- contains 1 = false -|
+    ";
+    let report = check_diagram(ModelKind::Set, diagram).expect("the operations are supported");
+    assert_eq!((report.verdict(), report.object_count), (Verdict::Valid, 2));
+}
+
+#[test]
+fn echoed_argument_is_ignored() {
+    let tokens = "0: |- acquire = 3 -|  |- release -|  |- acquire = 2 -|";
+    assert_eq!(violation_kind(ModelKind::Mutex, tokens), "token-backwards");
+    let echoes = "0: |- acquire 3 -|  |- release -|  |- acquire 2 -|";
+    assert_eq!(verdict(ModelKind::Mutex, echoes), Verdict::Valid);
+    let echoes = "0: |- append 1 -|  |- append 2 -|";
+    assert_eq!(verdict(ModelKind::Log, echoes), Verdict::Valid);
+    // Some responses differ from their arguments, so all responses are offsets, not echoes.
+    let offsets = "0: |- append 1 = 1 -|  |- append 2 = 1 -|";
+    assert_eq!(violation_kind(ModelKind::Log, offsets), "same-place");
+    let wrong = "0: |- append 3 = 1 -|  |- append 2 = 0 -|";
+    assert_eq!(verdict(ModelKind::Log, wrong), Verdict::Invalid);
+}
+
+#[test]
+fn detects_aborted_reads() {
+    for (model, diagram) in [
+        (ModelKind::Kv, "0: |- cas [null,1] -x  |- read 1 -|"),
+        (ModelKind::Queue, "0: |- enqueue 1 -x  |- dequeue 1 -|"),
+        (ModelKind::Queue, "0: |- enqueue 1 -x  |- peek 1 -|"),
+        (
+            ModelKind::GSet,
+            "0: |- add 1 -x  |- add 2 -|  |- read [1,2] -|",
+        ),
+        (ModelKind::Log, "0: |- append 1 -x  |- read [1] -|"),
+        (ModelKind::Log, "0: |- append 1 -x  |- poll 0 = 1 -|"),
+        (ModelKind::Set, "0: |- add 1 -x  |- contains 1 = true -|"),
+        (ModelKind::Set, "0: |- add 1 -x  |- remove 1 = true -|"),
+        (
+            ModelKind::Set,
+            "0: |- remove 2 -| |- add 1 -x  |- read [1] -|",
+        ),
+    ] {
+        assert_eq!(violation_kind(model, diagram), "aborted-read", "{diagram}");
+    }
+    // A second add of 1 succeeded, so reading 1 is not an aborted read.
+    let twice = "0: |- add 1 -x  |- add 1 -|  |- read [1,2] -|";
+    assert_eq!(violation_kind(ModelKind::GSet, twice), "thin-air-read");
+    insta::assert_snapshot!(
+        explain(ModelKind::GSet, "0: |- add 1 -x  |- add 2 -|  |- read [1,2] -|"), @r"
+    aborted-read: Aborted read: op 2 read [1, 2], but that result depends on a failed 
+      operation (op 0, which added 1).
+    - A failed operation must have no effect. If op 0 may have taken effect, it must be 
+      reported as indeterminate (`info`).
+    ops [0, 2], proof [0, 2]
+    ");
+}
+
+#[test]
+fn detects_thin_air_reads_without_search() {
+    for (model, diagram) in [
+        (
+            ModelKind::Kv,
+            "0: |- write 1 -|  |- write 1 -|  |- read 7 -|",
+        ),
+        (
+            ModelKind::Set,
+            "0: |- remove 2 -|  |- add 1 -|  |- read [1,7] -|",
+        ),
+        (ModelKind::Set, "0: |- read [] -|  |- contains 7 = true -|"),
+        (
+            ModelKind::Log,
+            "0: |- append 1 -|  |- append 1 -|  |- read [7] -|",
+        ),
+        (
+            ModelKind::Log,
+            "0: |- append 1 -|  |- append 1 -|  |- poll 0 = 7 -|",
+        ),
+    ] {
+        let report = check_diagram(model, diagram).expect(diagram);
+        assert_eq!(report.violations.len(), 1, "{diagram}");
+        assert_eq!(report.methods.get("values"), Some(&1), "{report:?}");
+    }
+    insta::assert_snapshot!(explain(ModelKind::Set, "0: |- remove 2 -|  |- read [7] -|"), @r"
+    thin-air-read: Unexpected value: op 1 read [7], but 7 was never added.
+    ops [1], proof [1]
+    ");
+}
+
+#[test]
+fn counter_supports_increments_and_decrements() {
+    let diagram = "0: |- inc -|  |- add 4 -|  |- dec 2 -|  |- dec -|  |- read 2 -|";
+    assert_eq!(verdict(ModelKind::Counter, diagram), Verdict::Valid);
+    insta::assert_snapshot!(explain(ModelKind::Counter, "
+        0: |- add 5 -|  |- add 1 -|  |- read 1 -|
+        1:     |- add -2 --...
+    "), @r"
+    missed-add: Missed updates: op 3 read 1, expected at least 4.
+    - Before the read started, 2 acknowledged operations had added 6.
+    - At most 2 could have been subtracted before the read completed.
+    ops [3], proof [0, 1, 2, 3]
+    ");
+    insta::assert_snapshot!(explain(ModelKind::Counter, "
+        0: |- add -2 -|  |- add -1 -|  |- read 3 -|
+        1:     |- add 5 --...
+    "), @r"
+    phantom-add: Unexpected total: op 3 read 3, expected at most 2.
+    - Before the read completed, adds totaling 5 had started.
+    - Before the read started, acknowledged operations had subtracted 3.
+    ops [3], proof [0, 1, 2, 3]
+    ");
+}
+
+#[test]
+fn explains_decreasing_fencing_token() {
+    insta::assert_snapshot!(
+        explain(ModelKind::Mutex, "0: |- acquire = 3 -|  |- release -|  |- acquire = 2 -|"), @r"
+    token-backwards: Fencing token out of order: op 2 returned token 2, expected a token 
+      greater than 3.
+    - Process 0 acquired the lock with token 3 (op 0).
+    - Process 0 released the lock (op 1).
+    - Process 0 acquired the lock with token 2 (op 2).
+    - Each acquire must return a greater token than the previous one.
+    ops [0, 1, 2], proof [0, 1, 2]
+    ");
+}
+
+#[test]
+fn explains_log_violations() {
+    let summary = |diagram| {
+        let explanation = explain(ModelKind::Log, diagram);
+        let (summary, _) = explanation
+            .split_once("\nops")
+            .expect("an `ops` line follows");
+        summary.split("\n- ").next().unwrap_or_default().to_owned()
+    };
+    let all = [
+        "0: |- append 1 -|  |- read [1,7] -|",
+        "0: |- append 1 = 0 -|  |- append 2 = 0 -|",
+        "0: |- append 1 = 0 -|  |- append 2 = null -|  |- poll 1 = 1 -|",
+        "0: |- append 1 = 5 -|",
+        "0: |- read [1] -|  |- append 1 -|",
+        "0: |- append 1 -|  |- append 2 -|  |- read [2,1] -|",
+        "0: |- append 1 -|  |- read [] -|",
+    ];
+    insta::assert_snapshot!(all.map(summary).join("\n"), @r"
+    thin-air-read: Unexpected value: op 1 read [1, 7], but 7 was never appended.
+    same-place: Duplicate offset: op 0 appended 1 at offset 0 and op 1 appended 2 at offset 
+      0, which puts two values at the same offset.
+    two-places: Inconsistent offsets: op 0 appended 1 at offset 0 and op 2 found 1 at offset 
+      1, which puts one value at two offsets.
+    too-far: Offset out of range: op 0 appended 1 at offset 5, but too few values were 
+      appended to reach that offset.
+    future-read: Future read: op 0 read [1], which includes a value that had not been 
+      appended yet.
+    out-of-order: Wrong order: op 2 read [2, 1], which contradicts the real-time order of the 
+      operations.
+    missed-value: Missed value: op 1 read [], but a value that was appended earlier is 
+      missing.
+    ");
+}
+
+#[test]
+fn describes_states() {
+    let mut values = ValueTable::default();
+    let [one, two] = [1, 2].map(|n| values.intern(&n.into()));
+    let text = |state: Option<String>| state.unwrap_or_default();
+    assert_eq!(
+        text(Sets::default().describe_state(&true, &values)),
+        "was present"
+    );
+    assert_eq!(
+        text(Sets::default().describe_state(&false, &values)),
+        "was absent"
+    );
+    assert_eq!(
+        text(Counters::default().describe_state(&7, &values)),
+        "was 7"
+    );
+    let sets = WholeSets::default();
+    let set = sets.describe_state(&vec![one, two], &values);
+    assert_eq!(text(set), "held [1, 2]");
+    let stack = Containers::new(Discipline::Lifo);
+    assert_eq!(
+        text(stack.describe_state(&vec![two, one], &values)),
+        "held 2, 1"
+    );
+    assert_eq!(text(stack.describe_state(&vec![], &values)), "was empty");
+    assert_eq!(
+        text(Logs::default().describe_state(&vec![], &values)),
+        "was empty"
+    );
+    let held = |by| LockState {
+        holders: by,
+        token: None,
+    };
+    assert_eq!(
+        text(Locks::new(1).describe_state(&held(vec![]), &values)),
+        "was free"
+    );
+    assert_eq!(Locks::new(1).describe_state(&held(vec![3]), &values), None);
+    let register = Registers::new(Val::NULL, FailedCas::NoEffect);
+    assert_eq!(
+        text(register.describe_state(&Val::NULL, &values)),
+        "held null"
+    );
+}
+
+#[test]
+fn report_names_object_and_method() {
+    for (model, diagram, noun, method) in [
+        (ModelKind::Kv, "0: |- write 1 -|", "register", "zones"),
+        (ModelKind::Counter, "0: |- read 1 -|", "counter", "bounds"),
+        (ModelKind::GSet, "0: |- add 1 -|", "set", "snapshots"),
+        (
+            ModelKind::Queue,
+            "0: |- enqueue 1 -|",
+            "unordered queue",
+            "pairs",
+        ),
+        (ModelKind::FifoQueue, "0: |- enqueue 1 -|", "queue", "pairs"),
+        (ModelKind::Stack, "0: |- push 1 -|", "stack", "clearing"),
+        (
+            ModelKind::PriorityQueue,
+            "0: |- insert 1 -|",
+            "priority queue",
+            "clearing",
+        ),
+        (ModelKind::Set, "0: |- add 1 -|", "element", "phases"),
+        (
+            ModelKind::Set,
+            "0: |- remove 1 -|  |- read [] -|",
+            "set",
+            "search",
+        ),
+        (ModelKind::Mutex, "0: |- acquire -|", "mutex", "zones"),
+        (ModelKind::Log, "0: |- append 1 -|", "log", "places"),
+        (
+            ModelKind::LwwRegister,
+            "0: |- write [1,2] -|",
+            "register",
+            "timestamps",
+        ),
+        (
+            ModelKind::MvRegister,
+            "0: |- write [1,[2]] -|",
+            "register",
+            "search",
+        ),
+    ] {
+        let report = check_diagram(model, diagram).expect(diagram);
+        let methods: Vec<&str> = report.methods.keys().copied().collect();
+        assert_eq!((report.noun, &methods[..]), (noun, &[method][..]));
+    }
+}
+
+#[test]
+fn indeterminate_operations_need_no_search() {
+    for (model, valid, invalid) in [
+        (
+            ModelKind::Stack,
+            "
+             0: |- push 1 -|  |- push 2 -|              |- pop 1 -|
+             1:                             |- pop --...",
+            "
+             0: |- push 1 -|  |- push 2 -|  |- push 3 -|              |- pop 1 -|
+             1:                                          |- pop --...",
+        ),
+        (
+            ModelKind::PriorityQueue,
+            "
+             0: |- insert 1 -|  |- insert 2 -|               |- take 1 -|
+             1:                                 |- take --...",
+            "
+             0: |- insert 1 -|  |- insert 2 -|  |- insert 3 -|               |- take 1 -|
+             1:                                                 |- take --...",
+        ),
+        (
+            ModelKind::Queue,
+            "
+             0: |- enqueue 1 -|                    |- dequeue null -|
+             1:                  |- dequeue --...",
+            "
+             0: |- enqueue 1 -|  |- enqueue 2 -|                    |- dequeue null -|
+             1:                                   |- dequeue --...",
+        ),
+        (
+            ModelKind::FifoQueue,
+            "
+             0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|  |- dequeue null -|
+             1:                  |- dequeue --...",
+            "
+             0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|
+             1:                                                   |- dequeue --...",
+        ),
+        (
+            ModelKind::Log,
+            "
+             0:                   |- append 6 = 1 -|
+             1: |- append 5 --...",
+            "
+             0: |- append 6 = 1 -|
+             1:                    |- append 5 --...",
+        ),
+        (
+            ModelKind::Counter,
+            "
+             0:              |- read 1 -|  |- add 1 -|  |- read 2 -|
+             1: |- add 1 --...",
+            "
+             0:              |- read 1 -|  |- add 1 -|  |- read 1 -|
+             1: |- add 1 --...",
+        ),
+    ] {
+        for (diagram, verdict) in [(valid, Verdict::Valid), (invalid, Verdict::Invalid)] {
+            let report = check_diagram(model, diagram).expect(diagram);
+            assert_eq!(report.verdict(), verdict, "{diagram}");
+            assert!(!report.methods.contains_key("search"), "{diagram}");
+        }
+    }
+}
+
+#[test]
+fn plausible_echo_is_treated_as_offset() {
+    let both = |rest: &str| {
+        format!(
+            "0: |- append 0 -| {rest}\n1:   |- append 1 -|\n2: {:40}|- read [1,0] -|",
+            ""
+        )
+    };
+    assert_eq!(violation_kind(ModelKind::Log, &both("")), "two-places");
+    // With more than ten overlapping appends, responses that all equal their arguments are treated
+    // as echoes.
+    let many: String = (2..14)
+        .map(|n| format!("\n{n}: |- append {n} -|"))
+        .collect();
+    let all = "[1,0,2,3,4,5,6,7,8,9,10,11,12,13]";
+    let many = both("").replace("[1,0]", all).replacen("2:", "99:", 1) + &many;
+    assert_eq!(verdict(ModelKind::Log, &many), Verdict::Valid);
+    let error =
+        check_diagram(ModelKind::Log, "0: |- append 1 = -1 -|").expect_err("negative offset");
+    let expected = "an append must return its offset or null, got -1";
+    assert_eq!(error.message, expected);
+}

@@ -1,0 +1,227 @@
+//! Collects the anomalies of a check, counting all of them but keeping only the first few.
+
+use crate::report::check_result::{Anomaly, CheckResult};
+
+/// The number of anomalies reserved for each kind, so that a frequent kind cannot crowd out a rare
+/// one.
+const MIN_KEPT_PER_KIND: usize = 3;
+
+/// A bounded collection of anomalies, in reporting order. A faulty node can cause millions of
+/// anomalies. All are counted, but only the first few of each kind are stored, and at most
+/// [`CheckResult::MAX_ANOMALIES`] are reported.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AnomalyCollector<T = Anomaly> {
+    /// The stored anomalies grouped by kind, with the most informative kind first.
+    groups: Vec<Vec<T>>,
+    count: u64,
+}
+
+impl<T> Default for AnomalyCollector<T> {
+    fn default() -> Self {
+        Self {
+            groups: Vec::new(),
+            count: 0,
+        }
+    }
+}
+
+impl<T> AnomalyCollector<T> {
+    /// Creates an empty collector.
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Counts an anomaly and adds it to the last group. Calls `build` only if that group is not yet
+    /// full.
+    pub fn push_with(&mut self, build: impl FnOnce() -> T) {
+        self.count += 1;
+        if self.groups.is_empty() {
+            self.groups.push(Vec::new());
+        }
+        if let Some(group) = self.groups.last_mut()
+            && group.len() < CheckResult::MAX_ANOMALIES
+        {
+            group.push(build());
+        }
+    }
+
+    /// Returns whether no anomalies were counted.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
+    /// Appends the anomalies of `lower_priority`, which are reported after those of `self`.
+    #[must_use]
+    pub fn chain(mut self, lower_priority: Self) -> Self {
+        self.count += lower_priority.count;
+        self.groups.extend(lower_priority.groups);
+        self
+    }
+
+    /// Returns the total number of anomalies, including those that were not stored.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// Returns the anomalies to report. Each kind gets a minimum share, and the remaining capacity
+    /// goes to the most informative kinds.
+    pub(crate) fn into_vec(self) -> Vec<T> {
+        let shares = self
+            .groups
+            .iter()
+            .map(|group| group.len().min(MIN_KEPT_PER_KIND));
+        let mut capacity = CheckResult::MAX_ANOMALIES.saturating_sub(shares.sum());
+        let mut kept = Vec::new();
+        for mut group in self.groups {
+            let extra = group.len().saturating_sub(MIN_KEPT_PER_KIND).min(capacity);
+            capacity -= extra;
+            group.truncate(MIN_KEPT_PER_KIND + extra);
+            kept.extend(group);
+        }
+        kept.truncate(CheckResult::MAX_ANOMALIES);
+        kept
+    }
+}
+
+impl AnomalyCollector {
+    /// Counts `anomaly` and adds it to the group of its kind, unless that group is full. Kinds are
+    /// reported in order of first occurrence.
+    pub fn push(&mut self, anomaly: Anomaly) {
+        self.count += 1;
+        let is_same_kind = |group: &&mut Vec<Anomaly>| {
+            group
+                .first()
+                .is_some_and(|first| first.kind == anomaly.kind)
+        };
+        match self.groups.iter_mut().find(is_same_kind) {
+            Some(group) if group.len() < CheckResult::MAX_ANOMALIES => group.push(anomaly),
+            Some(_) => {}
+            None => self.groups.push(vec![anomaly]),
+        }
+    }
+
+    /// Creates a collector that stores `anomalies` as a sample of `count` anomalies in total.
+    pub(crate) fn from_sample(anomalies: Vec<Anomaly>, count: u64) -> Self {
+        Self {
+            groups: vec![anomalies],
+            count,
+        }
+    }
+
+    /// Converts the anomalies into an invalid result, or into a valid result with `valid_summary`
+    /// if there are none. The summary of an invalid result describes the first anomaly and counts
+    /// the others.
+    #[must_use]
+    pub fn into_result(self, name: &str, valid_summary: &str) -> CheckResult {
+        let count = self.count;
+        let kept = self.into_vec();
+        let Some(first) = kept.first() else {
+            return CheckResult::valid(name, valid_summary);
+        };
+        let summary = match count {
+            1 => first.summary.clone(),
+            2 => format!("{} (1 more anomaly)", first.summary),
+            n => format!("{} ({} more anomalies)", first.summary, n - 1),
+        };
+        CheckResult::invalid(name, summary, kept)
+    }
+}
+
+impl Extend<Anomaly> for AnomalyCollector {
+    fn extend<I: IntoIterator<Item = Anomaly>>(&mut self, anomalies: I) {
+        for anomaly in anomalies {
+            self.push(anomaly);
+        }
+    }
+}
+
+impl From<Vec<Anomaly>> for AnomalyCollector {
+    fn from(anomalies: Vec<Anomaly>) -> Self {
+        let count = anomalies.len() as u64;
+        Self::from_sample(anomalies, count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::verdict::Verdict;
+
+    #[test]
+    fn counts_all_anomalies_but_keeps_a_limited_number() {
+        let mut collector = AnomalyCollector::new();
+        for n in 0..50 {
+            collector.push_with(|| Anomaly::new("odd", format!("number {n}")));
+        }
+        let result = collector.into_result("odds", "none");
+        assert_eq!(result.verdict, Verdict::Invalid);
+        assert_eq!(result.summary, "number 0 (49 more anomalies)");
+        assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
+    }
+
+    #[test]
+    fn frequent_kind_does_not_hide_rare_kind() {
+        let mut collector = AnomalyCollector::new();
+        collector.extend((0..50).map(|n| Anomaly::new("odd", format!("number {n}"))));
+        collector.push(Anomaly::new("rare", "one"));
+        assert_eq!(collector.count(), 51);
+        let result = collector.into_result("odds", "none");
+        assert_eq!(result.summary, "number 0 (50 more anomalies)");
+        assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
+        assert_eq!(
+            result.anomalies.last().map(|a| a.kind.as_str()),
+            Some("rare")
+        );
+    }
+
+    #[test]
+    fn unused_capacity_goes_to_next_kind() {
+        let mut collector = AnomalyCollector::new();
+        for (kind, count) in [("few", 10), ("many", 90), ("one", 1)] {
+            collector.extend((0..count).map(|_| Anomaly::new(kind, "")));
+        }
+        let result = collector.into_result("odds", "none");
+        let count_kind = |kind: &str| result.anomalies.iter().filter(|a| a.kind == kind).count();
+        assert_eq!(
+            (count_kind("few"), count_kind("many"), count_kind("one")),
+            (10, 9, 1)
+        );
+    }
+
+    #[test]
+    fn from_anomalies_sets_verdict_and_summary() {
+        let result = CheckResult::from_anomalies("odds", vec![Anomaly::new("odd", "3")], "none");
+        assert_eq!((result.verdict, &*result.summary), (Verdict::Invalid, "3"));
+        let result = CheckResult::from_anomalies("odds", Vec::new(), "none");
+        assert_eq!((result.verdict, &*result.summary), (Verdict::Valid, "none"));
+    }
+
+    #[test]
+    fn empty_collector_gives_valid_result() {
+        let result = AnomalyCollector::new().into_result("odds", "All are even.");
+        assert_eq!(result, CheckResult::valid("odds", "All are even."));
+    }
+
+    #[test]
+    fn chained_collectors_each_keep_their_share() {
+        let many = |kind: &str, n: u64| {
+            let mut collector = AnomalyCollector::new();
+            (0..n).for_each(|_| collector.push_with(|| Anomaly::new(kind, "")));
+            collector
+        };
+        let collector = many("lost", 90)
+            .chain(many("odd", 1))
+            .chain(many("late", 90));
+        let result = collector.into_result("odds", "none");
+        let kinds: Vec<&str> = result.anomalies.iter().map(|a| a.kind.as_str()).collect();
+        assert_eq!(kinds.len(), CheckResult::MAX_ANOMALIES);
+        let count_kind = |kind: &str| kinds.iter().filter(|k| **k == kind).count();
+        assert_eq!(
+            (count_kind("lost"), count_kind("odd"), count_kind("late")),
+            (16, 1, 3)
+        );
+    }
+}

@@ -1,0 +1,180 @@
+//! The serializable result of a check, and the anomalies that it reports.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::history::Operation;
+use crate::report::anomaly_collector::AnomalyCollector;
+use crate::report::verdict::Verdict;
+
+/// Named statistics of a check. The map is sorted so that serialized output is deterministic.
+type CheckStats = BTreeMap<String, Value>;
+
+/// The result of one check.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct CheckResult {
+    /// The check's name.
+    pub name: String,
+    /// The check's verdict.
+    pub verdict: Verdict,
+    /// A short explanation of the verdict.
+    pub summary: String,
+    /// The anomalies found, most informative first. Only the first few are kept.
+    #[serde(default)]
+    pub anomalies: Vec<Anomaly>,
+    /// Measurements that do not affect the verdict.
+    #[serde(default)]
+    pub figures: CheckStats,
+}
+
+/// One anomaly and its evidence.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Anomaly {
+    /// The anomaly id, such as `lost-add`. `splitbrain explain` describes each one.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// A description of the anomaly, with the actual and expected values.
+    pub summary: String,
+    /// The operations involved, by the 0-based index of their invocation. Index 6 is `op 7`.
+    #[serde(default)]
+    pub ops: Vec<u64>,
+    /// The ids of the messages involved.
+    #[serde(default)]
+    pub messages: Vec<u64>,
+    /// The nodes involved.
+    #[serde(default)]
+    pub nodes: Vec<String>,
+}
+
+impl Anomaly {
+    /// Creates an anomaly that refers to no operations, messages or nodes.
+    #[must_use]
+    pub fn new(kind: &str, summary: impl Into<String>) -> Self {
+        Self {
+            kind: kind.to_owned(),
+            summary: summary.into(),
+            ops: Vec::new(),
+            messages: Vec::new(),
+            nodes: Vec::new(),
+        }
+    }
+
+    /// Adds `op`, its messages and its node to the evidence.
+    #[must_use]
+    pub fn with_op(mut self, op: &Operation) -> Self {
+        self.ops.push(op.invocation.index);
+        self.messages.extend(op.messages());
+        if !self.nodes.contains(&op.invocation.node) {
+            self.nodes.push(op.invocation.node.clone());
+        }
+        self
+    }
+}
+
+impl CheckResult {
+    /// The maximum number of anomalies that a result keeps. The summary still counts those that are
+    /// dropped.
+    pub const MAX_ANOMALIES: usize = 20;
+
+    /// Creates the result of a check that passed.
+    #[must_use]
+    pub fn valid(name: &str, summary: impl Into<String>) -> Self {
+        Self {
+            name: name.to_owned(),
+            verdict: Verdict::Valid,
+            summary: summary.into(),
+            anomalies: Vec::new(),
+            figures: CheckStats::new(),
+        }
+    }
+
+    /// Creates the result of an inconclusive check.
+    #[must_use]
+    pub fn unknown(name: &str, summary: impl Into<String>) -> Self {
+        Self {
+            verdict: Verdict::Unknown,
+            ..Self::valid(name, summary)
+        }
+    }
+
+    /// Creates the result of a check that found violations.
+    #[must_use]
+    pub fn invalid(name: &str, summary: impl Into<String>, anomalies: Vec<Anomaly>) -> Self {
+        Self {
+            verdict: Verdict::Invalid,
+            anomalies,
+            ..Self::valid(name, summary)
+        }
+    }
+
+    /// Creates an invalid result from `anomalies`, or a valid result with `valid_summary` if there
+    /// are none. The summary of an invalid result describes the first anomaly and counts the
+    /// others.
+    #[must_use]
+    pub fn from_anomalies(name: &str, anomalies: Vec<Anomaly>, valid_summary: &str) -> Self {
+        AnomalyCollector::from(anomalies).into_result(name, valid_summary)
+    }
+
+    /// Downgrades a valid result to unknown if `checked_count` is 0, so that a check cannot pass
+    /// vacuously. `reason` says what was missing, such as "no merge was answered".
+    #[must_use]
+    pub fn require_coverage(self, checked_count: u64, reason: &str) -> Self {
+        if checked_count > 0 || self.verdict != Verdict::Valid {
+            return self;
+        }
+        Self {
+            verdict: Verdict::Unknown,
+            summary: not_tested_summary(reason),
+            ..self
+        }
+    }
+
+    /// Appends `message` to the summary of the anomaly at index `anomaly`. For the first anomaly,
+    /// also updates the check's summary, which quotes it.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the index is out of bounds.
+    pub fn extend_summary(&mut self, anomaly: usize, message: &str) {
+        let summary = &mut self.anomalies[anomaly].summary;
+        let extended = format!("{summary} {message}");
+        if anomaly == 0 {
+            self.summary = self.summary.replacen(&*summary, &extended, 1);
+        }
+        *summary = extended;
+    }
+
+    /// Adds a named statistic, replacing any with the same name.
+    #[must_use]
+    pub fn with_stat(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.figures.insert(name.to_owned(), value.into());
+        self
+    }
+}
+
+/// Formats the summary of a check that had nothing to examine. `reason` says what was missing.
+pub(crate) fn not_tested_summary(reason: &str) -> String {
+    format!("Not tested: {reason}. Try a longer run or a higher rate.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn vacuous_pass_becomes_unknown() {
+        let verdict =
+            |result: CheckResult| result.require_coverage(0, "no add was answered").verdict;
+        assert_eq!(verdict(CheckResult::valid("a", "")), Verdict::Unknown);
+        assert_eq!(
+            verdict(CheckResult::invalid("a", "", vec![])),
+            Verdict::Invalid
+        );
+        let seen = CheckResult::valid("a", "all is well").require_coverage(1, "");
+        assert_eq!(seen, CheckResult::valid("a", "all is well"));
+    }
+}

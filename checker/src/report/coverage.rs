@@ -1,0 +1,110 @@
+//! Coverage statistics, which show how well a history could have exposed a bug. A `valid` verdict
+//! means little if the history had no concurrency or faults.
+
+use crate::history::{History, Op};
+
+/// Statistics on how thoroughly a history exercised the system.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// Number of operations that overlap another operation on the same object.
+    pub overlapping: usize,
+    /// Maximum number of operations pending at once, across all objects.
+    pub max_pending: usize,
+    /// Number of reads that could have been stale, because they were invoked after an update to the
+    /// object had completed.
+    pub exposed_reads: usize,
+    /// Number of indeterminate operations.
+    pub indeterminate: usize,
+    /// Number of operations that overlap a fault, if the history records faults.
+    pub during_faults: Option<usize>,
+}
+
+impl Coverage {
+    /// Adds the per-object counts of `other` to this coverage.
+    pub(crate) fn merge(&mut self, other: Self) {
+        self.overlapping += other.overlapping;
+        self.exposed_reads += other.exposed_reads;
+    }
+
+    /// Computes the statistics that apply to the history as a whole. Scans the operations only if
+    /// the history records faults.
+    pub(crate) fn from_history(history: &History) -> Self {
+        let faults = history.faults.merged_spans();
+        let overlaps_fault = |op: &&Op| {
+            let next = faults.partition_point(|(_, to)| *to <= op.call);
+            faults.get(next).is_some_and(|(from, _)| *from <= op.ret)
+        };
+        let during_faults = || history.ops.iter().filter(overlaps_fault).count();
+        Self {
+            max_pending: history.pending.peak,
+            // Operations that are still pending at the end are indeterminate.
+            indeterminate: history.pending.current,
+            during_faults: history.faults.has_faults().then(during_faults),
+            ..Self::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::budget::Budget;
+    use crate::history::{read_diagram, read_json_lines};
+    use crate::models::{ModelKind, Settings};
+
+    #[test]
+    fn counts_overlaps_and_exposed_reads() {
+        let (history, _) = read_diagram(
+            "
+            0: |- write 1 -|  |- read 1 -|  |- read 1 -|
+            1:      |- read null -|            |- write 2 --...
+            ",
+        );
+        let settings = Settings::default();
+        let report = ModelKind::Register.check(&settings, &history, &Budget::DEFAULT);
+        let coverage = report.expect("a valid register history").coverage;
+        assert_eq!(coverage.overlapping, 5);
+        assert_eq!(coverage.max_pending, 2);
+        // Two reads start after the first write completes. The third overlaps it.
+        assert_eq!(coverage.exposed_reads, 2);
+        assert_eq!(coverage.indeterminate, 1);
+
+        let (history, _) = read_diagram("0: |- write 1 -|  |- read 1 -|  |- write 2 -|");
+        let report = ModelKind::Register.check(&settings, &history, &Budget::DEFAULT);
+        let coverage = report.expect("a valid register history").coverage;
+        assert_eq!((coverage.overlapping, coverage.max_pending), (0, 1));
+        assert_eq!((coverage.exposed_reads, coverage.indeterminate), (1, 0));
+        assert_eq!(
+            coverage.during_faults, None,
+            "the history records no faults"
+        );
+    }
+
+    #[test]
+    fn counts_ops_during_faults() {
+        let event = |process: &str, kind: &str, f: &str| {
+            format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":1}}"#)
+        };
+        let nemesis = |f: &str| event(r#""nemesis""#, "info", f);
+        let write = |process: &str| {
+            [
+                event(process, "invoke", "write"),
+                event(process, "ok", "write"),
+            ]
+        };
+        let [invocation, completion] = write("0");
+        // Five writes: before the fault, across its start, during it, across its end, and after it.
+        let lines = [
+            &write("1")[..],
+            &[invocation, nemesis("start-partition"), completion],
+            &write("2"),
+            &[event("3", "invoke", "write"), nemesis("stop-partition")],
+            &[event("3", "ok", "write")],
+            &write("4"),
+        ];
+        let (history, error) = read_json_lines(lines.concat().join("\n").as_bytes());
+        assert_eq!((history.ops.len(), error), (5, None));
+        let report = ModelKind::Register.check(&Settings::default(), &history, &Budget::DEFAULT);
+        let coverage = report.expect("a valid register history").coverage;
+        assert_eq!(coverage.during_faults, Some(3));
+    }
+}

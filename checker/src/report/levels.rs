@@ -1,0 +1,112 @@
+//! The results of checking a register history at every consistency level.
+
+use std::collections::BTreeMap;
+
+use super::{Report, Violation};
+use crate::level::Level;
+
+/// The results for all consistency levels.
+#[derive(Debug, Clone, Default)]
+pub struct LevelReport {
+    /// The result for each level. Each level comes before the weaker levels that it implies.
+    pub levels: Vec<LevelResult>,
+    /// The satisfied levels that no other satisfied level implies.
+    pub strongest: Vec<Level>,
+    /// Statistics on stale reads. Durations are available only if the history has timestamps.
+    pub staleness: Option<Staleness>,
+    /// The reason why no level could be checked, if that is the case.
+    pub unknown_reason: Option<String>,
+}
+
+/// The result for one consistency level.
+#[derive(Debug, Clone)]
+pub struct LevelResult {
+    /// The consistency level that was checked.
+    pub level: Level,
+    /// Whether the history satisfies the level, or `None` if that is unknown.
+    pub holds: Option<bool>,
+    /// The violation, if the history does not satisfy the level.
+    pub violation: Option<Violation>,
+    /// The reason why the result is unknown, if it is.
+    pub unknown_reason: Option<String>,
+}
+
+impl LevelReport {
+    /// Returns the result for `level`, if it was checked.
+    #[must_use]
+    pub fn level(&self, level: Level) -> Option<&LevelResult> {
+        self.levels.iter().find(|result| result.level == level)
+    }
+
+    /// Builds the report for `level`, reusing the statistics of the linearizability report.
+    pub(crate) fn into_report(self, level: Level, linearizable: Report) -> Report {
+        let result = self.level(level);
+        let holds = result.and_then(|result| result.holds);
+        let violation = result.and_then(|result| result.violation.clone());
+        let unknown = result.and_then(|result| result.unknown_reason.as_ref());
+        let unknown_message = || {
+            let reason = unknown.or(self.unknown_reason.as_ref());
+            let reason = reason.map_or_else(String::new, |why| format!(": {why}"));
+            format!(
+                "Could not determine whether the history is {}{reason}.",
+                level.adjective()
+            )
+        };
+        let unknown_reason =
+            (holds.is_none() && linearizable.checked_ops > 0).then(unknown_message);
+        Report {
+            object_count: 1,
+            violations: violation.into_iter().collect(),
+            undecided: Vec::new(),
+            methods: BTreeMap::new(),
+            unknown_reason,
+            levels: Some(self),
+            ..linearizable
+        }
+    }
+}
+
+/// Median, 99th percentile and maximum.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Quantiles {
+    /// Median.
+    pub p50: u64,
+    /// 99th percentile.
+    pub p99: u64,
+    /// Maximum.
+    pub max: u64,
+}
+
+/// Staleness statistics for the reads in a history.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct Staleness {
+    /// Number of completed reads.
+    pub reads: u64,
+    /// Number of reads of a version that was definitely overwritten before the read started.
+    pub stale_reads: u64,
+    /// Number of reads that observed an older version than an earlier read.
+    pub inversions: u64,
+    /// The number of newer versions that a read missed, over all reads.
+    pub version_lag: Quantiles,
+    /// The time for which a read's version had been outdated, in nanoseconds, over all reads.
+    pub time_lag_ns: Quantiles,
+}
+
+impl Staleness {
+    /// Returns the number of reads that observed the latest completed write or a concurrent one.
+    /// Overlapping read and write quorums guarantee this for every read (Gifford, *Weighted voting
+    /// for replicated data*, SOSP 1979).
+    #[must_use]
+    pub fn quorum_visible_reads(&self) -> u64 {
+        self.reads - self.stale_reads
+    }
+
+    /// Returns the fraction of reads that were stale, from 0 to 1. Returns 0 if there are no reads.
+    #[must_use]
+    pub fn stale_fraction(&self) -> f64 {
+        match self.reads {
+            0 => 0.0,
+            reads => self.stale_reads as f64 / reads as f64,
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! The results of checks.
+//!
+//! - [`Report`]: the result of checking a history, with its [`Verdict`], [`Violation`]s and
+//!   [`Coverage`].
+//! - [`LevelReport`]: the results for every consistency level of a register history.
+//! - [`CheckResult`]: the serializable result of one check of a run. It lists each violation as an
+//!   [`Anomaly`], and [`AnomalyCollector`] builds it.
+//! - [`OpCounts`], [`MessageCounts`], [`LatencyMs`]: the statistics of a run.
+
+mod anomaly_collector;
+mod check_result;
+mod coverage;
+mod label;
+mod levels;
+mod stats;
+mod verdict;
+mod wording;
+
+pub use anomaly_collector::AnomalyCollector;
+pub(crate) use check_result::not_tested_summary;
+pub use check_result::{Anomaly, CheckResult};
+pub use coverage::Coverage;
+pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
+pub use stats::{LatencyMs, MessageCounts, OpCounts};
+pub use verdict::Verdict;
+pub use wording::display_text;
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::budget::Exhausted;
+use crate::formatting::pluralize;
+use crate::history::{CommonFunction, History, Val};
+use crate::level::Level;
+
+/// An operation that the model does not support.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnsupportedOp {
+    /// The 1-based line number of the invocation.
+    pub line: u32,
+    /// A description of the problem, including what the model expects instead.
+    pub message: String,
+}
+
+impl std::fmt::Display for UnsupportedOp {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "line {}: {}", self.line, self.message)
+    }
+}
+
+impl std::error::Error for UnsupportedOp {}
+
+/// The result of checking a history: its violations, undecided objects and statistics.
+#[derive(Debug, Clone, Default)]
+pub struct Report {
+    /// The singular noun for the checked objects in messages, such as `register`.
+    pub noun: &'static str,
+    /// Number of independently checked objects.
+    pub object_count: usize,
+    /// Number of checked operations. Excludes indeterminate reads and operations that certainly had
+    /// no effect.
+    pub checked_ops: usize,
+    /// Measures of how well the history could have revealed a violation.
+    pub coverage: Coverage,
+    /// One violation for each object that is not linearizable, or the first few of each kind for a
+    /// replicated object.
+    pub violations: Vec<Violation>,
+    /// Total number of violations, including those omitted from `violations`.
+    pub violation_count: u64,
+    /// The objects whose check exhausted the budget.
+    pub undecided: Vec<UndecidedObject>,
+    /// Number of objects checked by each method, such as `zones` or `search`.
+    pub methods: BTreeMap<&'static str, usize>,
+    /// A linearization of each object, as a list of operation indices. Empty unless requested.
+    pub linearizations: Vec<(Val, Vec<u32>)>,
+    /// The consistency level that the history was checked against.
+    pub level: Level,
+    /// The results for all consistency levels, if a level weaker than linearizability was
+    /// requested.
+    pub levels: Option<LevelReport>,
+    /// The reason why the verdict is unknown even though no object is invalid or undecided.
+    pub unknown_reason: Option<String>,
+    /// A more specific summary that replaces the default one if the history is valid.
+    pub valid_summary: Option<String>,
+    /// Statistics that do not affect the verdict, by name.
+    pub stats: BTreeMap<&'static str, Value>,
+}
+
+impl Report {
+    /// Creates a report that contains the collected violations.
+    pub(super) fn from_violations(violations: AnomalyCollector<Violation>) -> Self {
+        Self {
+            violation_count: violations.count(),
+            violations: violations.into_vec(),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the overall verdict. A history with no checked operations is unknown.
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        if !self.violations.is_empty() {
+            Verdict::Invalid
+        } else if !self.undecided.is_empty()
+            || self.unknown_reason.is_some()
+            || self.checked_ops == 0
+        {
+            Verdict::Unknown
+        } else {
+            Verdict::Valid
+        }
+    }
+
+    /// Returns a one-sentence summary of the verdict.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let (objects, level) = (self.object_count, self.level.adjective());
+        let all = match self.noun {
+            noun if noun.ends_with('x') && objects != 1 => format!("{objects} {noun}es"),
+            noun => pluralize(objects, noun),
+        };
+        let verdict = self.verdict();
+        match (verdict, &self.unknown_reason, &self.valid_summary) {
+            (Verdict::Unknown, Some(reason), _) => return reason.clone(),
+            (Verdict::Valid, _, Some(summary)) => return summary.clone(),
+            _ => {}
+        }
+        match verdict {
+            Verdict::Valid if objects == 1 => format!("The history is {level}."),
+            Verdict::Valid => format!("All {all} are {level}."),
+            Verdict::Invalid if objects == 1 => format!("The history is not {level}."),
+            Verdict::Invalid => {
+                let invalid = self.violations.len();
+                let verb = if invalid == 1 { "is" } else { "are" };
+                format!("{invalid} of {all} {verb} not {level}.")
+            }
+            Verdict::Unknown if self.checked_ops == 0 => {
+                "Nothing was checked: no operation completed with a usable result.".to_owned()
+            }
+            Verdict::Unknown if objects == 1 => {
+                "No violation was found, but the check did not finish.".to_owned()
+            }
+            Verdict::Unknown => {
+                let undecided = self.undecided.len();
+                format!(
+                    "No violation was found, but the check did not finish for {undecided} of {all}."
+                )
+            }
+        }
+    }
+
+    /// Converts the report into the result of a run's check called `name`.
+    #[must_use]
+    pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
+        let (verdict, summary) = (self.verdict(), self.summary());
+        let anomalies: Vec<Anomaly> = self
+            .violations
+            .iter()
+            .map(|v| v.to_anomaly(history))
+            .collect();
+        let count = self.violation_count.max(anomalies.len() as u64);
+        let mut result = match verdict {
+            Verdict::Unknown => CheckResult::unknown(name, summary),
+            _ => AnomalyCollector::from_sample(anomalies, count).into_result(name, &summary),
+        };
+        let stats = self.stats.into_iter();
+        result
+            .figures
+            .extend(stats.map(|(name, value)| (name.to_owned(), value)));
+        result
+    }
+}
+
+/// A set of recorded operations that contradicts the consistency model, with an explanation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Violation {
+    /// The key of the object, or null.
+    pub key: Val,
+    /// The set element, if elements are checked independently. Null otherwise.
+    pub element: Val,
+    /// The identifier of the anomaly kind, such as `stale-read`.
+    pub kind: &'static str,
+    /// A summary with the anomaly's label, the key (if any), and the actual and expected results.
+    pub summary: String,
+    /// The reasoning that shows the contradiction, with one sentence per step.
+    pub steps: Vec<String>,
+    /// Indices of the operations that the explanation mentions, in invocation order.
+    pub ops: Vec<u32>,
+    /// Indices of the operations in `ops` and those they depend on. Together they form a
+    /// counterexample.
+    pub witness: Vec<u32>,
+}
+
+impl Violation {
+    /// Converts the violation into an anomaly for a run's results, which identify operations by the
+    /// position of their invocation.
+    fn to_anomaly(&self, history: &History) -> Anomaly {
+        let mut anomaly = Anomaly::new(self.kind, self.summary.clone());
+        for step in &self.steps {
+            anomaly.summary += &format!(" {step}");
+        }
+        let call = |op: &u32| u64::from(history.ops[*op as usize].call);
+        anomaly.ops = self.ops.iter().map(call).collect();
+        // Blame the nodes that served the reads. If there are no reads, list all nodes involved.
+        let is_read =
+            |op: &&u32| history.ops[**op as usize].common_function == CommonFunction::Read;
+        let has_read = self.ops.iter().any(|op| is_read(&op));
+        for op in self.ops.iter().filter(|op| !has_read || is_read(op)) {
+            let node = history.values.display(history.origin(*op).node);
+            let node = node.trim_matches('"').to_owned();
+            if !anomaly.nodes.contains(&node) {
+                anomaly.nodes.push(node);
+            }
+        }
+        anomaly
+    }
+}
+
+/// An object whose linearizability could not be decided within the budget.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UndecidedObject {
+    /// The key of the object, or null.
+    pub key: Val,
+    /// The set element, if elements are checked independently. Null otherwise.
+    pub element: Val,
+    /// The resource that ran out.
+    pub exhausted: Exhausted,
+    /// The operations up to this line are linearizable.
+    pub linearizable_to_line: u32,
+    /// The last history line that belongs to the object.
+    pub last_line: u32,
+    /// Length, in events, of the prefix that the search explored exhaustively.
+    pub explored_events: usize,
+    /// Total number of events of the operations that the search must consider.
+    pub total_events: usize,
+    /// The position at which the search spent most of its budget, if there is one.
+    pub hotspot: Option<Hotspot>,
+    /// Descriptions of the necessary conditions that were verified for all operations.
+    pub verified_conditions: &'static [&'static str],
+}
+
+/// A position in a history that consumed a large share of the search steps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Hotspot {
+    /// Number of pending and indeterminate operations at that position that may change the state.
+    pub pending_ops: usize,
+}

@@ -1,0 +1,25 @@
+//! Support for tests of the checker and of code that uses it.
+//!
+//! [`TestHistory`] builds a small history by hand. The crate's own tests also use `random_history`,
+//! which generates histories, and `oracle`, a brute-force linearizability checker.
+//!
+//! ```
+//! use checker::testing::TestHistory;
+//! use checker::{Level, ModelKind, Verdict};
+//!
+//! let mut history = TestHistory::new();
+//! history.ok("n0", "add", 7, 7);
+//! history.start_final_phase();
+//! history.ok("n0", "read", (), vec![]);
+//! let result = history.check(ModelKind::GSet, Level::Eventual);
+//! assert_eq!(result.verdict, Verdict::Invalid);
+//! assert_eq!(result.anomalies[0].kind, "lost-element");
+//! ```
+
+#[cfg(test)]
+pub(crate) mod oracle;
+#[cfg(test)]
+pub(crate) mod random_history;
+mod test_history;
+
+pub use test_history::{IntoValue, OpHandle, TestEvent, TestHistory};

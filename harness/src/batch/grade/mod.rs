@@ -1,0 +1,372 @@
+//! Grades a program against a suite: runs every item and awards points for each result.
+//!
+//! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
+//! two at a time, because they are quick and the most basic. Runs and clusters then execute one at
+//! a time, so that they do not compete for CPU time. `points` converts results to points and has no
+//! side effects.
+
+mod partial;
+mod points;
+mod start;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use checker::Verdict;
+use checker::report::display_text;
+use results::document::{GradeDocument, ItemResult};
+use results::{Exit, VerdictDocument};
+use tokio::time::Instant;
+use workloads::Event;
+use workloads::event::Problem;
+use workloads::random::Seed;
+use workloads::suite::scenario::Scenario;
+use workloads::suite::transcript::Case;
+use workloads::suite::{ClusterItem, Item, ItemKind, RunItem, Suite};
+
+use crate::driver::cancellation::Cancellation;
+use crate::run::cluster::{ClusterRequest, run_cluster};
+use crate::run::transcript::run_transcript;
+use crate::run::{ClockMode, RunLocation, RunRequest, run};
+use crate::supervisor::{Program, StopReason, program_argv};
+pub use partial::{check_start, grade_item};
+pub use points::placeholder_grade;
+
+/// Nominal duration of a transcript, used to compute its limits. Its own timeout is shorter.
+const TRANSCRIPT_DURATION_S: f64 = 60.0;
+
+/// The suite, program and settings for one grading.
+#[derive(Debug, Clone)]
+pub struct GradeRequest {
+    /// The suite to grade against.
+    pub suite: Suite,
+    /// The program, for items that run one program.
+    pub program: Option<Program>,
+    /// Whether `program` replaces the programs in clusters. `scenarios` already reflects this.
+    pub replaces_cluster_programs: bool,
+    /// The directory that contains the cluster programs, or `None` if all are replaced.
+    pub programs_dir: Option<PathBuf>,
+    /// Scenarios of the clusters, by item id.
+    pub scenarios: BTreeMap<String, Scenario>,
+    /// Requests for the items that are nested suites or have their own program, by item id.
+    pub parts: BTreeMap<String, Self>,
+    /// The seed of the first run of every item that does not list its own.
+    pub seed: Seed,
+    /// The clock for runs. Transcripts always use real time.
+    pub clock: ClockMode,
+    /// The output directory, which gets a subdirectory for each item.
+    pub dir: PathBuf,
+    /// The command line that reproduces this grading.
+    pub replay: String,
+    /// Whether to repeat every run and verify that it is deterministic (virtual time only).
+    pub verify: bool,
+}
+
+/// Receives progress notifications during grading. The default methods do nothing.
+pub trait GradeObserver {
+    /// Called when an item starts. Two transcripts may run at once.
+    fn on_item_start(&mut self, item: &Item) {
+        let _ = item;
+    }
+
+    /// Called for each event in a run of the most recently started item.
+    fn on_event(&mut self, event: &Event) {
+        let _ = event;
+    }
+
+    /// Called with the result when an item finishes.
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        let _ = result;
+    }
+}
+
+impl GradeObserver for () {}
+
+/// The observer for a nested suite. It forwards progress, but not the results of inner items.
+struct NestedObserver<'a>(&'a mut dyn GradeObserver);
+
+impl GradeObserver for NestedObserver<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.0.on_item_start(item);
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        self.0.on_event(event);
+    }
+}
+
+/// Runs all items of a suite and returns the grade. If a stop is requested, the current run is
+/// checked on its partial history, and the remaining items are `unknown`.
+pub async fn grade(
+    request: &GradeRequest,
+    observer: &mut dyn GradeObserver,
+    stop: &mut Cancellation,
+) -> GradeDocument {
+    let suite = &request.suite;
+    let mut grader = Grader::new(request, observer, stop);
+    let start = grader.check_start().await;
+    if start.is_none() && !grader.interrupted {
+        grader.grade_transcripts().await;
+        grader.grade_remaining_items().await;
+    }
+    let interrupted = grader.interrupted;
+    let results = suite.items.iter().zip(grader.results);
+    let items = results.map(|(item, result)| match (result, &start) {
+        (Some(result), _) => result,
+        (None, Some(start)) => points::start_failure_result(item, start),
+        (None, None) => points::unknown_result(item, "not run".to_owned()),
+    });
+    let items = items.collect();
+    let dir = request
+        .programs_dir
+        .as_ref()
+        .map(|dir| dir.to_string_lossy().into_owned());
+    let words = request.program.as_ref().map(program_argv);
+    let bin = words.unwrap_or_else(|| dir.into_iter().collect());
+    GradeDocument {
+        replay: request.replay.clone(),
+        confinement: crate::supervisor::policy::current_confinement(
+            suite
+                .items
+                .iter()
+                .any(|item| matches!(item.kind, ItemKind::Cluster(_))),
+        ),
+        interrupted,
+        start: start.map(Box::new),
+        ..GradeDocument::new(&suite.name, &suite.title, &bin, items)
+    }
+}
+
+/// Returns the exit code for a grade, or `Exit::NothingToRun` if the suite has no items.
+#[must_use]
+pub fn exit_code(document: &GradeDocument) -> Exit {
+    if document.items.is_empty() {
+        Exit::NothingToRun
+    } else {
+        Exit::from_verdict(document.verdict)
+    }
+}
+
+/// Returns the run to show first: the failed startup check, else the first run that is not valid,
+/// else the last run.
+#[must_use]
+pub fn most_relevant_run(document: &GradeDocument) -> Option<&VerdictDocument> {
+    let runs = || document.items.iter().flat_map(|item| &item.runs);
+    let failed = runs().find(|run| run.verdict != Verdict::Valid);
+    document
+        .start
+        .as_deref()
+        .or(failed)
+        .or_else(|| runs().last())
+}
+
+struct Grader<'a> {
+    request: &'a GradeRequest,
+    observer: &'a mut dyn GradeObserver,
+    stop: &'a mut Cancellation,
+    interrupted: bool,
+    /// The programs that hit an infinite loop in an earlier run.
+    looping_programs: Vec<Program>,
+    /// The result of each finished item, in suite order.
+    results: Vec<Option<ItemResult>>,
+}
+
+impl<'a> Grader<'a> {
+    fn new(
+        request: &'a GradeRequest,
+        observer: &'a mut dyn GradeObserver,
+        stop: &'a mut Cancellation,
+    ) -> Self {
+        Self {
+            request,
+            observer,
+            stop,
+            interrupted: false,
+            looping_programs: Vec::new(),
+            results: request.suite.items.iter().map(|_| None).collect(),
+        }
+    }
+
+    /// Runs all transcripts, two at a time.
+    async fn grade_transcripts(&mut self) {
+        let request = self.request;
+        let cpu = self.stop.limits.cpu_limit(TRANSCRIPT_DURATION_S);
+        let items = request.suite.items.iter().enumerate();
+        let cases: Vec<(usize, &Item, &Case)> = items
+            .filter_map(|(i, item)| match &item.kind {
+                ItemKind::Transcript(case) if !item.is_sub_suite() => Some((i, item, &**case)),
+                _ => None,
+            })
+            .collect();
+        for pair in cases.chunks(2) {
+            for (_, item, _) in pair {
+                self.observer.on_item_start(item);
+            }
+            let both = async {
+                match pair {
+                    [(_, a, case_a), (_, b, case_b)] => {
+                        let both = tokio::join!(
+                            grade_transcript(request, a, case_a, cpu),
+                            grade_transcript(request, b, case_b, cpu)
+                        );
+                        vec![both.0, both.1]
+                    }
+                    [(_, a, case_a)] => vec![grade_transcript(request, a, case_a, cpu).await],
+                    _ => Vec::new(),
+                }
+            };
+            self.stop.start_run(TRANSCRIPT_DURATION_S);
+            let done = tokio::select! {
+                done = both => done,
+                cause = self.stop.cancelled() => match cause {
+                    StopReason::Interrupt(_) => {
+                        self.interrupted = true;
+                        return;
+                    }
+                    StopReason::Limit(limit) | StopReason::HostFailure(limit) => {
+                        let limit = display_text(&limit).into_owned();
+                        let undecided = |item| points::unknown_result(item, limit.clone());
+                        pair.iter().map(|(_, item, _)| undecided(item)).collect()
+                    }
+                },
+            };
+            for ((i, ..), result) in pair.iter().zip(done) {
+                self.record_result(*i, result);
+            }
+        }
+    }
+
+    /// Runs all items except plain transcripts, one at a time.
+    async fn grade_remaining_items(&mut self) {
+        for (i, item) in self.request.suite.items.iter().enumerate() {
+            if self.interrupted {
+                return;
+            }
+            let result = match &item.kind {
+                _ if item.is_sub_suite() => self.grade_part(item).await,
+                ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
+                ItemKind::Run(run_item) => {
+                    self.observer.on_item_start(item);
+                    self.grade_runs(item, run_item).await
+                }
+                ItemKind::Cluster(cluster) => {
+                    self.observer.on_item_start(item);
+                    self.grade_cluster(item, cluster).await
+                }
+            };
+            self.record_result(i, result);
+        }
+    }
+
+    /// Grades an item that is a nested suite or has its own program.
+    async fn grade_part(&mut self, item: &Item) -> ItemResult {
+        let Some(mut part) = self.request.parts.get(&item.id).cloned() else {
+            return points::unknown_result(item, "the suite was not loaded".to_owned());
+        };
+        part.dir = self.request.dir.join(&item.id);
+        let document = Box::pin(grade(&part, &mut NestedObserver(self.observer), self.stop)).await;
+        self.interrupted = document.interrupted;
+        points::score_part(item, &document)
+    }
+
+    /// Runs an item with each of its seeds.
+    async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
+        let seeds = run_item.seeds.expand(self.request.seed);
+        let Some(program) = &self.request.program else {
+            return points::unknown_result(item, "no program given (use --bin)".to_owned());
+        };
+        let dir = self.request.dir.join(&item.id);
+        let mut runs = Vec::new();
+        for seed in &seeds {
+            let run_dir = match seeds.len() {
+                1 => dir.clone(),
+                _ => dir.join(seed.to_string()),
+            };
+            let request = RunRequest {
+                program: program.for_item(&item.id, &run_item.options.workload),
+                seed: *seed,
+                options: run_item.options.clone(),
+                location: RunLocation::Exact(run_dir),
+                verify: self.request.verify,
+                clock: self.request.clock,
+            };
+            let observer = &mut *self.observer;
+            self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
+            let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
+            self.stop.limits.has_looped = false;
+            let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
+            self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
+            runs.push(result.map_err(|error| error.to_string()));
+            self.looping_programs
+                .extend(has_looped.then_some(request.program));
+            // After an infinite loop the item has failed, and each further seed costs seconds.
+            if self.interrupted || has_looped {
+                break;
+            }
+        }
+        ItemResult {
+            time_s: start_time.elapsed().as_secs_f64(),
+            ..points::score_runs(item, run_item.expect, runs)
+        }
+    }
+
+    /// Runs a cluster of programs.
+    async fn grade_cluster(&mut self, item: &Item, cluster: &ClusterItem) -> ItemResult {
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
+        let request = self.request;
+        let scenario = request.scenarios.get(&item.id);
+        let Some(scenario) = scenario else {
+            return points::unknown_result(item, "the scenario was not loaded".to_owned());
+        };
+        let cluster = ClusterRequest {
+            scenario,
+            scenario_file: cluster.scenario.clone(),
+            dir: request.programs_dir.clone(),
+            program: request
+                .program
+                .clone()
+                .filter(|_| request.replaces_cluster_programs),
+            seed: request.seed,
+            location: RunLocation::Exact(request.dir.join(&item.id)),
+        };
+        let result = run_cluster(&cluster, self.stop).await;
+        self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
+        ItemResult {
+            time_s: start_time.elapsed().as_secs_f64(),
+            ..points::score_cluster(item, result.map_err(|error| error.to_string()))
+        }
+    }
+
+    fn record_result(&mut self, index: usize, result: ItemResult) {
+        self.observer.on_item_finish(&result);
+        self.results[index] = Some(result);
+    }
+}
+
+fn has_infinite_loop(run: &VerdictDocument) -> bool {
+    let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
+    anomalies.any(|anomaly| anomaly.kind == Problem::EndlessLoop.def().name)
+}
+
+/// Runs a transcript in the item's own directory and scores it.
+async fn grade_transcript(
+    request: &GradeRequest,
+    item: &Item,
+    case: &Case,
+    cpu: Duration,
+) -> ItemResult {
+    let dir = request.dir.join(&item.id);
+    let Some(program) = &request.program else {
+        return points::unknown_result(item, "no program given (use --bin)".to_owned());
+    };
+    let program = program.for_item(&item.id, &request.suite.name);
+    let result = run_transcript(case, &program, &dir, cpu).await;
+    let result = result.map_err(|error| format!("{}: {error}", dir.display()));
+    points::score_transcript(item, result)
+}

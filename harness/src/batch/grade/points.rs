@@ -1,0 +1,268 @@
+//! Converts results to rows of the grade table: verdict, points and a note.
+
+use checker::Verdict;
+use results::VerdictDocument;
+use results::document::{GradeDocument, ItemResult, Mismatch, NodeReport};
+use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
+use workloads::suite::{Item, Suite, transcript};
+
+use crate::run::cluster::cluster_score;
+use crate::run::transcript::{Termination, TranscriptRun};
+use crate::supervisor::CrashInfo;
+
+/// Width of the side-by-side diff, in terminal columns.
+const DIFF_COLUMNS: usize = 80;
+/// The checks that every workload has. Failing only these does not count as an expected failure.
+const GENERIC_CHECKS: &[&str] = &["protocol", "crash", "progress"];
+
+/// Scores a transcript item from its run, or from the error that prevented the run.
+pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
+    let run = match outcome {
+        Ok(run) => run,
+        Err(error) => return unknown_result(item, format!("could not be run: {error}")),
+    };
+    if matches!(run.termination, Termination::StartFailed(_)) {
+        // The program never started, so do not report its missing output.
+        return ItemResult {
+            cause: "start-failed".to_owned(),
+            note: run.result.note,
+            ..base_result(item, Verdict::Invalid)
+        };
+    }
+    let failed = run.result.verdict != Verdict::Valid;
+    let crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
+    let location = crash_location(&run.stderr_tail).filter(|_| crashed);
+    let result = run.result;
+    ItemResult {
+        cause: match (failed, location) {
+            (false, _) => String::new(),
+            (true, Some(location)) => location,
+            (true, None) => first_difference(&result),
+        },
+        weak: result.weak,
+        time_s: run.elapsed.as_secs_f64(),
+        mismatches: result.missing.iter().map(convert_mismatch).collect(),
+        details: match crashed && !result.missing.iter().any(|m| m.nearest.is_some()) {
+            // After a crash, a diff of only missing lines is not informative.
+            true => Vec::new(),
+            false => render_side_by_side(&result, DIFF_COLUMNS),
+        },
+        stderr_tail: if failed { run.stderr_tail } else { Vec::new() },
+        note: result.note,
+        ..base_result(item, result.verdict)
+    }
+}
+
+/// Returns the source location of a crash. It identifies the cause even if the message varies.
+fn crash_location(stderr_tail: &[String]) -> Option<String> {
+    CrashInfo::from_stderr(stderr_tail)?.location
+}
+
+/// Describes the first difference from the expected output, without its line number.
+fn first_difference(result: &TranscriptResult) -> String {
+    let first = result.missing.iter().flat_map(|m| &m.differences).next();
+    first.map_or_else(|| result.note.clone(), ToString::to_string)
+}
+
+/// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
+fn failure_cause(run: &VerdictDocument) -> String {
+    let Some(check) = VerdictDocument::primary_failure(&run.checks) else {
+        return String::new();
+    };
+    let Some(anomaly) = check.anomalies.first() else {
+        return check.name.clone();
+    };
+    let is_named = |node: &&NodeReport| anomaly.nodes.contains(&node.id) && node.exit.is_some();
+    let crashed = run
+        .nodes
+        .iter()
+        .find(is_named)
+        .filter(|_| check.name == "crash");
+    let location = crashed.and_then(|node| crash_location(&node.stderr_tail));
+    location.unwrap_or_else(|| format!("{}: {}", run.workload, anomaly.kind))
+}
+
+fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
+    let differences: Vec<String> = missing
+        .differences
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    Mismatch {
+        expected: missing.expected.clone(),
+        actual: missing.nearest.as_ref().map(|near| near.text.clone()),
+        what: differences.join("; "),
+    }
+}
+
+/// Scores a run item. It passes only if every run has the expected verdict.
+pub(super) fn score_runs(
+    item: &Item,
+    expect: Verdict,
+    runs: Vec<Result<VerdictDocument, String>>,
+) -> ItemResult {
+    let outcomes: Vec<(Verdict, String)> = runs
+        .iter()
+        .map(|run| check_expectation(run, expect))
+        .collect();
+    let worst = outcomes.iter().max_by_key(|(verdict, _)| *verdict);
+    let Some((verdict, _)) = worst else {
+        return unknown_result(item, "no runs were executed".to_owned());
+    };
+    let worst_runs = outcomes
+        .iter()
+        .zip(&runs)
+        .filter(|((v, _), _)| v == verdict);
+    let first = worst_runs.min_by_key(|((_, note), _)| note.is_empty());
+    let note = first.map_or("", |((_, note), _)| note).to_owned();
+    let run = first.and_then(|(_, run)| run.as_ref().ok());
+    let run = run.filter(|_| expect != Verdict::Invalid);
+    ItemResult {
+        cause: run.map_or(String::new(), failure_cause),
+        note,
+        runs: runs.into_iter().filter_map(Result::ok).collect(),
+        ..base_result(item, *verdict)
+    }
+}
+
+/// Compares a run with the expected verdict. Returns the item's verdict and a possibly empty note.
+fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, String) {
+    let run = match run {
+        Ok(run) => run,
+        Err(error) => return (Verdict::Unknown, format!("could not be run: {error}")),
+    };
+    if expect != Verdict::Invalid {
+        return match run.verdict {
+            Verdict::Valid => (Verdict::Valid, valid_run_note(run)),
+            other => (other, run.summary.clone()),
+        };
+    }
+    let failed_workload_check = run.checks.iter().any(|check| {
+        check.verdict == Verdict::Invalid && !GENERIC_CHECKS.contains(&check.name.as_str())
+    });
+    match run.verdict {
+        Verdict::Valid => (
+            Verdict::Invalid,
+            "expected to fail, but passed every check".to_owned(),
+        ),
+        Verdict::Unknown => (Verdict::Unknown, run.summary.clone()),
+        Verdict::Invalid if failed_workload_check => (
+            Verdict::Valid,
+            format!("failed as expected: {}", run.summary),
+        ),
+        Verdict::Invalid => (
+            Verdict::Invalid,
+            format!("failed, but not for the expected reason: {}", run.summary),
+        ),
+    }
+}
+
+/// Returns the note of a valid run: its limits with the measured values, and its warnings.
+fn valid_run_note(run: &VerdictDocument) -> String {
+    let checks = run.checks.iter().filter(|check| {
+        check.name == "limits" || check.figures.contains_key(workloads::MAELSTROM_PASSES)
+    });
+    let summaries: Vec<&str> = checks.map(|check| &*check.summary).collect();
+    summaries.join(" ")
+}
+
+/// Scores a cluster item in proportion to the points of the checks that passed.
+pub(super) fn score_cluster(item: &Item, run: Result<VerdictDocument, String>) -> ItemResult {
+    let run = match run {
+        Ok(run) => run,
+        Err(error) => return unknown_result(item, format!("could not be run: {error}")),
+    };
+    let (points, max_points) = cluster_score(&run);
+    let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
+    let is_valid = run.verdict == Verdict::Valid;
+    let mut result = ItemResult {
+        points: match (is_valid, max_points) {
+            (true, 0) => item.points,
+            _ => u32::try_from(share).unwrap_or(item.points),
+        },
+        note: if is_valid {
+            String::new()
+        } else {
+            run.summary.clone()
+        },
+        cause: failure_cause(&run),
+        ..base_result(item, run.verdict)
+    };
+    result.runs.push(run);
+    result
+}
+
+/// Scores a nested suite in proportion to its own points, and copies the evidence from its first
+/// failure.
+pub(super) fn score_part(item: &Item, grade: &GradeDocument) -> ItemResult {
+    let share =
+        u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
+    let mut result = base_result(item, grade.verdict);
+    if let Some(failed) = grade
+        .items
+        .iter()
+        .find(|inner| inner.verdict != Verdict::Valid)
+    {
+        let note = match (&grade.start, grade.items.len()) {
+            (Some(start), _) => start.summary.clone(),
+            (None, 1) => failed.note.clone(),
+            (None, _) => format!("{}: {}", failed.id, failed.note),
+        };
+        result = ItemResult {
+            points: u32::try_from(share).unwrap_or(item.points),
+            note,
+            mismatches: failed.mismatches.clone(),
+            details: failed.details.clone(),
+            stderr_tail: failed.stderr_tail.clone(),
+            runs: failed.runs.clone(),
+            ..result
+        };
+    }
+    ItemResult {
+        weak: grade.items.iter().all(|inner| inner.weak),
+        time_s: grade.items.iter().map(|inner| inner.time_s).sum(),
+        items: grade.items.clone(),
+        ..result
+    }
+}
+
+/// Returns the result of an item that was skipped because the startup check failed.
+pub(super) fn start_failure_result(item: &Item, start: &VerdictDocument) -> ItemResult {
+    ItemResult {
+        cause: start.cause().to_owned(),
+        note: format!("not run: {}", start.summary),
+        ..base_result(item, Verdict::Invalid)
+    }
+}
+
+/// Returns an `unknown` result for an item that could not be run or checked.
+pub(super) fn unknown_result(item: &Item, note: String) -> ItemResult {
+    ItemResult {
+        note,
+        ..base_result(item, Verdict::Unknown)
+    }
+}
+
+fn base_result(item: &Item, verdict: Verdict) -> ItemResult {
+    ItemResult {
+        visibility: item.visibility.clone(),
+        ..ItemResult::new(&item.id, &item.title, verdict, item.points)
+    }
+}
+
+/// Returns the grade for a submission that was not run. Every item gets the same verdict, cause and
+/// note.
+#[must_use]
+pub fn placeholder_grade(
+    suite: &Suite,
+    verdict: Verdict,
+    cause: &str,
+    note: &str,
+) -> GradeDocument {
+    let items = suite.items.iter().map(|item| ItemResult {
+        cause: cause.to_owned(),
+        note: note.to_owned(),
+        ..base_result(item, verdict)
+    });
+    GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
+}

@@ -1,0 +1,177 @@
+//! Derives a variant: selects the items that it affects, and wraps the program for each.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use serde_json::Value;
+use workloads::suite::ItemKind;
+use workloads::{Variant, Workload};
+
+use super::outcome::UntestedReason;
+use super::wrapper::WrapperConfig;
+use super::{Baseline, Mutant, MutationTarget, cluster};
+use crate::batch::grade::GradeRequest;
+
+/// Default delay of peer messages if the workload only guarantees eventual consistency.
+const EVENTUAL_DELAY_MS: u64 = 1000;
+/// Default delay of peer messages for other workloads. It must stay below the program's timeouts.
+const SHORT_DELAY_MS: u64 = 10;
+
+/// Derives a variant of the correct program. Returns `None` if the variant is not implemented for
+/// any kind of item in the suite.
+///
+/// # Errors
+///
+/// Fails if the working directory or the path of this executable cannot be determined.
+pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mutant>> {
+    let mut requests = Vec::new();
+    let mut is_implemented = false;
+    for baseline in baselines {
+        requests.push(match baseline.target.item().kind {
+            ItemKind::Cluster(_) if cluster::VARIANTS.contains(&variant) => {
+                let request = cluster::derive(variant, &baseline.target);
+                is_implemented |= request.is_some();
+                request
+            }
+            ItemKind::Cluster(_) | ItemKind::Suite(_) => None,
+            ItemKind::Run(_) | ItemKind::Transcript(_) => {
+                is_implemented = true;
+                derive_stdio_request(variant, baseline)?
+            }
+        });
+    }
+    let is_untested = requests.iter().all(Option::is_none);
+    Ok(is_implemented.then(|| Mutant {
+        name: variant.as_str().to_owned(),
+        is_correct: variant.is_correct(),
+        untested: is_untested.then(|| untested_reason(variant, baselines)),
+        requests,
+    }))
+}
+
+/// Returns the grade request for the wrapped program, or `None` if the item is unaffected.
+fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Option<GradeRequest>> {
+    let target = &baseline.target;
+    let requests = affected_request_types(variant, target);
+    let is_affected = match variant {
+        Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
+            !requests.is_empty()
+        }
+        Variant::ForgetOnRestart => baseline.has_restart && baseline.writes_files,
+        Variant::SingleNode | Variant::UseService => target.node_count() > 1,
+        Variant::DropPeerMessages
+        | Variant::SlowPeerMessages
+        | Variant::BatchPeerMessages
+        | Variant::DuplicatePeerMessages => baseline.has_peer_messages,
+        Variant::SlowResponses | Variant::SlowStart | Variant::ExtraFields => true,
+    };
+    let Some(program) = target.request.program.as_ref().filter(|_| is_affected) else {
+        return Ok(None);
+    };
+    let config = WrapperConfig {
+        variant,
+        requests,
+        players: target
+            .workload
+            .map_or(&[][..], Workload::simulated_nodes)
+            .to_vec(),
+        delay_ms: delay_ms(variant, target),
+    };
+    Ok(target.request_with_program(config.wrap(program)?))
+}
+
+/// Explains why a variant affects no item. Returns `NotApplicable` only if the workload or the
+/// baselines show that no additional item could detect the variant.
+fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
+    let targets = || baselines.iter().map(|baseline| &baseline.target);
+    let is_for_one_node = |workload: &Workload| workload.options.node_count == 1;
+    match variant {
+        Variant::ForgetOnRestart if baselines.iter().any(|baseline| baseline.writes_files) => {
+            UntestedReason::CoverageGap(
+                "The program writes files, but no suite item restarts the program.",
+            )
+        }
+        Variant::ForgetOnRestart
+            if baselines
+                .iter()
+                .all(|baseline| baseline.result.runs.is_empty()) =>
+        {
+            UntestedReason::CoverageGap("No item restarts the program.")
+        }
+        Variant::ForgetOnRestart => UntestedReason::NotApplicable("The program writes no files."),
+        Variant::DropUpdates if targets().all(|target| target.workload.is_some()) => {
+            UntestedReason::NotApplicable("All of the workload's requests are read-only.")
+        }
+        Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
+            UntestedReason::CoverageGap("No item sends a request.")
+        }
+        _ if targets().any(|target| target.node_count() > 1) => {
+            UntestedReason::NotApplicable("The program sends no messages to peers.")
+        }
+        _ if targets().all(|target| target.workload.is_some_and(is_for_one_node)) => {
+            UntestedReason::NotApplicable("The workload has a single node.")
+        }
+        _ => UntestedReason::CoverageGap("No item runs more than one node."),
+    }
+}
+
+/// Returns the request types that a variant changes. The workload defines which ones are read-only.
+/// Without a workload, each request of a transcript counts as both a read and an update.
+fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<String> {
+    let Some(workload) = target.workload else {
+        return transcript_request_types(target);
+    };
+    let (reads, updates) = (workload.request_types(true), workload.request_types(false));
+    let types = match variant {
+        Variant::RefuseRequests if updates.is_empty() => reads,
+        Variant::RefuseRequests => updates,
+        // Only the main operation, so that the checks of other operations cannot mask a gap.
+        Variant::DropUpdates => updates.into_iter().take(1).collect(),
+        Variant::StaleReads if reads.is_empty() => updates,
+        Variant::StaleReads => reads.into_iter().take(1).collect(),
+        _ => Vec::new(),
+    };
+    types.into_iter().map(str::to_owned).collect()
+}
+
+fn transcript_request_types(target: &MutationTarget) -> Vec<String> {
+    let ItemKind::Transcript(case) = &target.item().kind else {
+        return Vec::new();
+    };
+    let types = case.input.iter().filter_map(|line| {
+        let message: Value = serde_json::from_str(line).ok()?;
+        let kind = message.get("body").unwrap_or(&message)["type"].as_str()?;
+        (kind != "init").then(|| kind.to_owned())
+    });
+    types.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn delay_ms(variant: Variant, target: &MutationTarget) -> u64 {
+    let configured = target.delay_ms(variant.as_str());
+    match (variant, &target.item().kind) {
+        // A transcript has a single timeout that covers startup and all requests.
+        (Variant::SlowStart, ItemKind::Transcript(case)) => case.timeout_ms / 5,
+        (Variant::SlowResponses, ItemKind::Transcript(case)) => {
+            let share_ms = case.timeout_ms / 5 / case.input.len().max(1) as u64;
+            share_ms.min(configured.unwrap_or(u64::MAX))
+        }
+        (Variant::SlowStart, ItemKind::Run(run)) => {
+            configured.unwrap_or(run.options.init_timeout / 5)
+        }
+        (Variant::SlowResponses, ItemKind::Run(run)) => {
+            configured.unwrap_or(run.options.timeout / 10)
+        }
+        (Variant::SlowPeerMessages | Variant::BatchPeerMessages, kind) => match kind {
+            ItemKind::Run(_)
+                if target
+                    .workload
+                    .is_some_and(Workload::converges_without_reads) =>
+            {
+                configured.unwrap_or(EVENTUAL_DELAY_MS)
+            }
+            ItemKind::Run(_) => configured.unwrap_or(SHORT_DELAY_MS),
+            _ => SHORT_DELAY_MS,
+        },
+        _ => 0,
+    }
+}

@@ -1,0 +1,106 @@
+//! Mutation testing for suites: grades variants of a correct program, one item at a time.
+//!
+//! - `target` splits a suite into items and records a baseline of the correct program for each.
+//! - `derive` uses the baselines to decide which items a variant affects, and builds its command.
+//! - `outcome` compares the results with the expectation.
+//! - [`wrapper`] is the process that implements variants by intercepting stdin and stdout.
+
+mod cluster;
+mod derive;
+mod outcome;
+mod target;
+pub mod wrapper;
+
+use std::path::Path;
+
+use checker::Verdict;
+use results::VerdictDocument;
+use results::document::VariantResult;
+
+use crate::batch::grade::{GradeObserver, GradeRequest, grade_item};
+use crate::driver::cancellation::Cancellation;
+pub use derive::derive_mutant;
+use outcome::{Deviation, UntestedReason};
+pub use target::{Baseline, MutationTarget};
+
+/// A program to compare with the correct one: a variant, a bug, or a program of `--broken`.
+#[derive(Debug)]
+pub struct Mutant {
+    name: String,
+    is_correct: bool,
+    /// The grade request for each target, or `None` where the mutant cannot differ from the
+    /// original.
+    requests: Vec<Option<GradeRequest>>,
+    /// The reason why the mutant affects no item, if that is the case.
+    untested: Option<UntestedReason>,
+}
+
+impl Mutant {
+    /// Creates an incorrect mutant, which the suite must catch, from a grade request per target.
+    #[must_use]
+    pub fn new_broken(name: &str, requests: Vec<Option<GradeRequest>>) -> Self {
+        Self {
+            name: name.to_owned(),
+            is_correct: false,
+            requests,
+            untested: None,
+        }
+    }
+
+    /// Grades the mutant and writes the results to `dir`. If `is_quick`, skips items that can no
+    /// longer change the outcome. Returns `None` if grading was interrupted.
+    pub async fn check(
+        &self,
+        baselines: &[Baseline],
+        dir: &Path,
+        is_quick: bool,
+        observer: &mut dyn GradeObserver,
+        stop: &mut Cancellation,
+    ) -> Option<VariantResult> {
+        let mut deviations: Vec<Deviation<'_>> = Vec::new();
+        for (baseline, request) in baselines.iter().zip(&self.requests) {
+            let target = &baseline.target;
+            let exception = target.exception(&self.name);
+            // A failure with an exception is not final: a correct variant may still fail an item
+            // that has none.
+            let is_decided = deviations.iter().any(|earlier| {
+                let can_worsen = earlier.exception.is_some() && exception.is_none();
+                earlier.verdict == Verdict::Invalid && !(self.is_correct && can_worsen)
+            });
+            let Some(request) = request.as_ref().filter(|_| !(is_quick && is_decided)) else {
+                continue;
+            };
+            let result = grade_item(&target.request_in_dir(dir, request), observer, stop).await?;
+            if result.verdict > baseline.result.verdict {
+                // An `unknown` verdict from complete runs costs points, so it counts as caught.
+                let is_complete = |run: &VerdictDocument| run.is_complete() && run.error.is_none();
+                let is_caught = !self.is_correct
+                    && !result.runs.is_empty()
+                    && result.runs.iter().all(is_complete);
+                deviations.push(Deviation {
+                    item: &target.id,
+                    verdict: if is_caught {
+                        Verdict::Invalid
+                    } else {
+                        result.verdict
+                    },
+                    note: result.note,
+                    exception,
+                });
+            }
+        }
+        let is_graded = self.requests.iter().any(Option::is_some);
+        Some(VariantResult {
+            record: is_graded.then(|| dir.display().to_string()),
+            ..outcome::classify(self, &deviations, self.common_exception(baselines))
+        })
+    }
+
+    /// Returns an exception that covers every affected item, or every item if none is affected.
+    fn common_exception<'a>(&self, baselines: &'a [Baseline]) -> Option<&'a str> {
+        let affected = baselines.iter().zip(&self.requests);
+        let affected = affected.filter(|(_, request)| request.is_some() || self.untested.is_some());
+        let all = affected.map(|(baseline, _)| baseline.target.exception(&self.name));
+        all.collect::<Option<Vec<_>>>()?.first().copied()
+    }
+}

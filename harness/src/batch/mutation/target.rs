@@ -1,0 +1,234 @@
+//! Splits a suite into single items, and records the correct program's baseline behavior in each.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use protocol::Service;
+use results::document::{ItemCoverage, ItemResult};
+use results::run_dir::NODES_DIR;
+use workloads::event::NodeEventKind;
+use workloads::suite::{Item, ItemKind};
+use workloads::{Event, VariantTable, VariantTables, Workload, resolve_workload};
+
+use crate::batch::grade::{GradeObserver, GradeRequest, grade_item};
+use crate::driver::cancellation::Cancellation;
+use crate::supervisor::Program;
+
+/// A single suite item that variants are tested against. Nested suites are flattened into their
+/// items.
+#[derive(Debug, Clone)]
+pub struct MutationTarget {
+    /// The item's id, prefixed with the ids of the enclosing items: `OUTER/INNER`.
+    pub id: String,
+    /// The request that grades only this item. Its `dir` is relative to the suite's results
+    /// directory.
+    pub request: GradeRequest,
+    /// The item's workload. An item that is not a run uses the workload of the first run in its
+    /// suite.
+    pub workload: Option<&'static Workload>,
+    /// The `[variant.NAME]` tables that apply: outer suites first, the workload last.
+    tables: Vec<(String, VariantTable)>,
+}
+
+impl MutationTarget {
+    /// Splits a grading request into one target per item, in suite order.
+    #[must_use]
+    pub fn split_request(request: &GradeRequest) -> Vec<Self> {
+        let items = &request.suite.items;
+        let mut targets = Vec::new();
+        for item in items {
+            let mut tables = applicable_tables(&request.suite.variants, item);
+            if let Some(part) = request.parts.get(&item.id) {
+                targets.extend(Self::split_request(part).into_iter().map(|inner| Self {
+                    id: match item.kind {
+                        ItemKind::Suite(_) => format!("{}/{}", item.id, inner.id),
+                        _ => inner.id,
+                    },
+                    request: GradeRequest {
+                        dir: Path::new(&item.id).join(&inner.request.dir),
+                        ..inner.request
+                    },
+                    tables: [tables.clone(), inner.tables].concat(),
+                    workload: inner.workload,
+                }));
+                continue;
+            }
+            let workload = [item].into_iter().chain(items).find_map(item_workload);
+            tables.extend(
+                workload
+                    .iter()
+                    .flat_map(|w| applicable_tables(&w.variants, item)),
+            );
+            let mut request = request.clone();
+            request.suite.items = vec![item.clone()];
+            (request.parts, request.dir) = (BTreeMap::new(), PathBuf::new());
+            targets.push(Self {
+                id: item.id.clone(),
+                request,
+                workload,
+                tables,
+            });
+        }
+        targets
+    }
+
+    /// Grades the correct program on this item and writes the results under `dir`. Returns `None`
+    /// if interrupted.
+    pub async fn run_baseline(
+        self,
+        dir: &Path,
+        watcher: &mut dyn GradeObserver,
+        stop: &mut Cancellation,
+    ) -> Option<Baseline> {
+        let mut observer = BaselineWatcher {
+            watcher,
+            has_peer_messages: false,
+            has_restart: false,
+        };
+        let result = grade_item(
+            &self.request_in_dir(dir, &self.request),
+            &mut observer,
+            stop,
+        )
+        .await?;
+        let writes_files = result.runs.iter().any(|run| {
+            let nodes = Path::new(&run.run_dir).join(NODES_DIR);
+            run.nodes
+                .iter()
+                .any(|node| contains_file(&nodes.join(&node.id)))
+        });
+        // Transcripts have no events, so their nodes are assumed to communicate.
+        let may_communicate = result.runs.is_empty() && self.node_count() > 1;
+        Some(Baseline {
+            has_peer_messages: observer.has_peer_messages || may_communicate,
+            has_restart: observer.has_restart,
+            writes_files,
+            target: self,
+            result,
+        })
+    }
+
+    /// Returns a request that grades `program` on this item, or `None` if the item is a cluster
+    /// test.
+    #[must_use]
+    pub fn request_with_program(&self, program: Program) -> Option<GradeRequest> {
+        (self.node_count() > 0).then(|| GradeRequest {
+            program: Some(program),
+            ..self.request.clone()
+        })
+    }
+
+    /// Returns the suite item.
+    pub(super) fn item(&self) -> &Item {
+        &self.request.suite.items[0]
+    }
+
+    /// Returns the number of nodes that communicate over stdin and stdout, which is 0 for a cluster
+    /// test.
+    pub(super) fn node_count(&self) -> usize {
+        match &self.item().kind {
+            ItemKind::Run(run) => run.options.node_count,
+            ItemKind::Transcript(case) => case.nodes.len().max(1),
+            ItemKind::Cluster(_) | ItemKind::Suite(_) => 0,
+        }
+    }
+
+    /// Returns a copy of `request` that writes its results to this item's subdirectory of `dir`.
+    pub(super) fn request_in_dir(&self, dir: &Path, request: &GradeRequest) -> GradeRequest {
+        GradeRequest {
+            dir: dir.join(&self.request.dir),
+            ..request.clone()
+        }
+    }
+
+    /// Returns the exception that the suite or workload declares for the variant `name`, if any.
+    pub(super) fn exception(&self, name: &str) -> Option<&str> {
+        self.variant_tables(name).find_map(VariantTable::exception)
+    }
+
+    /// Returns the delay that the suite or workload configures for the variant `name`, if any.
+    pub(super) fn delay_ms(&self, name: &str) -> Option<u64> {
+        self.variant_tables(name).find_map(|table| table.delay_ms)
+    }
+
+    fn variant_tables(&self, name: &str) -> impl Iterator<Item = &VariantTable> {
+        let named = self.tables.iter().filter(move |(other, _)| other == name);
+        named.map(|(_, table)| table)
+    }
+}
+
+fn applicable_tables(tables: &VariantTables, item: &Item) -> Vec<(String, VariantTable)> {
+    let all = tables.clone().into_iter();
+    all.filter(|(_, table)| table.applies_to(&item.id))
+        .collect()
+}
+
+fn item_workload(item: &Item) -> Option<&'static Workload> {
+    match &item.kind {
+        ItemKind::Run(run) => resolve_workload(&run.options).ok(),
+        _ => None,
+    }
+}
+
+/// Returns true if there is a regular file below `dir`. Does not follow symbolic links.
+fn contains_file(dir: &Path) -> bool {
+    let mut entries = dir.read_dir().into_iter().flatten().flatten();
+    entries.any(|entry| {
+        let kind = entry.file_type();
+        kind.is_ok_and(|kind| kind.is_file() || kind.is_dir() && contains_file(&entry.path()))
+    })
+}
+
+/// The result and the observed behavior of the correct program in one item.
+#[derive(Debug)]
+pub struct Baseline {
+    pub(super) target: MutationTarget,
+    pub(super) result: ItemResult,
+    pub(super) has_peer_messages: bool,
+    pub(super) has_restart: bool,
+    pub(super) writes_files: bool,
+}
+
+impl Baseline {
+    /// Converts the baseline to the item's row in the results document.
+    #[must_use]
+    pub fn to_row(&self) -> ItemCoverage {
+        let blind_spots = match &self.target.item().kind {
+            ItemKind::Transcript(case) => case.blind_spots(),
+            _ => None,
+        };
+        ItemCoverage::new(&self.target.id, &self.result, blind_spots)
+    }
+}
+
+/// Forwards grading events to `watcher`, and records whether peer messages or restarts occurred.
+struct BaselineWatcher<'a> {
+    watcher: &'a mut dyn GradeObserver,
+    has_peer_messages: bool,
+    has_restart: bool,
+}
+
+impl GradeObserver for BaselineWatcher<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.watcher.on_item_start(item);
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Message(message) if message.is_internal => {
+                let service =
+                    Service::from_address(&message.src).or(Service::from_address(&message.dest));
+                self.has_peer_messages |= service.is_none();
+            }
+            Event::Node(node) => {
+                self.has_restart |= matches!(node.kind, NodeEventKind::Starting(2..));
+            }
+            _ => {}
+        }
+        self.watcher.on_event(event);
+    }
+
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        self.watcher.on_item_finish(result);
+    }
+}

@@ -1,0 +1,84 @@
+//! The `splitbrain variant` wrapper, which mutates the behavior of a program that uses stdin and
+//! stdout.
+//!
+//! Each variant that changes messages is a pure state machine that implements `Behavior`. The
+//! `process` module connects it to the pipes and the clock. The harness sees the wrapper as an
+//! ordinary program, so it works in transcripts, in virtual time, in the sandbox and in `replay`.
+
+mod clients;
+mod message;
+mod node;
+mod primary;
+mod process;
+#[cfg(test)]
+mod tests;
+mod traffic;
+
+use std::{env, io};
+
+use clap::Args;
+use workloads::Variant;
+
+use crate::supervisor::Program;
+use node::Behavior;
+pub use process::run;
+
+/// The variant and its parameters.
+#[derive(Debug, Clone, Args)]
+pub struct WrapperConfig {
+    /// The variant.
+    #[arg(long = "name")]
+    pub variant: Variant,
+    /// A request type that it refuses, drops or answers from old state; may be repeated.
+    #[arg(long = "request", value_name = "TYPE")]
+    pub requests: Vec<String>,
+    /// A client that `init` lists as a node; may be repeated.
+    #[arg(long = "player", value_name = "NAME")]
+    pub players: Vec<String>,
+    /// The delay of a slow or batching variant.
+    #[arg(long, default_value_t = 0)]
+    pub delay_ms: u64,
+}
+
+impl WrapperConfig {
+    /// Returns the command that runs `program` as this variant.
+    pub(super) fn wrap(&self, program: &Program) -> io::Result<Program> {
+        let bin = program.to_absolute(&env::current_dir()?).bin;
+        // With `=`, no value is mistaken for the name of a file.
+        let mut args = vec![
+            "variant".to_owned(),
+            format!("--name={}", self.variant.as_str()),
+            format!("--delay-ms={}", self.delay_ms),
+        ];
+        args.extend(self.requests.iter().map(|kind| format!("--request={kind}")));
+        args.extend(self.players.iter().map(|name| format!("--player={name}")));
+        args.extend(["--".to_owned(), bin.to_string_lossy().into_owned()]);
+        args.extend(program.args.iter().cloned());
+        Ok(Program {
+            bin: env::current_exe()?,
+            args,
+            ..program.clone()
+        })
+    }
+
+    /// Returns the state machine, or `None` if the variant only changes how the program starts.
+    fn build_behavior(&self) -> Option<Box<dyn Behavior>> {
+        use clients::{DropUpdates, RefuseRequests, RequestCounter, StaleReads};
+        use traffic::DelayMessages;
+        let counter = RequestCounter::new(&self.requests);
+        Some(match self.variant {
+            Variant::RefuseRequests => Box::new(RefuseRequests(counter)),
+            Variant::DropUpdates => Box::new(DropUpdates::new(counter)),
+            Variant::StaleReads => Box::new(StaleReads::new(counter)),
+            Variant::DropPeerMessages => Box::new(traffic::DropPeerMessages),
+            Variant::SingleNode => Box::new(primary::SingleNode::default()),
+            Variant::UseService => Box::new(primary::UseService::default()),
+            Variant::SlowPeerMessages | Variant::BatchPeerMessages | Variant::SlowResponses => {
+                Box::new(DelayMessages::new(self.variant, self.delay_ms))
+            }
+            Variant::DuplicatePeerMessages => Box::new(traffic::DuplicatePeerMessages),
+            Variant::ExtraFields => Box::new(traffic::ExtraFields),
+            Variant::ForgetOnRestart | Variant::SlowStart => return None,
+        })
+    }
+}

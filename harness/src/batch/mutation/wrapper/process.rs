@@ -1,0 +1,185 @@
+//! Starts the wrapped program, and relays lines between it and the harness in one `poll(2)` loop.
+
+#![expect(clippy::disallowed_methods, reason = "variants delay messages")]
+
+use std::io::{self, Read, Write};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use workloads::Variant;
+
+use super::WrapperConfig;
+use super::node::{Behavior, Node};
+
+/// Size of one read. It exceeds the buffer of `Stdin`, so no input stays hidden from `poll`.
+const READ_BYTES: usize = 64 * 1024;
+
+/// Runs a program as a variant, and returns its exit code (128 + N after signal N).
+///
+/// If the variant does not change messages, this function replaces the current process with the
+/// program and returns only on error.
+///
+/// # Errors
+///
+/// Fails if the program cannot be started, or on an I/O error on a pipe.
+pub fn run(config: &WrapperConfig, bin: &Path, args: &[String]) -> io::Result<i32> {
+    let mut command = Command::new(bin);
+    command.args(args);
+    let Some(mut behavior) = config.build_behavior() else {
+        match config.variant {
+            Variant::ForgetOnRestart => use_empty_directory(&mut command)?,
+            _ => thread::sleep(Duration::from_millis(config.delay_ms)),
+        }
+        return Err(command.exec());
+    };
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()?;
+    if let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) {
+        // A blocking write would deadlock with a program that is blocked on its own output.
+        fcntl(&stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+        match relay(behavior.as_mut(), &config.players, stdin, stdout) {
+            // The harness has closed stdout, so the run is over.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(0),
+            result => result?,
+        }
+    }
+    let status = child.wait()?;
+    Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))
+}
+
+/// Gives the program a new subdirectory in place of the node's directory. Nothing is deleted.
+fn use_empty_directory(command: &mut Command) -> io::Result<()> {
+    let here = env::current_dir()?;
+    let dir = here.join(format!("start-{}", here.read_dir()?.count()));
+    fs::create_dir(&dir)?;
+    command.envs(["HOME", "TMPDIR"].map(|name| (name, &dir)));
+    command.current_dir(dir);
+    Ok(())
+}
+
+/// Relays messages until the program closes its output, then flushes any delayed messages.
+fn relay(
+    behavior: &mut dyn Behavior,
+    players: &[String],
+    program_input: impl Write + AsFd,
+    program_output: impl Read + AsFd,
+) -> io::Result<()> {
+    let (started, mut node) = (Instant::now(), Node::default());
+    node.players = players.to_vec();
+    let (mut network, mut program) = (
+        LineReader::new(io::stdin()),
+        LineReader::new(program_output),
+    );
+    let mut program_input = Some(program_input);
+    while program.is_open {
+        let blocked = program_input
+            .as_ref()
+            .filter(|_| !node.to_program.is_empty());
+        let timeout_ms = behavior
+            .deadline_ms()
+            .map(|ms| ms.saturating_sub(node.now_ms));
+        let fds = [network.fd(), program.fd(), blocked.map(AsFd::as_fd)];
+        let [has_input, has_output, _] = poll_fds(fds, timeout_ms)?;
+        node.now_ms = started.elapsed().as_millis() as u64;
+        if has_input {
+            network.read(|line| node.on_input(behavior, line))?;
+        }
+        if has_output {
+            program.read(|line| node.on_output(behavior, line))?;
+        }
+        if behavior.deadline_ms().is_some_and(|ms| ms <= node.now_ms) {
+            behavior.on_timer(&mut node);
+        }
+        write_to_network(&mut node)?;
+        if let Some(pipe) = program_input
+            .as_mut()
+            .filter(|_| !node.to_program.is_empty())
+        {
+            match pipe.write(&node.to_program) {
+                Ok(count) => _ = node.to_program.drain(..count),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                // The program has closed its input. Its exit code is the result.
+                Err(_) => program_input = None,
+            }
+        }
+        if !network.is_open && node.to_program.is_empty() {
+            program_input = None;
+        }
+    }
+    // Advance the clock past every deadline to flush the delayed messages.
+    node.now_ms = u64::MAX / 2;
+    behavior.on_timer(&mut node);
+    write_to_network(&mut node)
+}
+
+fn write_to_network(node: &mut Node) -> io::Result<()> {
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(&std::mem::take(&mut node.to_network))?;
+    stdout.flush()
+}
+
+/// Waits until one of the first two descriptors is readable, or the third one is writable.
+fn poll_fds(fds: [Option<BorrowedFd<'_>>; 3], timeout_ms: Option<u64>) -> io::Result<[bool; 3]> {
+    let flags = [PollFlags::POLLIN, PollFlags::POLLIN, PollFlags::POLLOUT];
+    let polled = fds.iter().zip(flags);
+    let mut polled: Vec<_> = polled
+        .filter_map(|(fd, flags)| Some(PollFd::new((*fd)?, flags)))
+        .collect();
+    let timeout = timeout_ms.map_or(Ok(PollTimeout::NONE), PollTimeout::try_from);
+    match poll(&mut polled, timeout.unwrap_or(PollTimeout::MAX)) {
+        Err(Errno::EINTR) => return Ok([false; 3]),
+        result => result?,
+    };
+    let mut ready = polled.iter().map(|fd| fd.any().unwrap_or(true));
+    Ok(fds.map(|fd| fd.is_some() && ready.next() == Some(true)))
+}
+
+/// A pipe that is read line by line.
+struct LineReader<R> {
+    pipe: R,
+    buffer: Vec<u8>,
+    /// The incomplete last line of the data read so far.
+    partial: Vec<u8>,
+    is_open: bool,
+}
+
+impl<R: Read + AsFd> LineReader<R> {
+    fn new(pipe: R) -> Self {
+        Self {
+            pipe,
+            buffer: vec![0; READ_BYTES],
+            partial: Vec::new(),
+            is_open: true,
+        }
+    }
+
+    fn fd(&self) -> Option<BorrowedFd<'_>> {
+        self.is_open.then(|| self.pipe.as_fd())
+    }
+
+    /// Reads once, and passes each complete line to `on_line`. The last line needs no newline.
+    fn read(&mut self, mut on_line: impl FnMut(&[u8])) -> io::Result<()> {
+        let count = self.pipe.read(&mut self.buffer)?;
+        self.is_open = count > 0;
+        for piece in self.buffer[..count].split_inclusive(|byte| *byte == b'\n') {
+            self.partial.extend_from_slice(piece);
+            if let Some(line) = self.partial.strip_suffix(b"\n") {
+                on_line(line);
+                self.partial.clear();
+            }
+        }
+        if !self.is_open && !self.partial.is_empty() {
+            on_line(&self.partial);
+        }
+        Ok(())
+    }
+}

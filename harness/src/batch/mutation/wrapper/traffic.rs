@@ -1,0 +1,103 @@
+//! Variants that drop, delay, duplicate or extend the messages that the program sends.
+
+use std::collections::VecDeque;
+
+use protocol::Service;
+use workloads::Variant;
+
+use super::message::Message;
+use super::node::{Behavior, Node};
+
+/// The field that `ExtraFields` adds.
+const EXTRA_FIELD: &str = "x_debug";
+
+/// A variant that drops all messages from the last node to its peers, so that neither retries nor
+/// relaying can recover them.
+pub(super) struct DropPeerMessages;
+
+impl Behavior for DropPeerMessages {
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        if !(node.is_peer(message.dest()) && node.ids.last() == Some(&node.id)) {
+            node.send(&message);
+        }
+    }
+}
+
+/// A variant that sends every peer message twice.
+pub(super) struct DuplicatePeerMessages;
+
+impl Behavior for DuplicatePeerMessages {
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        node.send(&message);
+        if node.is_peer(message.dest()) {
+            node.send(&message);
+        }
+    }
+}
+
+/// A variant that adds a field to outgoing messages, and removes it before the receiving program
+/// sees it.
+pub(super) struct ExtraFields;
+
+impl Behavior for ExtraFields {
+    fn on_input(&mut self, node: &mut Node, mut message: Message) {
+        if message.body().get(EXTRA_FIELD).is_some() {
+            message = message.map_body(|body| _ = body.remove(EXTRA_FIELD));
+        }
+        node.deliver(&message);
+    }
+
+    fn on_output(&mut self, node: &mut Node, mut message: Message) {
+        if Service::from_address(message.dest()).is_none() {
+            message = message.map_body(|body| _ = body.insert(EXTRA_FIELD.into(), "extra".into()));
+        }
+        node.send(&message);
+    }
+}
+
+/// A variant that delays messages to peers or to clients without reordering them.
+pub(super) struct DelayMessages {
+    variant: Variant,
+    delay_ms: u64,
+    /// The messages with their deadlines, which never decrease.
+    queue: VecDeque<(u64, Message)>,
+}
+
+impl DelayMessages {
+    /// Creates the state machine for `SlowPeerMessages`, `BatchPeerMessages` or `SlowResponses`.
+    pub(super) fn new(variant: Variant, delay_ms: u64) -> Self {
+        Self {
+            variant,
+            delay_ms,
+            queue: VecDeque::new(),
+        }
+    }
+}
+
+impl Behavior for DelayMessages {
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        let is_delayed = match self.variant {
+            Variant::SlowResponses => node.is_client(message.dest()),
+            _ => node.is_peer(message.dest()),
+        };
+        if !is_delayed {
+            return node.send(&message);
+        }
+        let deadline_ms = match (self.variant, self.deadline_ms()) {
+            (Variant::BatchPeerMessages, Some(batch_ms)) => batch_ms,
+            _ => node.now_ms.saturating_add(self.delay_ms),
+        };
+        self.queue.push_back((deadline_ms, message));
+    }
+
+    fn deadline_ms(&self) -> Option<u64> {
+        self.queue.front().map(|(deadline_ms, _)| *deadline_ms)
+    }
+
+    fn on_timer(&mut self, node: &mut Node) {
+        let due = self.queue.partition_point(|(ms, _)| *ms <= node.now_ms);
+        for (_, message) in self.queue.drain(..due) {
+            node.send(&message);
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! `splitbrain merge`: combines the shards of a campaign. Also loads and finalizes campaign
+//! directories for `splitbrain campaign`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use checker::Verdict;
+use clap::Args;
+use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::run_dir::{DirLock, NODES_DIR, remove_tree};
+use results::{Exit, render};
+use workloads::random::Seed;
+
+use crate::cli::CliError;
+use crate::cli::args::Format;
+use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::output::Output;
+use crate::cli::store::create_result_dir;
+
+/// Arguments for `splitbrain merge`.
+#[derive(Debug, Args)]
+pub(crate) struct MergeArgs {
+    /// Directories of shards or earlier merges, in any order.
+    #[arg(required = true, value_name = "DIR")]
+    shards: Vec<PathBuf>,
+
+    /// Write the results to DIR instead of under runs/.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+
+    #[command(flatten)]
+    reports: ReportFlags,
+}
+
+/// Runs `splitbrain merge`. Only the runs that did not pass have their files linked into the output
+/// directory.
+pub(crate) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, CliError> {
+    let manifest = Manifest {
+        shard: Shard::WHOLE,
+        ..CampaignDir(&args.shards[0]).read_manifest()?
+    };
+    let mut merged = Records {
+        manifest: manifest.clone(),
+        runs: BTreeMap::new(),
+    };
+    let mut failures = Vec::new();
+    for path in &args.shards {
+        let shard = CampaignDir(path).read()?;
+        failures.extend(
+            shard
+                .runs
+                .values()
+                .filter(|run| run.verdict != Verdict::Valid)
+                .map(|run| (path, run.clone())),
+        );
+        merged = merged
+            .merge(shard)
+            .ok_or_else(|| plan_mismatch_error(path, &args.shards[0].display().to_string()))?;
+    }
+    let path = args.out.clone().map_or_else(
+        || create_result_dir(&format!("campaign-{}", manifest.name), Seed(0)),
+        Ok,
+    )?;
+    let (dir, _lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let existing = load_existing_records(dir, &manifest)?;
+    dir.write(&existing)?;
+    for (shard, run) in failures {
+        let (key, shrunk) = ((run.cell, run.number), format!("{}-shrunk", run.id));
+        if merged.runs.get(&key) == Some(&run) && existing.runs.get(&key) < Some(&run) {
+            [&run.id, &shrunk].iter().try_for_each(|id| {
+                link_run_files(&CampaignDir(shard).run_path(id), &dir.run_path(id))
+            })?;
+        }
+    }
+    let merged = merged
+        .merge(existing)
+        .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
+    finish_campaign(dir, merged, &args.reports, args.format, output)
+}
+
+fn plan_mismatch_error(dir: &Path, other: &str) -> CliError {
+    let error = format!(
+        "{} has a different plan from {other}: the campaign file, a program, the seed, a limit or \
+         the Splitbrain version differs. No files were changed.",
+        dir.display()
+    );
+    CliError::new(Exit::BadData, error)
+}
+
+/// Replaces `to` with hard links to the records and node logs of the run in `from`. Copies any file
+/// that cannot be linked.
+fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
+    remove_tree(to)?;
+    for subdir in ["", NODES_DIR] {
+        let dir = from.join(subdir);
+        let (Ok(entries), false) = (dir.read_dir(), from.is_symlink() || dir.is_symlink()) else {
+            break;
+        };
+        fs::create_dir_all(to.join(subdir))?;
+        for file in entries
+            .flatten()
+            .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()))
+        {
+            let (from, to) = (file.path(), to.join(subdir).join(file.file_name()));
+            fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop))?;
+        }
+    }
+    Ok(())
+}
+
+/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan, a
+/// different shard or unrelated files.
+pub(super) fn load_existing_records(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+) -> Result<Records, CliError> {
+    let reject = |reason: String| {
+        Err(CliError::new(
+            Exit::CannotCreate,
+            format!("{} {reason}. Choose another --out.", dir.0.display()),
+        ))
+    };
+    if !dir.0.join(MANIFEST_FILE).exists() {
+        // Ignore hidden files, because a killed process may have left a temporary manifest behind.
+        return match dir
+            .0
+            .read_dir()?
+            .flatten()
+            .all(|entry| entry.file_name().to_string_lossy().starts_with('.'))
+        {
+            true => Ok(Records {
+                manifest: manifest.clone(),
+                runs: BTreeMap::new(),
+            }),
+            false => reject("is not empty and does not contain a campaign".to_owned()),
+        };
+    }
+    match dir.read()? {
+        found if found.manifest.plan_hash != manifest.plan_hash => {
+            Err(plan_mismatch_error(dir.0, "this campaign").with_hint("Choose another --out."))
+        }
+        found if found.manifest.shard != manifest.shard => {
+            reject(format!("already contains shard {}", found.manifest.shard))
+        }
+        found => Ok(found),
+    }
+}
+
+/// Saves the records, prints the campaign's results and writes the requested reports. Returns the
+/// exit code for the verdict.
+pub(super) fn finish_campaign(
+    dir: CampaignDir<'_>,
+    records: Records,
+    reports: &ReportFlags,
+    format: Format,
+    output: &Output,
+) -> Result<Exit, CliError> {
+    let document = dir.write(&records)?;
+    let (table, exit) = (
+        render::campaign_report(&document, dir, output.style()),
+        Exit::from_verdict(document.verdict),
+    );
+    let outcome = CommandOutcome {
+        dir: dir.0.to_owned(),
+        document: ResultDocument::Campaign(Box::new(document), records),
+    };
+    reports
+        .print_and_publish(&outcome, &table, format, output)
+        .map(|()| exit)
+}

@@ -1,0 +1,262 @@
+//! `splitbrain campaign`: executes many runs in parallel, with support for resuming and sharding.
+
+mod merge;
+mod plan;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use checker::Verdict;
+use clap::Args;
+use results::campaign::{
+    CampaignDir, MANIFEST_FILE, Manifest, RUNS_DIR, Records, RunRecord, Shard,
+};
+use results::run_dir::DirLock;
+use results::{Exit, store};
+use workloads::campaign::CampaignScheduler;
+use workloads::random::Seed;
+
+use crate::batch::{WorkerPool, detect_shard};
+use crate::cli::CliError;
+use crate::cli::args::{ClockChoice, Format};
+use crate::cli::flags::limit_flags::LimitFlags;
+use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::flags::strictness::Strictness;
+use crate::cli::interrupt::InterruptListener;
+use crate::cli::output::progress::BatchProgress;
+use crate::cli::output::{Output, pluralize};
+pub(crate) use merge::{MergeArgs, merge};
+use merge::{finish_campaign, load_existing_records};
+use plan::CampaignPlan;
+
+/// Arguments for `splitbrain campaign`.
+#[derive(Debug, Args)]
+pub(crate) struct CampaignArgs {
+    /// The campaign file (TOML).
+    file: PathBuf,
+
+    /// List the planned runs without running them.
+    #[arg(long)]
+    dry_run: bool,
+
+    /// Number of parallel runs [default: one per CPU]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    jobs: Option<u16>,
+
+    /// Run one shard, such as 2/8.
+    ///
+    /// `auto` reads the shard from the environment variables of a CI system or job scheduler.
+    /// Combine the shards with `merge`.
+    #[arg(long, value_name = "I/N")]
+    shard: Option<String>,
+
+    /// First seed (decimal, hex or a git hash). All shards must use the same seed.
+    #[arg(long, default_value = "1")]
+    seed: Seed,
+
+    /// Write the results to DIR instead of under runs/.
+    ///
+    /// If DIR contains an unfinished campaign with the same plan, that campaign is resumed.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
+    /// time if it is available.
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
+    time: ClockChoice,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+
+    #[command(flatten)]
+    reports: ReportFlags,
+
+    #[command(flatten)]
+    strictness: Strictness,
+}
+
+/// Runs `splitbrain campaign`, resuming an unfinished campaign with the same plan if there is one.
+pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError> {
+    let shard = match args.shard.as_deref() {
+        None => Shard::WHOLE,
+        Some("auto") => {
+            let found =
+                detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
+            let (shard, source) = found.map_err(|error| {
+                CliError::usage(format!(
+                    "--shard auto: {error}. Specify the shard, such as --shard 2/8"
+                ))
+            })?;
+            output.info(&source);
+            shard
+        }
+        Some(text) => text.parse().map_err(CliError::usage)?,
+    };
+    let mut plan = CampaignPlan::load(&args.file, args.seed, args.time.to_clock(), &args.limits)?;
+    // Control runs test the harness itself, so the strictness flags do not apply to them.
+    let cells = plan.campaign.cells.iter_mut();
+    let cells = cells.filter(|cell| cell.control.is_none());
+    args.strictness
+        .apply_all(cells.map(|cell| &mut cell.options))?;
+    let manifest = plan.to_manifest(shard);
+    if args.dry_run {
+        return output
+            .print(&plan.format_runs(&manifest, args.format, output)?)
+            .map(|()| Exit::Valid);
+    }
+    let new_dir =
+        || crate::cli::store::create_result_dir(&format!("campaign-{}", manifest.name), args.seed);
+    let path = args
+        .out
+        .clone()
+        .or_else(|| find_unfinished(&manifest))
+        .map_or_else(new_dir, Ok)?;
+    let (dir, _lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let mut records = load_existing_records(dir, &manifest)?;
+    if !records.runs.is_empty() {
+        output.info(&format!(
+            "Resuming {} ({} already completed).",
+            path.display(),
+            pluralize(records.runs.len(), "run")
+        ));
+    }
+    dir.write(&records)?;
+    let signal_exit = crate::cli::build_runtime()?.block_on(run_remaining(
+        args,
+        &plan,
+        dir,
+        &mut records,
+        output,
+    ))?;
+    records
+        .manifest
+        .ended
+        .extend(signal_exit.is_none().then_some(shard));
+    let exit = finish_campaign(dir, records, &args.reports, args.format, output)?;
+    Ok(signal_exit.unwrap_or(exit))
+}
+
+/// Finds the directory of an unfinished campaign with the same manifest that no other process has
+/// locked.
+fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
+    let all = store::list_entries(Path::new(crate::cli::store::DEFAULT_STORE_DIR))
+        .into_iter()
+        .map(|entry| entry.path);
+    let mut campaigns =
+        all.filter(|dir| dir.join(MANIFEST_FILE).exists() && !DirLock::is_locked(dir));
+    campaigns.find(|dir| {
+        CampaignDir(dir)
+            .read_manifest()
+            .is_ok_and(|found| found == *manifest)
+    })
+}
+
+/// Schedules the runs of this shard that have no record yet. Cells that failed in the previous
+/// campaign get priority.
+fn build_schedule(
+    plan: &CampaignPlan,
+    dir: CampaignDir<'_>,
+    records: &Records,
+) -> CampaignScheduler {
+    let manifest = &records.manifest;
+    let mut failed = dir
+        .previous_result(manifest)
+        .map(|last| last.cells)
+        .unwrap_or_default();
+    failed.retain(|result| result.invalid > 0);
+    let is_due = |cell, number| {
+        manifest.shard.contains(cell, number) && !records.runs.contains_key(&(cell, number))
+    };
+    CampaignScheduler::new(&plan.campaign, is_due, |cell| {
+        failed
+            .iter()
+            .any(|result| result.cell == manifest.cells[cell])
+    })
+}
+
+/// Executes the runs that have no record yet. If a signal interrupts the campaign, returns the
+/// corresponding exit code.
+async fn run_remaining(
+    args: &CampaignArgs,
+    plan: &CampaignPlan,
+    dir: CampaignDir<'_>,
+    records: &mut Records,
+    output: &Output,
+) -> Result<Option<Exit>, CliError> {
+    let manifest = &records.manifest.clone();
+    let mut schedule = build_schedule(plan, dir, records);
+    let mut pool: WorkerPool<(RunRecord, Duration), RunRecord> =
+        WorkerPool::new(&dir.0.join(RUNS_DIR), args.jobs)?;
+    let mut interrupts = InterruptListener::install(args.limits.budget())?;
+    let budget = plan
+        .campaign
+        .time_limit_minutes
+        .map(|minutes| Duration::from_secs_f64(minutes * 60.0));
+    let mut progress = BatchProgress::new(output, "runs", schedule.remaining(), budget);
+    loop {
+        let is_past_deadline = budget.is_some_and(|budget| progress.elapsed() >= budget);
+        while let Some((cell, number)) = pool
+            .has_capacity()
+            .then(|| schedule.start_next(is_past_deadline))
+            .flatten()
+        {
+            let (record, job) = plan.create_job(cell, number, dir);
+            pool.spawn((record, progress.elapsed()), &job)?;
+        }
+        let Some(((planned, started_at), result)) = interrupts.wait_for_job(&mut pool).await else {
+            return Ok(interrupts.exit_code());
+        };
+        let RunRecord {
+            cell,
+            number,
+            id,
+            seed,
+            faults,
+            ..
+        } = planned;
+        let has_failed = result
+            .as_ref()
+            .is_ok_and(|run| run.verdict == Verdict::Invalid);
+        schedule.finish_run(
+            cell,
+            has_failed,
+            progress.elapsed().saturating_sub(started_at).as_millis() as u64,
+        );
+        let manifest_cell = &manifest.cells[cell];
+        let seed_text = results::seed::display(&seed);
+        let name = format!(
+            "{}, {}, seed {seed_text}",
+            manifest_cell.program,
+            manifest_cell.label()
+        );
+        match result {
+            // An interrupted run gets no record, so it is retried when the campaign resumes.
+            Err(_) if interrupts.exit_code().is_some() => {}
+            Err(error) => progress.println(&format!("Could not run {name}: {error}")),
+            Ok(completed) => {
+                let record = RunRecord {
+                    cell,
+                    number,
+                    id,
+                    seed,
+                    faults,
+                    ..completed
+                };
+                dir.append(&record)?;
+                args.reports.log_event(
+                    "run",
+                    &serde_json::json!({"cell": manifest_cell, "run": record}),
+                )?;
+                let verdict = manifest_cell
+                    .control
+                    .map_or(record.verdict, |_| Verdict::Valid);
+                progress.on_job_finished(&name, verdict);
+                records.insert(record);
+            }
+        }
+    }
+}

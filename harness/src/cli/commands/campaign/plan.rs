@@ -1,0 +1,249 @@
+//! The execution plan of a campaign: resolves its programs, computes its plan hash and creates its
+//! jobs.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use checker::Verdict;
+use results::campaign::{CampaignDir, Cell, Manifest, RunRecord, Shard};
+use results::{Exit, render};
+use serde_json::{Value, json};
+use workloads::campaign::{Campaign, ProgramSpec};
+use workloads::random::Seed;
+
+use crate::cli::args::Format;
+use crate::cli::commands::worker::{Job, RunTask, Task};
+use crate::cli::flags::limit_flags::LimitFlags;
+use crate::cli::output::{Output, pluralize};
+use crate::cli::{CliError, workload};
+use crate::run::ClockMode;
+use crate::supervisor::Program;
+
+/// A parsed campaign file, with the settings needed to run it on this machine.
+pub(super) struct CampaignPlan {
+    pub(super) campaign: Campaign,
+    /// The directory of the campaign file, against which relative paths are resolved.
+    base_dir: PathBuf,
+    current_exe: PathBuf,
+    clock: ClockMode,
+    limits: LimitFlags,
+}
+
+impl CampaignPlan {
+    /// Reads and validates a campaign file.
+    pub(super) fn load(
+        file: &Path,
+        seed: Seed,
+        clock: ClockMode,
+        limits: &LimitFlags,
+    ) -> Result<Self, CliError> {
+        let name = file.display();
+        let text = std::fs::read_to_string(file)
+            .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        let base_dir = std::path::absolute(file)?.with_file_name("");
+        let find = |name: &str| workload::find(&base_dir, name).map_err(|failure| failure.message);
+        let invalid = |errors| CliError::invalid_file("campaign", &name.to_string(), &errors);
+        let campaign = Campaign::parse(&text, seed, &find).map_err(invalid)?;
+        Ok(Self {
+            campaign,
+            base_dir,
+            current_exe: std::env::current_exe()?,
+            clock,
+            limits: limits.clone(),
+        })
+    }
+
+    fn resolve_program(&self, subject: &ProgramSpec) -> Program {
+        match subject.bin.as_str() {
+            "splitbrain" => Program::new(&self.current_exe, &subject.args),
+            bin => Program::new(bin, &subject.args).to_absolute(&self.base_dir),
+        }
+    }
+
+    /// Builds the manifest for `shard`.
+    ///
+    /// The plan hash covers the contents of the files named in each program's command line, so that
+    /// results from different versions of a program are never mixed. It includes nothing else that
+    /// is specific to this machine.
+    pub(super) fn to_manifest(&self, shard: Shard) -> Manifest {
+        let Campaign {
+            name,
+            seed,
+            time_limit_minutes: minutes,
+            cells,
+            ..
+        } = &self.campaign;
+        let (mut hasher, mut files) = (blake3::Hasher::new(), BTreeMap::new());
+        hasher.update(
+            json!([
+                env!("CARGO_PKG_VERSION"),
+                name,
+                seed,
+                minutes.is_some(),
+                self.clock,
+                self.limits
+            ])
+            .to_string()
+            .as_bytes(),
+        );
+        for cell in cells {
+            let ProgramSpec {
+                bin,
+                args,
+                max_failure_rate,
+                ..
+            } = &cell.program;
+            for word in args.iter().chain([bin]).filter(|_| bin != "splitbrain") {
+                files
+                    .entry(word)
+                    .or_insert_with(|| content_hash(&self.base_dir.join(word)));
+            }
+            hasher.update(
+                json!([
+                    cell.identity_key(),
+                    bin,
+                    args,
+                    cell.planned_runs,
+                    max_failure_rate
+                ])
+                .to_string()
+                .as_bytes(),
+            );
+        }
+        let cells = cells.iter().map(|cell| Cell {
+            program: cell.program.name.clone(),
+            workload: cell.options.workload.clone(),
+            variant: cell.variant.clone(),
+            control: cell.control,
+            planned: cell.planned_runs,
+            max_failure_rate: cell.program.max_failure_rate.unwrap_or(0.0),
+        });
+        Manifest {
+            name: name.clone(),
+            plan_hash: format!(
+                "blake3:{}",
+                hasher
+                    .update(json!(files).to_string().as_bytes())
+                    .finalize()
+            ),
+            is_timed: minutes.is_some(),
+            cells: cells.collect(),
+            shard,
+            ended: [].into(),
+        }
+    }
+
+    /// Returns the initial record of a run, without its results, and the worker job that executes
+    /// it.
+    pub(super) fn create_job(
+        &self,
+        cell: usize,
+        number: u32,
+        dir: CampaignDir<'_>,
+    ) -> (RunRecord, Job) {
+        let (run, campaign_cell) = (
+            self.campaign.plan_run(cell, number),
+            &self.campaign.cells[cell],
+        );
+        let faults = run
+            .options
+            .nemesis
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        let task = RunTask {
+            program: self.resolve_program(&campaign_cell.program),
+            workload_text: run.options.workload_text.as_deref().map(str::to_owned),
+            options: run.options,
+            must_fail: campaign_cell.control == Some(Verdict::Invalid),
+            shrinks: self.campaign.shrink_failures,
+        };
+        let job = Job {
+            dir: dir.run_path(&run.id),
+            seed: run.seed,
+            given_seed: results::seed::cli_arg(),
+            clock: self.clock,
+            limits: self.limits.clone(),
+            task: Task::Run(Box::new(task)),
+        };
+        (
+            RunRecord {
+                cell,
+                number,
+                id: run.id,
+                seed: run.seed.to_string(),
+                faults,
+                ..RunRecord::default()
+            },
+            job,
+        )
+    }
+
+    /// Formats the runs of the shard for `--dry-run`. A time-limited campaign shows only the first
+    /// 20 runs of each cell.
+    pub(super) fn format_runs(
+        &self,
+        manifest: &Manifest,
+        format: Format,
+        output: &Output,
+    ) -> Result<String, CliError> {
+        const MAX_TIMED_RUNS: usize = 20;
+        let runs = manifest.cells.iter().enumerate().flat_map(|(index, cell)| {
+            let numbers =
+                (0..cell.planned).filter(move |number| manifest.shard.contains(index, *number));
+            numbers
+                .take(if manifest.is_timed {
+                    MAX_TIMED_RUNS
+                } else {
+                    usize::MAX
+                })
+                .map(move |number| (cell, self.campaign.plan_run(index, number)))
+        });
+        if format == Format::Json {
+            let runs = runs.map(|(cell, run)| json!({"id": run.id, "program": cell.program, "control": cell.control, "seed": run.seed, "options": run.options}));
+            return Ok(render::to_json(
+                &json!({"schema": "splitbrain/campaign-plan/1", "plan_hash": manifest.plan_hash, "runs": runs.collect::<Value>()}),
+            )?);
+        }
+        let lines = runs.map(|(cell, run)| {
+            let faults: String = run
+                .options
+                .nemesis
+                .iter()
+                .map(|fault| format!(" {fault}"))
+                .collect();
+            let role = if cell.control.is_some() {
+                " (self-check)"
+            } else {
+                ""
+            };
+            format!(
+                "{}  {}{role}  {}  seed {}{faults}\n",
+                run.id,
+                cell.program,
+                cell.label(),
+                results::seed::display(&run.seed)
+            )
+        });
+        let lines: Vec<String> = lines.collect();
+        let more = if manifest.is_timed {
+            ", plus more seeds until the time limit"
+        } else {
+            ""
+        };
+        output.info(&format!("{} planned{more}", pluralize(lines.len(), "run")));
+        Ok(lines.concat())
+    }
+}
+
+fn content_hash(path: &Path) -> Option<String> {
+    let file = File::open(Some(path).filter(|path| path.is_file())?).ok()?;
+    Some(
+        blake3::Hasher::new()
+            .update_reader(file)
+            .ok()?
+            .finalize()
+            .to_string(),
+    )
+}

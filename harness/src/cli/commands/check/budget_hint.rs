@@ -1,0 +1,59 @@
+//! Estimates the time or memory limit that an undecided search would need.
+
+use checker::Exhausted;
+use checker::report::UndecidedObject;
+
+use super::args::CheckArgs;
+
+/// The largest limit worth suggesting, in seconds (about 12 days) or megabytes (a terabyte).
+const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
+
+/// Returns a message that explains why the search did not finish and suggests a higher limit.
+///
+/// The required limit is extrapolated only if the search made steady progress. If it stalled, the
+/// cost of the remaining events is unknown.
+pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> String {
+    let (flag, given, next) = match undecided.exhausted {
+        Exhausted::Time | Exhausted::Steps => {
+            let given = args.timeout.unwrap_or_default().max(1);
+            ("--timeout", given, given.saturating_mul(10).max(60))
+        }
+        Exhausted::Memory => {
+            let given = (args.memory as u64).max(1);
+            ("--memory", given, given.saturating_mul(8).max(1024))
+        }
+        Exhausted::PendingOps => {
+            return "More time or memory will not help. Record a history with fewer concurrent \
+                 clients."
+                .to_owned();
+        }
+    };
+    let (explored, events) = (
+        undecided.explored_events as u64,
+        undecided.total_events as u64,
+    );
+    if let Some(hotspot) = undecided.hotspot.filter(|place| place.pending_ops > 1) {
+        return format!(
+            "The search stalled at a point with {} pending operations, each of which can double \
+             the work. The required limit cannot be estimated. Try {flag} {next}.",
+            hotspot.pending_ops
+        );
+    }
+    if explored == 0 || undecided.hotspot.is_some() {
+        return format!("The required limit cannot be estimated. Try {flag} {next}.");
+    }
+    // Extrapolate linearly, then double the result, because memory grows by doubling.
+    let estimate = given
+        .saturating_mul(events)
+        .saturating_mul(2)
+        .div_ceil(explored);
+    let advice = if estimate > MAX_SUGGESTED_LIMIT {
+        "the search may be too large for any machine".to_owned()
+    } else {
+        format!("{flag} {estimate} should be enough")
+    };
+    format!(
+        "The search covered the first {explored} of {events} events. If the remaining events are \
+         similar, {advice}."
+    )
+}

@@ -1,0 +1,154 @@
+//! Converts the checker's report into a `CheckDocument`.
+
+use checker::history::{History, Op, Val};
+use checker::models::ModelKind;
+use checker::report::{Report, Violation};
+use checker::{EventKind, Verdict};
+use results::document::{CheckDocument, WitnessOp, check};
+
+use super::args::CheckArgs;
+use super::{Truncation, budget_hint};
+
+/// Builds the document for a report. The caller fills in the timings and the per-level results.
+pub(super) fn build_document(
+    args: &CheckArgs,
+    model: ModelKind,
+    history: &History,
+    report: &Report,
+) -> CheckDocument {
+    let key = |key, element| object_label(history, key, element);
+    let violations = report.violations.iter();
+    let violations = violations.map(|violation| {
+        let mut entry = convert_violation(history, violation);
+        entry
+            .steps
+            .extend(initial_value_hint(model, history, violation));
+        entry
+    });
+    let undecided = report
+        .undecided
+        .iter()
+        .map(|undecided| check::UndecidedObject {
+            key: key(undecided.key, undecided.element),
+            lacking: undecided.exhausted.reason().to_owned(),
+            fits_to_line: undecided.linearizable_to_line,
+            last_line: undecided.last_line,
+            explored_events: undecided.explored_events as u64,
+            events: undecided.total_events as u64,
+            proved: undecided
+                .verified_conditions
+                .iter()
+                .map(|c| (*c).to_owned())
+                .collect(),
+            needed: Some(budget_hint::suggest_limit(args, undecided)),
+        });
+    let methods = report.methods.iter();
+    CheckDocument {
+        schema: CheckDocument::SCHEMA.to_owned(),
+        verdict: report.verdict(),
+        summary: report.summary(),
+        file: args.file.display().to_string(),
+        model: model.as_str().to_owned(),
+        level: report.level.as_str().to_owned(),
+        operations: history.ops().len() as u64,
+        judged: report.checked_ops as u64,
+        objects: report.object_count as u64,
+        methods: methods
+            .map(|(name, n)| ((*name).to_owned(), *n as u64))
+            .collect(),
+        coverage: check::Coverage {
+            overlapping: report.coverage.overlapping as u64,
+            most_open: report.coverage.max_pending as u64,
+            exposed_reads: report.coverage.exposed_reads as u64,
+            indeterminate: report.coverage.indeterminate as u64,
+            during_faults: report.coverage.during_faults.map(|count| count as u64),
+        },
+        violations: violations.collect(),
+        undecided: undecided.collect(),
+        levels: Vec::new(),
+        strongest: Vec::new(),
+        staleness: None,
+        broken_off: None,
+        read_s: 0.0,
+        check_s: 0.0,
+    }
+}
+
+/// Records that only a prefix of the history was checked. A valid verdict becomes unknown, because
+/// the rest could contain a violation.
+pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncation) {
+    document.broken_off = Some(truncation.reason);
+    if document.verdict == Verdict::Valid {
+        document.verdict = Verdict::Unknown;
+        let summary = document.summary.trim_end_matches('.');
+        document.summary = format!("{summary} up to line {}.", truncation.line - 1);
+    }
+}
+
+fn convert_violation(history: &History, violation: &Violation) -> check::Violation {
+    let ops = violation.witness.iter();
+    let ops = ops.map(|op| convert_op(history, *op, violation.ops.contains(op)));
+    check::Violation {
+        kind: violation.kind.to_owned(),
+        key: object_label(history, violation.key, violation.element),
+        summary: violation.summary.clone(),
+        steps: violation.steps.clone(),
+        ops: ops.collect(),
+    }
+}
+
+/// Suggests `--initial` if a register read returned a value that was never written, before any
+/// update had completed.
+fn initial_value_hint(
+    model: ModelKind,
+    history: &History,
+    violation: &Violation,
+) -> Option<String> {
+    let is_register = matches!(
+        model,
+        ModelKind::Register | ModelKind::CasRegister | ModelKind::Kv
+    );
+    let read = &history.ops()[*violation.ops.first()? as usize];
+    let is_read = |op: &Op| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
+    let is_earlier_update = |op: &Op| {
+        !is_read(op) && op.key == read.key && op.outcome == EventKind::Ok && op.ret < read.call
+    };
+    let is_unwritten = is_register && violation.kind == "thin-air-read" && is_read(read);
+    (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
+        let value = history.values.to_json(read.response);
+        let flag = crate::supervisor::shell_quote(&value);
+        format!("If the register's initial value is {value}, pass `--initial {flag}`.")
+    })
+}
+
+/// Returns the label of the object with this key and element, or `None` if both are null.
+fn object_label(history: &History, key: Val, element: Val) -> Option<String> {
+    let parts = [("", key), ("element ", element)].into_iter();
+    let parts = parts.filter(|(_, part)| *part != Val::NULL);
+    let labels = parts.map(|(noun, part)| format!("{noun}{}", history.values.to_json(part)));
+    let labels: Vec<String> = labels.collect();
+    (!labels.is_empty()).then(|| labels.join(", "))
+}
+
+fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
+    let operation = &history.ops()[index as usize];
+    let function = &history.functions[usize::from(operation.function)];
+    let show = |value| history.values.display(value);
+    let description = match (operation.argument, operation.response) {
+        (Val::NULL, Val::NULL) if &**function != "read" => function.to_string(),
+        (argument, Val::NULL) => format!("{function} {}", show(argument)),
+        (Val::NULL, response) => format!("{function} {}", show(response)),
+        (argument, response) if argument == response => format!("{function} {}", show(argument)),
+        (argument, response) => format!("{function} {} = {}", show(argument), show(response)),
+    };
+    WitnessOp {
+        line: operation.call_line,
+        end_line: (!operation.is_indeterminate()).then_some(operation.ret_line),
+        process: history
+            .values
+            .display(history.processes[operation.process as usize]),
+        op: description,
+        has_failed: operation.outcome == EventKind::Fail,
+        is_told: is_referenced,
+    }
+}

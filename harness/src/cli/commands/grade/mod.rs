@@ -1,0 +1,143 @@
+//! `splitbrain grade`: runs a suite against a program and scores it.
+
+mod class;
+
+use std::path::Path;
+
+use checker::Verdict;
+use results::document::{GradeDocument, ItemResult};
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::run_dir::DirLock;
+use results::{Exit, RunDir};
+use serde_json::json;
+use workloads::Event;
+use workloads::suite::Item;
+
+use super::test::{program_from_args, random_seed};
+use crate::batch::grade::{GradeObserver, exit_code, grade, most_relevant_run, placeholder_grade};
+use crate::cli::args::GradeArgs;
+use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::interrupt::InterruptListener;
+use crate::cli::output::Output;
+use crate::cli::output::progress::Progress;
+use crate::cli::store::{DEFAULT_STORE_DIR, create_result_dir};
+use crate::cli::suite::GradeTarget;
+use crate::cli::{CliError, suite};
+use crate::run::grade_command;
+
+/// Runs `splitbrain grade`.
+pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
+    let suite = suite::select_items(suite::load(&args.suite)?, &args.item)?;
+    let seed = args.program.seed.unwrap_or_else(random_seed);
+    let subject = GradeTarget {
+        program: program_from_args(&args.program),
+        dir: args.dir.clone(),
+        seed,
+        clock: args.program.time.to_clock(),
+        verify: args.program.verify,
+    };
+    if let Some(all) = &args.all {
+        return class::run(args, all, &suite, &subject, output);
+    }
+    let mut request = subject.build_request(suite.clone())?;
+    suite::apply_strictness(&args.strictness, &mut request)?;
+    request.replay = grade_command(
+        request.program.as_ref(),
+        request.programs_dir.as_deref(),
+        seed,
+        &args.suite,
+        &args.item,
+        &args.strictness.to_flags(),
+    );
+    request.dir = match &args.program.out {
+        Some(out) => out.clone(),
+        None => create_result_dir(&format!("grade-{}", suite.name), seed)?,
+    };
+    let _lock = DirLock::acquire(&request.dir)?;
+    let (reports, partial_grade) = (
+        &args.program.reports,
+        placeholder_grade(&suite, Verdict::Unknown, "", "not run"),
+    );
+    reports.write_partial_grade(&partial_grade)?;
+    crate::cli::build_runtime()?.block_on(async {
+        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
+        let mut watcher = ProgressReporter::new(output);
+        watcher.partial = Some((reports, partial_grade));
+        let document = grade(&request, &mut watcher, &mut interrupts.cancellation).await;
+        drop(watcher);
+        // The notes explain the scoring, so omit them if the program failed to start.
+        if let Some(notes) = suite.notes.as_ref().filter(|_| document.start.is_none()) {
+            output.info(&format!("{}\n", notes.trim()));
+        }
+        if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
+            RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
+        }
+        let (table, exit) = (
+            output.render_grade_report(&document, args.full),
+            exit_code(&document),
+        );
+        let outcome = CommandOutcome {
+            dir: request.dir,
+            document: ResultDocument::Grade(document),
+        };
+        reports.print_and_publish(&outcome, &table, args.program.format, output)?;
+        Ok(interrupts.exit_code().unwrap_or(exit))
+    })
+}
+
+/// An observer that shows grading progress and writes partial results after each item.
+pub(crate) struct ProgressReporter<'a> {
+    output: &'a Output,
+    progress: Option<Progress>,
+    /// The report flags and the partial grade, if results are written after each item.
+    partial: Option<(&'a ReportFlags, GradeDocument)>,
+}
+
+impl<'a> ProgressReporter<'a> {
+    /// Creates a reporter that only shows progress.
+    pub(crate) fn new(output: &'a Output) -> Self {
+        Self {
+            output,
+            progress: None,
+            partial: None,
+        }
+    }
+}
+
+impl GradeObserver for ProgressReporter<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.progress = Some(Progress::new(self.output, &item.id));
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        if let Some(progress) = &mut self.progress {
+            progress.on_event(event);
+        }
+    }
+
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        if let Some((reports, partial_grade)) = &mut self.partial {
+            let items = partial_grade
+                .items
+                .iter()
+                .map(|item| if item.id == result.id { result } else { item });
+            *partial_grade = GradeDocument::new(
+                &partial_grade.suite,
+                &partial_grade.title,
+                &[],
+                items.cloned().collect(),
+            );
+            let event =
+                json!({"name": result.id, "points": result.points, "verdict": result.verdict});
+            // Ignore write errors here. The final write to the same file reports them.
+            let _ = reports
+                .write_partial_grade(partial_grade)
+                .and(reports.log_event("item", &event));
+        }
+        self.progress = None;
+        if self.output.verbose {
+            self.output
+                .info(&format!("{}: {}", result.id, result.verdict.label()));
+        }
+    }
+}

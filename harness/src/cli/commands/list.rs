@@ -1,0 +1,137 @@
+//! `splitbrain list`: prints tables of built-in workloads, faults, suites and other items.
+
+use checker::Guarantee;
+use checker::models::ModelKind;
+use nodes::quorum;
+use results::Exit;
+use workloads::built_in_workloads;
+use workloads::options::Fault;
+use workloads::suite::scenario;
+
+use super::explain::concepts;
+use crate::cli::args::{Format, ListKind};
+use crate::cli::output::{Output, Row};
+use crate::cli::store::RunFilters;
+use crate::cli::{CliError, store};
+
+/// Runs `splitbrain list`.
+pub(crate) fn run(kind: ListKind, filters: &RunFilters, output: &Output) -> Result<Exit, CliError> {
+    if filters.format == Format::Json && kind != ListKind::Runs {
+        return Err(CliError::usage(
+            "--format json is only supported by `list runs`",
+        ));
+    }
+    let (header, rows) = match kind {
+        ListKind::Workloads => (["workload", "description"], workload_rows()),
+        ListKind::Faults => (["fault", "description"], fault_rows()),
+        ListKind::Suites => (["suite", "description"], suite_rows()?),
+        ListKind::Scenarios => (["scenario", "description"], scenario_rows()?),
+        ListKind::Nodes => (["node", "description"], node_rows()),
+        ListKind::Bugs => (["bug", "description"], bug_rows()),
+        ListKind::Errors => (["error", "description"], error_rows()),
+        ListKind::Anomalies => (["anomaly", "description"], super::explain::anomaly_rows()),
+        ListKind::Models => return output.print(&render_models(output)).map(|()| Exit::Valid),
+        ListKind::Runs => return store::list(filters, output),
+    };
+    output.print(&output.render_list(header, &rows))?;
+    Ok(Exit::Valid)
+}
+
+fn row(name: impl Into<String>, text: impl Into<String>) -> Row {
+    (name.into(), text.into())
+}
+
+fn workload_rows() -> Vec<Row> {
+    built_in_workloads().map(|w| row(w.name, w.title)).collect()
+}
+
+fn fault_rows() -> Vec<Row> {
+    Fault::ALL
+        .iter()
+        .map(|f| row(f.as_str(), f.doc()))
+        .collect()
+}
+
+/// Renders the table of models. The two long lists of levels go in footnotes, to keep the rows
+/// short.
+fn render_models(output: &Output) -> String {
+    let levels =
+        |model| concepts::format_levels(Guarantee::supported_levels(model).iter().copied());
+    let rows = ModelKind::ALL.map(|model| {
+        let levels = match model {
+            _ if model.has_levels() => "all register levels".to_owned(),
+            _ if model.is_transactional() => "all isolation levels".to_owned(),
+            _ => levels(model),
+        };
+        vec![
+            model.as_str().to_owned(),
+            levels,
+            model.description().to_owned(),
+        ]
+    });
+    let footnote = |name, model| output.wrap(&format!("{name} levels: {}", levels(model)));
+    [
+        output.render_table(&["model", "consistency levels", "description"], &rows),
+        footnote("Register", ModelKind::Register),
+        footnote("Isolation", ModelKind::ListAppend),
+        "Run `splitbrain explain NAME` for details on a model or a consistency level.\n".to_owned(),
+    ]
+    .join("\n")
+}
+
+fn scenario_rows() -> Result<Vec<Row>, CliError> {
+    let title = |built_in: &scenario::BuiltInScenario| {
+        let scenario = built_in.parse();
+        scenario.map(|scenario| row(built_in.name, scenario.title))
+    };
+    let rows: Result<Vec<Row>, _> = scenario::BUILT_IN.iter().map(title).collect();
+    rows.map_err(|errors| CliError::new(Exit::Internal, errors.to_string()))
+}
+
+fn suite_rows() -> Result<Vec<Row>, CliError> {
+    let title = |name| {
+        let suite = crate::cli::suite::load(name)?;
+        let title = format!("{} ({} points)", suite.title, suite.max_points());
+        Ok(row(name, title))
+    };
+    crate::cli::suite::names().map(title).collect()
+}
+
+fn node_rows() -> Vec<Row> {
+    let stdio = nodes::NODES.iter().map(|n| row(n.name, n.title));
+    let in_python = built_in_workloads().filter(|w| nodes::exercise_program(w.name).is_some());
+    stdio
+        .chain(in_python.map(|w| row(w.name, format!("{} (requires python3)", w.title))))
+        .chain([row(
+            super::node::ACK_ONLY_NODE,
+            "Acknowledges every request without acting on it",
+        )])
+        .chain(quorum::PROGRAMS.map(|(name, title)| row(name, title)))
+        .collect()
+}
+
+fn bug_rows() -> Vec<Row> {
+    let stdio = built_in_workloads()
+        .flat_map(|w| &w.bugs)
+        .map(|b| (b.node, b.name, b.doc.as_str()));
+    let quorum = quorum::QUORUM_BUGS
+        .iter()
+        .map(|b| (quorum::QUORUM_KV, b.name, b.description));
+    stdio
+        .chain(quorum)
+        .map(|(node, name, description)| row(format!("{node} --bug {name}"), description))
+        .collect()
+}
+
+fn error_rows() -> Vec<Row> {
+    let definiteness = |definite: bool| if definite { "definite" } else { "indefinite" };
+    protocol::ERROR_CODES
+        .iter()
+        .map(|e| {
+            row(
+                format!("{} {}", e.code, e.name),
+                format!("{} ({})", e.doc, definiteness(e.definite)),
+            )
+        })
+        .collect()
+}

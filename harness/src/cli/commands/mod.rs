@@ -1,0 +1,19 @@
+//! The subcommands, one module each.
+
+pub(super) mod campaign;
+pub(super) mod check;
+pub(super) mod check_suite;
+pub(super) mod cluster;
+pub(super) mod doctor;
+pub(super) mod explain;
+pub(super) mod grade;
+pub(super) mod list;
+pub(super) mod new;
+pub(super) mod node;
+pub(super) mod replay;
+pub(super) mod report;
+pub(super) mod schema;
+pub(super) mod serve;
+pub(super) mod shrink;
+pub(super) mod test;
+pub(super) mod worker;

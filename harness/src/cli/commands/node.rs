@@ -1,0 +1,136 @@
+//! `splitbrain node`: runs a built-in reference node.
+
+use std::io::{self, Write};
+use std::os::fd::AsFd;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nodes::StdioError;
+use nodes::quorum::{HttpError, QUORUM_BUGS, QUORUM_CLIENT, QUORUM_KV, run_client, run_replica};
+use results::Exit;
+use serde_json::{Value, json};
+use workloads::options::unknown_name_message;
+use workloads::{Bug, workload_by_name, workload_names};
+
+use crate::cli::CliError;
+use crate::supervisor::Program;
+
+/// The name of the node that acknowledges every request without acting on it. Any useful test must
+/// reject it.
+pub(crate) const ACK_ONLY_NODE: &str = "yes-man";
+
+/// Returns the program that runs the named reference node, optionally with an injected bug.
+pub(crate) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Program> {
+    let args = ["node", name]
+        .into_iter()
+        .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+    Ok(Program::new(
+        std::env::current_exe()?,
+        &args.map(String::from).collect::<Vec<_>>(),
+    ))
+}
+
+/// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.
+pub(crate) fn is_reference_bug(bug: &Bug) -> bool {
+    workload_bugs(bug.node).contains(bug)
+}
+
+fn workload_bugs(name: &str) -> &'static [Bug] {
+    workload_by_name(name).map_or(&[], |workload| &workload.bugs)
+}
+
+/// Runs `splitbrain node`.
+pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    let name = crate::cli::names::resolve_workload(name);
+    match name {
+        QUORUM_KV => map_http_result(run_replica(bug), name, bug),
+        QUORUM_CLIENT if bug.is_none() => map_http_result(run_client(), name, bug),
+        ACK_ONLY_NODE => run_ack_only_node(),
+        _ => match nodes::exercise_program(name) {
+            Some(program) => exec_python_node(&program, name, bug),
+            None => run_stdio_node(name, bug),
+        },
+    }
+}
+
+fn run_ack_only_node() -> Result<Exit, CliError> {
+    for line in io::stdin().lines() {
+        let message: Value = serde_json::from_str(&line?).unwrap_or_default();
+        let request = message.get("body").unwrap_or(&message);
+        if let (Some(kind), Some(id)) = (request["type"].as_str(), request.get("msg_id")) {
+            let body = json!({"type": format!("{kind}_ok"), "in_reply_to": id});
+            let reply = json!({"src": message["dest"], "dest": message["src"], "body": body});
+            writeln!(io::stdout(), "{reply}")?;
+        }
+    }
+    Ok(Exit::Valid)
+}
+
+fn exec_python_node(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    if bug.is_some_and(|bug| workload_bugs(name).iter().all(|other| other.name != bug)) {
+        return Err(CliError::usage(unknown_node_message(name, bug)));
+    }
+    let error = Command::new("python3")
+        .args(["-S", "-c", program])
+        .args(bug)
+        .exec();
+    Err(CliError::new(
+        Exit::Config,
+        format!("cannot start python3, which the {name} node requires: {error}"),
+    ))
+}
+
+fn run_stdio_node(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    match nodes::run_stdio(name, bug, poll_stdin) {
+        Ok(()) => Ok(Exit::Valid),
+        Err(StdioError::Build(_)) => Err(CliError::usage(unknown_node_message(name, bug))),
+        Err(error) => Err(CliError::new(Exit::Io, error.to_string())),
+    }
+}
+
+/// Waits up to `timeout`, rounded up to milliseconds, and returns whether stdin is readable.
+fn poll_stdin(timeout: Duration) -> io::Result<bool> {
+    let timeout = PollTimeout::try_from(timeout.as_nanos().div_ceil(1_000_000));
+    let stdin = io::stdin();
+    let mut fds = [PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
+    match poll(&mut fds, timeout.unwrap_or(PollTimeout::MAX)) {
+        Err(Errno::EINTR) => Ok(false),
+        ready => Ok(ready? > 0),
+    }
+}
+
+fn map_http_result(
+    result: Result<(), HttpError>,
+    name: &str,
+    bug: Option<&str>,
+) -> Result<Exit, CliError> {
+    let Err(error) = result else {
+        return Ok(Exit::Valid);
+    };
+    let exit = match error {
+        HttpError::UnknownBug(_) => return Err(CliError::usage(unknown_node_message(name, bug))),
+        HttpError::Environment(_) => Exit::Config,
+        HttpError::Client(_) => Exit::Invalid,
+        HttpError::Listen { .. } | HttpError::StorageInUse | HttpError::Io(_) => Exit::Io,
+    };
+    Err(CliError::new(exit, error.to_string()))
+}
+
+/// Returns the error message for an unknown node or bug, with suggestions of similar names.
+fn unknown_node_message(name: &str, bug: Option<&str>) -> String {
+    let known = workload_names();
+    let known = known.chain([QUORUM_KV, QUORUM_CLIENT, ACK_ONLY_NODE]);
+    if !known.clone().any(|n| n == name) {
+        return unknown_name_message("node", name, known);
+    }
+    let bugs = workload_bugs(name).iter();
+    let quorum_bugs = QUORUM_BUGS.iter().filter(|_| name == QUORUM_KV);
+    let bugs = bugs.map(|b| b.name).chain(quorum_bugs.map(|b| b.name));
+    match bugs.clone().next() {
+        Some(_) => unknown_name_message(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
+        None => format!("{name} has no bugs to inject"),
+    }
+}

@@ -1,0 +1,210 @@
+//! `splitbrain replay`: re-runs a recorded test and compares the result with the original.
+
+use std::collections::BTreeSet;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
+
+use checker::Verdict;
+use checker::report::CheckResult;
+use results::document::{EnvironmentDocument, TimeMode};
+use results::run_dir::remove_tree;
+use results::{Exit, RunDir, VerdictDocument};
+
+use crate::cli::args::ReplayArgs;
+use crate::cli::output::Output;
+use crate::cli::trial_runner::TrialRunner;
+use crate::cli::{CliError, store};
+use crate::explore::replay;
+use crate::explore::replay::{ReplayContext, RetestOutcome};
+use crate::run::recorded_run::{OpenRunError, RecordedRun};
+use crate::run::{Comparison, REPLAY_CHECK_NAME};
+use crate::supervisor::{Program, program_argv, shell_quote};
+
+/// Runs `splitbrain replay`.
+pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> {
+    let run = store::run_or_latest(args.run.as_deref(), "replay", output)?;
+    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
+    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
+    let program = resolve_program(&recorded, given, "replay", &run)?;
+    recorded.verify_journal()?;
+    let dir = output_dir(args, &recorded);
+    let (clock, budget) = (args.time.to_clock(), args.limits.budget());
+    let mut runner = TrialRunner::new(program, clock, budget, output)?;
+    let verdict = runner.run(&recorded.plan, &dir, "replay", &mut |_| {})?;
+    if let Some(signal_exit) = runner.signal_exit_code() {
+        return Ok(signal_exit);
+    }
+    if let Some(reason) = incomparable_reason(&recorded, &verdict) {
+        output.info(&format!("{reason}\n"));
+        output.print(&output.render_run_report(&verdict))?;
+        return Ok(Exit::from_verdict(verdict.verdict));
+    }
+    let replayed = RunDir::open(&dir)?;
+    let comparison = compare_journals(&recorded, &replayed)?;
+    let context = replay_context(&recorded, &replayed, &verdict);
+    output.print(&replay::format_report(&comparison, &context))?;
+    let is_same = replay::is_reproduced(&comparison, &context);
+    if !is_same {
+        output.info(&format!("\nThe replay was saved to {}", dir.display()));
+    } else if args.out.is_none() {
+        // The replay is identical to the recorded run, so there is no need to keep it.
+        remove_tree(&dir)?;
+    }
+    Ok(match (context.retest, is_same) {
+        (Some(_), _) => Exit::from_verdict(verdict.verdict),
+        (None, true) => Exit::Valid,
+        (None, false) => Exit::Invalid,
+    })
+}
+
+/// Returns the program to run: `given` if present, and otherwise the recorded program.
+///
+/// If the current user recorded the run, also restores its environment variables. A program
+/// recorded by someone else runs only after interactive confirmation.
+pub(crate) fn resolve_program(
+    recorded: &RecordedRun,
+    given: Option<Program>,
+    command: &str,
+    run: &Path,
+) -> Result<Program, CliError> {
+    if let Some(environment) = recorded
+        .environment
+        .as_ref()
+        .filter(|_| recorded.is_recorded_by_current_user())
+    {
+        // Resolve a bare program name in the current `PATH`, before the recorded environment
+        // replaces it.
+        let cwd = std::env::current_dir()?;
+        let given = given.map(|program| {
+            if program.is_bare_name() {
+                program.to_absolute(&cwd)
+            } else {
+                program
+            }
+        });
+        crate::supervisor::policy::restore_environment(&environment.variables);
+        return Ok(given.unwrap_or_else(|| recorded.program()));
+    }
+    if let Some(program) = given {
+        return Ok(program);
+    }
+    let words: Vec<String> = program_argv(&recorded.program())
+        .iter()
+        .map(|word| shell_quote(&results::quote::escape_control(word)))
+        .collect();
+    let (run, words) = (shell_quote(&run.to_string_lossy()), words.join(" "));
+    let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {words}");
+    if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+        anstream::eprint!("{warning}\nRun it? [y/N] ");
+        let answer = std::io::stdin().lines().next().transpose()?;
+        if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
+            return Ok(recorded.program());
+        }
+    }
+    let args = if recorded.plan.bin.len() > 1 {
+        " -- ARGS"
+    } else {
+        ""
+    };
+    Err(CliError::usage(format!(
+        "{warning}\nTo continue, specify the program explicitly:\n  \
+         splitbrain {command} {run} --bin PATH{args}"
+    )))
+}
+
+/// Returns a message if the runs cannot be compared because one of them used real time.
+fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Option<String> {
+    let run = recorded.directory.path().display();
+    let (was_real, is_real) = (
+        recorded.is_real_time(),
+        replayed.time_mode == TimeMode::Real,
+    );
+    match (was_real, is_real) {
+        (false, false) => None,
+        (true, false) => Some(format!(
+            "{run} was recorded in real time, so it cannot be reproduced exactly. This is the \
+             result of the same test in virtual time:"
+        )),
+        (_, true) => Some(format!(
+            "Runs in real time are not deterministic. This is the result of a new run with the \
+             same settings as {run}:"
+        )),
+    }
+}
+
+fn output_dir(args: &ReplayArgs, recorded: &RecordedRun) -> PathBuf {
+    args.out
+        .clone()
+        .unwrap_or_else(|| recorded.unused_sibling_path(&crate::cli::now()))
+}
+
+/// Compares the journals of the recorded run and the replay.
+pub(crate) fn compare_journals(
+    recorded: &RecordedRun,
+    replayed: &RunDir,
+) -> Result<Comparison, CliError> {
+    let mut first = recorded.directory.read_journal()?;
+    let mut second = replayed.read_journal()?;
+    Ok(crate::run::compare_journals(&mut first, &mut second)?)
+}
+
+fn replay_context(
+    recorded: &RecordedRun,
+    replayed: &RunDir,
+    verdict: &VerdictDocument,
+) -> ReplayContext {
+    let now = replayed.read_environment().ok().flatten();
+    let changes = |(then, now): (&EnvironmentDocument, &EnvironmentDocument)| then.diff(now);
+    let both = recorded.environment.as_ref().zip(now.as_ref());
+    let is_changed = both.is_some_and(|(then, now)| then.has_program_changed(now));
+    ReplayContext {
+        retest: is_changed
+            .then(|| RetestOutcome::from_verdicts(recorded.verdict.as_ref(), verdict)),
+        changes: both.map(changes),
+        warnings: collect_warnings(recorded.verdict.as_ref(), verdict),
+        // An interrupted run was checked on a partial history, so its verdict is not comparable.
+        verdicts: recorded
+            .verdict
+            .as_ref()
+            .filter(|v| !v.interrupted)
+            .map(|v| (summarize_verdict(v), summarize_verdict(verdict))),
+    }
+}
+
+/// Summarizes a verdict by its checks and anomaly types, excluding the `--verify` check.
+/// Explanations are omitted, so that old runs still replay after the wording changes.
+fn summarize_verdict(verdict: &VerdictDocument) -> String {
+    let checks = verdict
+        .checks
+        .iter()
+        .filter(|c| c.name != REPLAY_CHECK_NAME);
+    let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
+    let describe = |check: &CheckResult| {
+        let kinds: BTreeSet<&str> = check.anomalies.iter().map(|found| &*found.kind).collect();
+        match kinds.is_empty() {
+            true => format!(", {} (undecided)", check.name),
+            false => format!(", {} ({})", check.name, Vec::from_iter(kinds).join(", ")),
+        }
+    };
+    let not_passed = checks.filter(|check| check.verdict != Verdict::Valid);
+    merged.label().to_owned() + &not_passed.map(describe).collect::<String>()
+}
+
+/// Collects the nondeterminism warnings of both runs, without duplicates.
+fn collect_warnings(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Vec<String> {
+    let mut warnings: Vec<String> = Vec::new();
+    for verdict in recorded.into_iter().chain([replayed]) {
+        for warning in verdict.level_why.iter().chain(&verdict.remarks) {
+            if !warnings.contains(warning) {
+                warnings.push(warning.clone());
+            }
+        }
+    }
+    warnings
+}
+
+impl From<OpenRunError> for CliError {
+    fn from(error: OpenRunError) -> Self {
+        Self::new(error.exit_code(), error.to_string())
+    }
+}

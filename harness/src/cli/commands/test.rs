@@ -1,0 +1,232 @@
+//! `splitbrain test`: runs one workload against one program, once or with several seeds.
+
+use std::path::PathBuf;
+
+use checker::Verdict;
+use results::document::{MultiRunDocument, TimeMode};
+use results::outcome::CommandOutcome;
+use results::run_dir::DirLock;
+use results::{Exit, VerdictDocument, render};
+use workloads::Event;
+use workloads::event::{MessageEvent, MessageEventKind};
+use workloads::random::Seed;
+
+use crate::cli::args::{Format, ProgramArgs, TestArgs};
+use crate::cli::interrupt::InterruptListener;
+use crate::cli::output::Output;
+use crate::cli::output::progress::Progress;
+use crate::cli::store::DEFAULT_STORE_DIR;
+use crate::cli::{CliError, workload};
+use crate::run::{self, RunError, RunLocation, RunRequest};
+use crate::supervisor::Program;
+
+/// The workload when `-w` is omitted, as in Maelstrom.
+const DEFAULT_WORKLOAD: &str = "lin-kv";
+
+/// Runs `splitbrain test`. Stops at the first run that does not pass.
+pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
+    let workload = workload::from_argument(args.run.workload().unwrap_or(DEFAULT_WORKLOAD))?;
+    let name = &workload.options.workload;
+    let Some(program) = program_from_args(&args.program) else {
+        return match workload.options.workload_text {
+            Some(_) => workload::print_spec(workload, output),
+            None => Err(missing_bin_error().with_hint(&format!(
+                "Run `splitbrain explain {name}` to see the messages that it must handle."
+            ))),
+        };
+    };
+    if workload.is_http() {
+        let error = format!(
+            "{name} is an HTTP workload. Run it with `splitbrain cluster {name} --bin PATH`."
+        );
+        return Err(CliError::usage(error));
+    }
+    if args.run.workload().is_none() {
+        output.info(&format!(
+            "Note: testing the default workload, {name}. Use -w to choose another."
+        ));
+    }
+    let options = args.run.to_options(Some(&workload.options));
+    let first_seed = args.program.seed.unwrap_or_else(random_seed);
+    // A single run locks its own directory.
+    let parent_dir = args.program.out.as_deref().filter(|_| args.test_count > 1);
+    let _lock = parent_dir.map(DirLock::acquire).transpose()?;
+    let runtime = crate::cli::build_runtime()?;
+    runtime.block_on(async {
+        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
+        let mut exit = Exit::Valid;
+        let mut verdicts = Vec::new();
+        for number in 0..args.test_count {
+            let request = RunRequest {
+                program: program.clone(),
+                seed: first_seed.nth(u64::from(number)),
+                options: options.clone(),
+                location: run_location(&args.program, number, args.test_count),
+                verify: args.program.verify,
+                clock: args.program.time.to_clock(),
+            };
+            let label = progress_label(&request, number, args.test_count);
+            let mut progress = Progress::new(output, &label);
+            let mut watcher = |event: &Event| {
+                log_message(args, &progress, event);
+                progress.on_event(event);
+            };
+            let verdict = run::run(&request, &mut watcher, &mut interrupts.cancellation).await?;
+            drop(progress);
+            print_result(&verdict, args, output)?;
+            for flag in ignored_flags(args, &verdict) {
+                output.info(&format!("Note: {flag} has no effect in real time."));
+            }
+            exit = match interrupts.exit_code() {
+                Some(signalled) => signalled,
+                None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
+                None => Exit::from_verdict(verdict.verdict),
+            };
+            verdicts.push(verdict);
+            if exit != Exit::Valid {
+                break;
+            }
+        }
+        if args.test_count > 1 {
+            print_summary(&MultiRunDocument::new(verdicts), args, output)?;
+        }
+        Ok(exit)
+    })
+}
+
+/// Returns the given flags that had no effect because the run used real time.
+fn ignored_flags(args: &TestArgs, verdict: &VerdictDocument) -> Vec<&'static str> {
+    let given = [
+        ("--verify", args.program.verify),
+        ("--explore", args.run.to_options(None).explore.is_some()),
+    ];
+    let is_ignored =
+        |(_, is_given): &(&str, bool)| *is_given && verdict.time_mode == TimeMode::Real;
+    given
+        .into_iter()
+        .filter(is_ignored)
+        .map(|(flag, _)| flag)
+        .collect()
+}
+
+/// Prints the summary of all runs, as a JSON document or as one line.
+fn print_summary(
+    tests: &MultiRunDocument,
+    args: &TestArgs,
+    output: &Output,
+) -> Result<(), CliError> {
+    let done = tests.runs.len();
+    let requested = args.test_count;
+    match (args.program.format, &tests.failed[..]) {
+        (Format::Json, _) => output.print(&render::to_json(tests)?),
+        (_, []) => output.print(&format!("\n{done} of {requested} runs passed.\n")),
+        (_, [seed, ..]) => {
+            let seed = results::seed::display(seed);
+            let verdict = tests.verdict.label();
+            output.print(&format!(
+                "\n{verdict}: stopped at run {done} of {requested} (--seed {seed}).\n"
+            ))
+        }
+    }
+}
+
+fn print_result(
+    verdict: &VerdictDocument,
+    args: &TestArgs,
+    output: &Output,
+) -> Result<(), CliError> {
+    match args.program.format {
+        // With several runs, a single JSON document is printed at the end.
+        Format::Json if args.test_count > 1 => {}
+        Format::Json => output.print(&render::to_json(verdict)?)?,
+        Format::Human => output.print(&output.render_run_report(verdict))?,
+    }
+    args.program.reports.publish(
+        &CommandOutcome::from_run(verdict),
+        args.program.format,
+        output,
+    )?;
+    if args.log_stderr {
+        for node in &verdict.nodes {
+            for line in &node.stderr_tail {
+                output.info(&format!("{} | {line}", node.id));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the program given by `--bin`, if any.
+pub(crate) fn program_from_args(args: &ProgramArgs) -> Option<Program> {
+    args.bin.as_ref().map(|bin| Program::new(bin, &args.args))
+}
+
+/// Returns the usage error for a missing `--bin`.
+pub(crate) fn missing_bin_error() -> CliError {
+    CliError::usage("missing --bin PATH: specify the node program, such as --bin ./node.py")
+}
+
+fn run_location(args: &ProgramArgs, number: u32, count: u32) -> RunLocation {
+    match &args.out {
+        Some(out) if count > 1 => RunLocation::Exact(out.join((number + 1).to_string())),
+        Some(out) => RunLocation::Exact(out.clone()),
+        None => RunLocation::UnderRoot(PathBuf::from(DEFAULT_STORE_DIR)),
+    }
+}
+
+fn progress_label(request: &RunRequest, number: u32, count: u32) -> String {
+    let workload = &request.options.workload;
+    match count {
+        1 => workload.clone(),
+        _ => format!("{workload} {}/{count}", number + 1),
+    }
+}
+
+/// Generates a random seed. The seed has only 32 bits, so that it is easy to copy.
+pub(crate) fn random_seed() -> Seed {
+    #[expect(clippy::disallowed_methods, reason = "the time is the entropy source")]
+    let now = jiff::Timestamp::now().as_nanosecond();
+    let hash = blake3::hash(format!("{now} {}", std::process::id()).as_bytes());
+    let bytes = hash.as_bytes();
+    Seed(u64::from(u32::from_le_bytes([
+        bytes[0], bytes[1], bytes[2], bytes[3],
+    ])))
+}
+
+fn log_message(args: &TestArgs, progress: &Progress, event: &Event) {
+    let Event::Message(message) = event else {
+        return;
+    };
+    let MessageEvent {
+        id,
+        src,
+        dest,
+        body,
+        ..
+    } = message;
+    match message.kind {
+        MessageEventKind::Send if args.log_net_send => {
+            progress.println(&format!("send {id} {src} > {dest} {}", body.get()));
+        }
+        MessageEventKind::Deliver if args.log_net_recv => {
+            progress.println(&format!("recv {id} {src} > {dest} {}", body.get()));
+        }
+        _ => {}
+    }
+}
+
+impl From<RunError> for CliError {
+    fn from(error: RunError) -> Self {
+        let exit = match &error {
+            RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
+            RunError::Directory(error) => error.exit_code(),
+            RunError::Clock(_) => Exit::Usage,
+            RunError::Nodes(_) => Exit::CannotCreate,
+        };
+        let hint = match &error {
+            RunError::Clock(vtime::Error::Unavailable { hint, .. }) => format!("\n{hint}"),
+            _ => String::new(),
+        };
+        Self::new(exit, format!("{error}{hint}"))
+    }
+}

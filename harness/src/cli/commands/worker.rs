@@ -1,0 +1,266 @@
+//! `splitbrain worker`: an internal command that executes one campaign run or grades one
+//! submission.
+
+use std::path::{Path, PathBuf};
+
+use checker::Verdict;
+use results::campaign::RunRecord;
+use results::document::GradeDocument;
+use results::outcome::CommandOutcome;
+use results::quote::truncate_end;
+use results::run_dir::{
+    PROGRAMS_DIR, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
+};
+use results::{Exit, VerdictDocument};
+use serde::{Deserialize, Serialize};
+use workloads::RunOptions;
+use workloads::random::Seed;
+
+use crate::batch::grade::{grade, placeholder_grade};
+use crate::batch::{BuildOptions, SubmissionError, init_worker};
+use crate::cli::flags::limit_flags::LimitFlags;
+use crate::cli::flags::strictness::Strictness;
+use crate::cli::interrupt::InterruptListener;
+use crate::cli::output::Output;
+use crate::cli::suite::GradeTarget;
+use crate::cli::{CliError, suite};
+use crate::driver::cancellation::Cancellation;
+use crate::run::report::{save_grade, save_html};
+use crate::run::{self, ClockMode, RunLocation, RunRequest, grade_command, test_command};
+use crate::supervisor::Program;
+
+/// The input of a worker process.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Job {
+    /// The output directory.
+    pub(crate) dir: PathBuf,
+    pub(crate) seed: Seed,
+    /// The argument of `--seed`, whose notation is used in reports.
+    pub(crate) given_seed: Option<String>,
+    pub(crate) clock: ClockMode,
+    pub(crate) limits: LimitFlags,
+    pub(crate) task: Task,
+}
+
+/// The work that a job performs.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Task {
+    /// A campaign run. The result is a [`RunRecord`] with only the fields that the run determines.
+    Run(Box<RunTask>),
+    /// The grading of a submission. The result is a [`GradeDocument`].
+    Grade(Box<GradeTask>),
+}
+
+/// The parameters of one campaign run.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct RunTask {
+    pub(crate) program: Program,
+    pub(crate) options: RunOptions,
+    pub(crate) workload_text: Option<String>,
+    /// Whether the run is expected to fail. Expected failures are not rerun or shrunk.
+    pub(crate) must_fail: bool,
+    /// Whether to shrink the run if it fails.
+    pub(crate) shrinks: bool,
+}
+
+/// The parameters for grading one submission.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct GradeTask {
+    pub(crate) suite: String,
+    pub(crate) items: Vec<String>,
+    pub(crate) submission: PathBuf,
+    pub(crate) recipe: BuildOptions,
+    pub(crate) args: Vec<String>,
+    pub(crate) verify: bool,
+    pub(crate) strictness: Strictness,
+}
+
+/// Reads a job from stdin, executes it, and prints the result as JSON. `dir` is the results
+/// directory of the parent command.
+pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, CliError> {
+    let _lock = init_worker(parent_pid, dir)?;
+    let job: Job = serde_json::from_reader(std::io::stdin().lock())?;
+    if let Some(text) = &job.given_seed {
+        results::seed::set_cli_arg(text);
+    }
+    let (runtime, mut to_shrink) = (crate::cli::build_runtime()?, None);
+    let mut hidden = vec![dir.to_owned()];
+    if let Task::Grade(task) = &job.task {
+        hidden.extend(task.submission.parent().map(Path::to_owned));
+    }
+    job.limits.init_sandbox(&hidden)?;
+    let mut interrupts =
+        runtime.block_on(async { InterruptListener::install(job.limits.budget()) })?;
+    let result = match &job.task {
+        Task::Grade(task) => serde_json::to_string(
+            &runtime.block_on(job.grade(task, &mut interrupts.cancellation))?,
+        )?,
+        Task::Run(task) => {
+            let record = runtime.block_on(job.run(task, &mut interrupts.cancellation))?;
+            let should_shrink = task.shrinks
+                && !task.must_fail
+                && record.verdict == Verdict::Invalid
+                && !record.flaky;
+            to_shrink = should_shrink.then_some(&task.program);
+            serde_json::to_string(&record)?
+        }
+    };
+    // A run that cannot be shrunk, such as one in real time, is kept unchanged.
+    let try_shrink =
+        |program| super::shrink::run_quietly(&job.dir, program, &job.limits, output).ok();
+    match interrupts
+        .exit_code()
+        .or_else(|| to_shrink.and_then(try_shrink))
+    {
+        Some(stopped @ (Exit::Interrupted | Exit::Terminated)) => Ok(stopped),
+        _ => output.print(&result).map(|()| Exit::Valid),
+    }
+}
+
+impl Job {
+    /// Executes a campaign run. An unexpected failure is rerun once to detect flakiness. A passing
+    /// run keeps only its verdict and workload file.
+    async fn run(
+        &self,
+        task: &RunTask,
+        cancellation: &mut Cancellation,
+    ) -> Result<RunRecord, CliError> {
+        let mut run = self.run_or_reuse(&self.dir, task, cancellation).await?;
+        let mut flaky = false;
+        if run.verdict == Verdict::Invalid && !task.must_fail && !run.interrupted {
+            let rerun_dir = self.dir.with_extension("again");
+            flaky = self
+                .run_or_reuse(&rerun_dir, task, cancellation)
+                .await?
+                .verdict
+                != Verdict::Invalid;
+            remove_tree(&rerun_dir)?;
+        }
+        let is_valid = run.verdict == Verdict::Valid;
+        if is_valid {
+            run.replay = test_command(&task.program, self.seed, &task.options(), &self.dir);
+            write_json(&self.dir.join(VERDICT_FILE), &run)?;
+            let files = self.dir.read_dir()?.flatten().map(|entry| entry.path());
+            files
+                .filter(|file| !file.ends_with(VERDICT_FILE) && !file.ends_with(WORKLOAD_FILE))
+                .try_for_each(|file| remove_tree(&file))?;
+        } else if !task.must_fail {
+            // Best effort: `splitbrain report` can regenerate the HTML report.
+            let _ = save_html(&CommandOutcome::from_run(&run));
+        }
+        Ok(RunRecord {
+            verdict: run.verdict,
+            flaky,
+            cause: run.cause().to_owned(),
+            summary: if is_valid {
+                String::new()
+            } else {
+                truncate_end(&run.summary, 400)
+            },
+            wall_ms: (run.stats.wall_s * 1e3) as u64,
+            journal_hash: if run.replayable {
+                run.journal_hash
+            } else {
+                String::new()
+            },
+            ..RunRecord::default()
+        })
+    }
+
+    /// Executes the run in `dir`, or reuses the verdict of a run that finished there before the
+    /// campaign was killed.
+    async fn run_or_reuse(
+        &self,
+        dir: &Path,
+        task: &RunTask,
+        cancellation: &mut Cancellation,
+    ) -> Result<VerdictDocument, CliError> {
+        if let Ok(
+            finished @ VerdictDocument {
+                interrupted: false,
+                error: None,
+                ..
+            },
+        ) = read_json(&dir.join(VERDICT_FILE))
+        {
+            return Ok(finished);
+        }
+        remove_tree(dir)?;
+        let request = RunRequest {
+            program: task.program.clone(),
+            seed: self.seed,
+            options: task.options(),
+            clock: self.clock,
+            location: RunLocation::Exact(dir.to_owned()),
+            verify: false,
+        };
+        Ok(run::run(&request, &mut |_| {}, cancellation).await?)
+    }
+
+    async fn grade(
+        &self,
+        task: &GradeTask,
+        cancellation: &mut Cancellation,
+    ) -> Result<GradeDocument, CliError> {
+        let suite = suite::select_items(suite::load(&task.suite)?, &task.items)?;
+        let copy = std::path::absolute(self.dir.join(PROGRAMS_DIR))?;
+        std::fs::write(
+            copy.with_added_extension(crate::supervisor::policy::SUBMISSION_MARKER_EXTENSION),
+            "",
+        )?;
+        let mut target = GradeTarget {
+            program: None,
+            dir: Some(copy.clone()),
+            seed: self.seed,
+            clock: self.clock,
+            verify: task.verify,
+        };
+        let prepare = async {
+            task.recipe.copy_and_build(&task.submission, &copy).await?;
+            // Clusters, and items that name their programs, use the directory directly.
+            if task.submission.is_file() || target.build_request(suite.clone()).is_err() {
+                let program = target
+                    .program
+                    .insert(task.recipe.prepare_program(&task.submission, &copy).await?);
+                program.args.extend(task.args.clone());
+            }
+            Ok(())
+        };
+        let prepared: Result<(), SubmissionError> = tokio::select! {
+            prepared = prepare => prepared,
+            cause = cancellation.cancelled() => return Err(CliError::new(Exit::Terminated, cause.to_string())),
+        };
+        let document = match prepared {
+            Err(error) => placeholder_grade(&suite, error.verdict(), error.kind, &error.message),
+            Ok(()) => {
+                let mut request = target.build_request(suite)?;
+                suite::apply_strictness(&task.strictness, &mut request)?;
+                request.dir.clone_from(&self.dir);
+                request.replay = grade_command(
+                    request.program.as_ref(),
+                    request.programs_dir.as_deref(),
+                    self.seed,
+                    &task.suite,
+                    &task.items,
+                    &task.strictness.to_flags(),
+                );
+                GradeDocument {
+                    bin: vec![task.submission.display().to_string()],
+                    ..grade(&request, &mut (), cancellation).await
+                }
+            }
+        };
+        // Best effort: the score does not depend on the saved reports.
+        let _ = save_grade(&self.dir, &document);
+        Ok(document)
+    }
+}
+
+impl RunTask {
+    fn options(&self) -> RunOptions {
+        RunOptions {
+            workload_text: self.workload_text.as_deref().map(Into::into),
+            ..self.options.clone()
+        }
+    }
+}

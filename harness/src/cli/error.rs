@@ -1,0 +1,55 @@
+//! The error type of all commands.
+
+use results::Exit;
+use results::render::SerializeError;
+use workloads::syntax::FileErrors;
+
+/// An error that ends a command, with the message to print and the exit code.
+#[derive(Debug)]
+pub(crate) struct CliError {
+    pub(super) exit: Exit,
+    pub(super) message: String,
+}
+
+impl CliError {
+    pub(super) fn new(exit: Exit, message: impl Into<String>) -> Self {
+        Self {
+            exit,
+            message: message.into(),
+        }
+    }
+
+    /// Appends a line to the message.
+    pub(super) fn with_hint(self, line: &str) -> Self {
+        Self::new(self.exit, format!("{}\n{line}", self.message))
+    }
+
+    pub(super) fn usage(message: impl Into<String>) -> Self {
+        Self::new(Exit::Usage, message)
+    }
+
+    /// Creates the error for a workload, suite, scenario or campaign file that failed validation.
+    pub(super) fn invalid_file(kind: &str, name: &str, errors: &FileErrors) -> Self {
+        let message = format!("invalid {kind} file {name}:\n\n{errors}");
+        Self::new(Exit::Config, message)
+    }
+}
+
+impl From<SerializeError> for CliError {
+    fn from(error: SerializeError) -> Self {
+        Self::new(Exit::Internal, error.to_string())
+    }
+}
+
+/// Treats a JSON serialization failure as an internal error.
+impl From<serde_json::Error> for CliError {
+    fn from(error: serde_json::Error) -> Self {
+        Self::new(Exit::Internal, error.to_string())
+    }
+}
+
+impl From<std::io::Error> for CliError {
+    fn from(error: std::io::Error) -> Self {
+        Self::new(Exit::Io, error.to_string())
+    }
+}

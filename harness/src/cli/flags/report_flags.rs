@@ -1,0 +1,222 @@
+//! The flags that export reports (JUnit, Gradescope, GitHub and others), shared by all commands
+//! that produce a result.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use results::Exit;
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::render::{self, LinkBase, TestReport};
+use results::run_dir::REPORT_FILE;
+use serde::Serialize;
+use serde_json::json;
+
+use crate::cli::CliError;
+use crate::cli::args::Format;
+use crate::cli::output::{Output, write_file};
+use crate::run::report::{render_html, save_grade, save_html};
+
+/// GitHub's size limit for a step summary. A larger summary is rejected entirely.
+const MAX_SUMMARY_BYTES: u64 = 1 << 20;
+
+/// Report export options. With `test --test-count`, the reports describe the last run.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ReportFlags {
+    /// Write a copy of the HTML report.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+
+    /// Write a JUnit XML report.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+
+    /// Write a Gradescope results.json. `grade` updates the file after each item.
+    #[arg(long, value_name = "FILE")]
+    gradescope: Option<PathBuf>,
+
+    /// Write a Common Test Report Format (CTRF) report.
+    #[arg(long, value_name = "FILE")]
+    ctrf: Option<PathBuf>,
+
+    /// Write a Test Anything Protocol (TAP) report.
+    #[arg(long, value_name = "FILE")]
+    tap: Option<PathBuf>,
+
+    /// Write the results table and the first failures as Markdown.
+    #[arg(long, value_name = "FILE")]
+    markdown: Option<PathBuf>,
+
+    /// Write the results table as CSV.
+    #[arg(long, value_name = "FILE")]
+    csv: Option<PathBuf>,
+
+    /// Append a JSON line to FILE whenever a run, item or submission finishes. The last line
+    /// contains the final result.
+    #[arg(long, value_name = "FILE")]
+    events: Option<PathBuf>,
+
+    /// Print GitHub Actions annotations and append to the step summary.
+    #[arg(long)]
+    github: bool,
+
+    /// Print the score for GitHub Classroom.
+    #[arg(long)]
+    classroom: bool,
+}
+
+fn append_to_file(file: &Path, text: &str) -> Result<(), CliError> {
+    let opened = File::options().create(true).append(true).open(file);
+    let written = opened.and_then(|mut opened| opened.write_all(text.as_bytes()));
+    written
+        .map_err(|error| CliError::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
+}
+
+impl ReportFlags {
+    /// Returns whether any flag requests a report file that can hold only one result.
+    pub(crate) fn has_report_files(&self) -> bool {
+        [
+            &self.html,
+            &self.junit,
+            &self.gradescope,
+            &self.ctrf,
+            &self.tap,
+            &self.markdown,
+            &self.csv,
+        ]
+        .iter()
+        .any(|file| file.is_some())
+    }
+
+    /// Appends a JSON line to the `--events` file, if one was requested. `payload` must serialize
+    /// to an object, which gets `kind` as its `event` field.
+    pub(crate) fn log_event(&self, kind: &str, payload: &impl Serialize) -> Result<(), CliError> {
+        let Some(file) = &self.events else {
+            return Ok(());
+        };
+        let mut line = serde_json::to_value(payload)?;
+        line["event"] = kind.into();
+        append_to_file(file, &format!("{line}\n"))
+    }
+
+    /// Writes a partial grade to the Gradescope file, so that the points survive if the grader is
+    /// killed.
+    pub(crate) fn write_partial_grade(
+        &self,
+        grade: &results::GradeDocument,
+    ) -> Result<(), CliError> {
+        let file = self.gradescope.as_ref();
+        file.map_or(Ok(()), |file| {
+            write_file(file, TestReport::from_grade(grade).to_gradescope())
+        })
+    }
+
+    /// Prints the result as a table or as JSON, then writes the HTML report and all requested
+    /// reports.
+    pub(crate) fn print_and_publish(
+        &self,
+        outcome: &CommandOutcome,
+        table: &str,
+        format: Format,
+        output: &Output,
+    ) -> Result<(), CliError> {
+        match format {
+            Format::Json => output.print(&outcome.to_json()?)?,
+            Format::Human => output.print(table)?,
+        }
+        self.publish(outcome, format, output)
+    }
+
+    /// Writes the HTML report and all requested reports. A failure to save the default HTML report
+    /// is only logged.
+    pub(crate) fn publish(
+        &self,
+        outcome: &CommandOutcome,
+        format: Format,
+        output: &Output,
+    ) -> Result<(), CliError> {
+        let saved = match &outcome.document {
+            ResultDocument::Grade(grade) => save_grade(&outcome.dir, grade),
+            _ => save_html(outcome),
+        };
+        match (saved, format) {
+            (Ok(()), Format::Json) => {}
+            (Ok(()), Format::Human) => {
+                output.info(&format!(
+                    "Report:   {}",
+                    outcome.dir.join(REPORT_FILE).display()
+                ));
+            }
+            (Err(error), _) => output.info(&format!("Cannot write the HTML report: {error}")),
+        }
+        self.write_reports(outcome, format, output)
+    }
+
+    /// Writes all requested reports. If one report file fails, the others are still written before
+    /// the error is returned.
+    pub(crate) fn write_reports(
+        &self,
+        outcome: &CommandOutcome,
+        format: Format,
+        output: &Output,
+    ) -> Result<(), CliError> {
+        type Render<'a> = &'a dyn Fn(&Path) -> Result<Vec<u8>, CliError>;
+        let report = TestReport::from_outcome(outcome);
+        let junit = || match &outcome.document {
+            ResultDocument::Run(run) => render::run_to_junit(run),
+            ResultDocument::Grade(grade) => render::grade_to_junit(grade),
+            _ => render::report_to_junit(&report),
+        };
+        let files: [(_, Render<'_>); 7] = [
+            (&self.junit, &|_| Ok(junit()?.into())),
+            (&self.gradescope, &|_| Ok(report.to_gradescope().into())),
+            (&self.ctrf, &|_| {
+                Ok(report
+                    .to_ctrf(crate::cli::now().timestamp().as_millisecond())
+                    .into())
+            }),
+            (&self.tap, &|_| Ok(report.to_tap().into())),
+            (&self.markdown, &|_| {
+                Ok(report.to_markdown(usize::MAX).into())
+            }),
+            (&self.csv, &|_| Ok(report.to_csv())),
+            (&self.html, &|file| {
+                Ok(render_html(outcome, &relative_links(file, &outcome.dir))?.into())
+            }),
+        ];
+        let written = files.map(|(file, render)| {
+            file.as_ref()
+                .map_or(Ok(()), |file| write_file(file, render(file)?))
+        });
+        report
+            .cases
+            .iter()
+            .try_for_each(|case| self.log_event("case", case))?;
+        self.log_event(
+            "end",
+            &json!({"name": report.name, "verdict": report.verdict, "summary": report.summary}),
+        )?;
+        if self.github {
+            output.print_ci_commands(&report.to_annotations(), format)?;
+            if let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
+                let remaining_bytes =
+                    MAX_SUMMARY_BYTES.saturating_sub(file.metadata().map_or(0, |file| file.len()));
+                append_to_file(&file, &report.to_markdown(remaining_bytes as usize))?;
+            }
+        }
+        if self.classroom {
+            output.print_ci_commands(&report.to_classroom(), format)?;
+        }
+        written.into_iter().collect()
+    }
+}
+
+/// Returns the relative path from the HTML file `page` to the result directory `dir`.
+fn relative_links(page: &Path, dir: &Path) -> LinkBase {
+    let [from, to] = [page.parent().unwrap_or(page), dir]
+        .map(|path| Path::new(".").join(path).canonicalize().unwrap_or_default());
+    let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
+    let up = from.iter().skip(shared).map(|_| "..".as_ref());
+    LinkBase(up.chain(to.iter().skip(shared)).collect())
+}

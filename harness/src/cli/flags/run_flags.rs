@@ -1,0 +1,229 @@
+//! The flags that configure a run. They correspond to the keys of a run item in a suite file.
+
+use clap::Args;
+use workloads::RunOptions;
+use workloads::options::{Concurrency, ConsistencyModels, Fault, LatencyDist, Topology};
+
+use super::strictness::Strictness;
+
+/// Command-line overrides for the fields of [`RunOptions`]. Omitted flags keep their defaults.
+#[derive(Debug, Args)]
+pub(crate) struct RunFlags {
+    /// Workload name or file [default: lin-kv]
+    ///
+    /// See `splitbrain list workloads`.
+    #[arg(short, long, value_name = "NAME")]
+    workload: Option<String>,
+
+    /// Number of nodes [default: 5]
+    #[arg(long, value_name = "N")]
+    node_count: Option<usize>,
+
+    /// Comma-separated node names, for compatibility with Jepsen. Only the number of names matters.
+    /// The nodes are always named n0, n1, and so on.
+    #[arg(
+        short,
+        long,
+        visible_alias = "node",
+        value_name = "NAMES",
+        value_delimiter = ','
+    )]
+    nodes: Vec<String>,
+
+    /// Number of clients, such as 10, or 2n for two per node [default: 1n]
+    #[arg(long, value_name = "N")]
+    concurrency: Option<Concurrency>,
+
+    /// Total operations per second [default: 5]
+    #[arg(long, value_name = "R", allow_negative_numbers = true)]
+    rate: Option<f64>,
+
+    /// Test duration in seconds [default: 60]
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    time_limit: Option<f64>,
+
+    /// Mean latency between nodes, in milliseconds [default: a random delay of up to 10 ms]
+    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
+    latency: Option<f64>,
+
+    /// Latency distribution: constant, uniform or exponential [default: constant]
+    #[arg(long, value_name = "DIST")]
+    latency_dist: Option<LatencyDist>,
+
+    /// Faults to inject, such as partition,kill.
+    ///
+    /// See `splitbrain list faults` [default: none]
+    #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
+    nemesis: Option<FaultList>,
+
+    /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    nemesis_interval: Option<f64>,
+
+    /// Topology for the broadcast workload: grid, line, total, tree, tree2, tree3 or tree4
+    /// [default: grid]
+    #[arg(long, value_name = "SHAPE")]
+    topology: Option<Topology>,
+
+    /// Number of keys in use at a time, for workloads that have keys.
+    #[arg(long, value_name = "N")]
+    key_count: Option<usize>,
+
+    /// Number of writes to a key before it is retired, for log and transaction workloads
+    /// [default: 16]
+    #[arg(long, value_name = "N")]
+    max_writes_per_key: Option<u32>,
+
+    /// Maximum number of micro-operations per transaction [default: 4]
+    #[arg(long, value_name = "N")]
+    max_txn_length: Option<u32>,
+
+    /// Comma-separated isolation levels that transactions must satisfy, such as read-committed or
+    /// serializable (see `splitbrain list models`) [default: strict-serializable]
+    #[arg(long, value_name = "MODELS")]
+    consistency_models: Option<ConsistencyModels>,
+
+    /// Probability that a message between nodes is lost [default: 0]
+    #[arg(long, value_name = "P", allow_negative_numbers = true)]
+    loss: Option<f64>,
+
+    /// Probability that a message between nodes is duplicated [default: 0]
+    #[arg(long, value_name = "P", allow_negative_numbers = true)]
+    duplicate: Option<f64>,
+
+    /// Probability that a request to a service such as lin-kv is rejected, lost or left with an
+    /// unknown outcome [default: 0]
+    #[arg(long, value_name = "P", allow_negative_numbers = true)]
+    service_failure: Option<f64>,
+
+    /// Client request timeout in milliseconds [default: 5000]
+    #[arg(long, value_name = "MS")]
+    timeout: Option<u64>,
+
+    /// Timeout for a node's response to init, in milliseconds [default: 10000]
+    #[arg(long, value_name = "MS")]
+    init_timeout: Option<u64>,
+
+    /// Fail if nodes exchange more than X messages per operation.
+    #[arg(long, value_name = "X", allow_negative_numbers = true)]
+    max_msgs_per_op: Option<f64>,
+
+    /// Fail if the median latency exceeds MS milliseconds.
+    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
+    max_latency_median: Option<f64>,
+
+    /// Fail if the maximum latency exceeds MS milliseconds.
+    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
+    max_latency_max: Option<f64>,
+
+    /// Randomize thread scheduling to expose races (virtual time only). Threads yield on one in
+    /// every N system calls (N defaults to 8). Each seed produces a different schedule.
+    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "8")]
+    explore: Option<u32>,
+
+    /// Stop the run at the first definite violation.
+    #[arg(long)]
+    stop_on_violation: bool,
+
+    #[command(flatten)]
+    _jepsen: JepsenFlags,
+
+    #[command(flatten)]
+    strictness: Strictness,
+}
+
+/// Jepsen flags that are accepted for compatibility and ignored, as in Maelstrom.
+#[derive(Debug, Args)]
+struct JepsenFlags {
+    #[arg(long, hide = true, aliases = ["password", "ssh-private-key"])]
+    username: Option<String>,
+    #[arg(long, hide = true, aliases = ["strict-host-key-checking", "leave-db-running", "logging-json"])]
+    no_ssh: bool,
+}
+
+/// The value of `--nemesis`: a comma-separated list of faults.
+#[derive(Debug, Clone)]
+struct FaultList(Vec<Fault>);
+
+/// Parses a comma-separated list of faults, ignoring whitespace and empty entries.
+fn parse_faults(text: &str) -> Result<FaultList, String> {
+    let words = text
+        .split(',')
+        .map(str::trim)
+        .filter(|word| !word.is_empty());
+    words
+        .map(str::parse)
+        .collect::<Result<_, _>>()
+        .map(FaultList)
+}
+
+impl RunFlags {
+    /// Returns the workload name or file, if `-w` was given.
+    pub(crate) fn workload(&self) -> Option<&str> {
+        self.workload.as_deref()
+    }
+
+    /// Builds the run options. Omitted flags take their values from `default`.
+    pub(crate) fn to_options(&self, default: Option<&RunOptions>) -> RunOptions {
+        let default = default.cloned().unwrap_or_default();
+        let name_count = Some(self.nodes.len()).filter(|count| *count > 0);
+        let mut options = RunOptions {
+            workload: default.workload,
+            workload_text: default.workload_text,
+            node_count: self.node_count.or(name_count).unwrap_or(default.node_count),
+            concurrency: self.concurrency.unwrap_or(default.concurrency),
+            rate: self.rate.unwrap_or(default.rate),
+            time_limit: self.time_limit.unwrap_or(default.time_limit),
+            latency: self.latency.or(default.latency),
+            latency_dist: self.latency_dist.unwrap_or(default.latency_dist),
+            nemesis: self
+                .nemesis
+                .as_ref()
+                .map_or(default.nemesis, |f| f.0.clone()),
+            nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
+            topology: self.topology.unwrap_or(default.topology),
+            key_count: self.key_count.or(default.key_count),
+            max_writes_per_key: self
+                .max_writes_per_key
+                .unwrap_or(default.max_writes_per_key),
+            max_txn_length: self.max_txn_length.unwrap_or(default.max_txn_length),
+            consistency_models: self
+                .consistency_models
+                .clone()
+                .or(default.consistency_models),
+            loss: self.loss.unwrap_or(default.loss),
+            duplicate: self.duplicate.unwrap_or(default.duplicate),
+            services: default.services,
+            service_failure: self.service_failure.unwrap_or(default.service_failure),
+            timeout: self.timeout.unwrap_or(default.timeout),
+            init_timeout: self.init_timeout.unwrap_or(default.init_timeout),
+            max_msgs_per_op: self.max_msgs_per_op.or(default.max_msgs_per_op),
+            max_latency_median: self.max_latency_median.or(default.max_latency_median),
+            max_latency_max: self.max_latency_max.or(default.max_latency_max),
+            explore: self.explore.or(default.explore),
+            stop_on_violation: self.stop_on_violation || default.stop_on_violation,
+            ..default
+        };
+        self.strictness.apply(&mut options);
+        options
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parses_comma_separated_faults() {
+        let list = parse_faults(" partition , kill,loss")
+            .expect("the fault list is valid")
+            .0;
+        assert_eq!(list, [Fault::Partition, Fault::Kill, Fault::Loss]);
+        assert_eq!(parse_faults("").expect("an empty list is valid").0, []);
+        assert!(
+            parse_faults("partition,kil")
+                .expect_err("`kil` is not a fault")
+                .contains("did you mean kill")
+        );
+    }
+}

@@ -1,0 +1,100 @@
+//! The flags that make checks stricter or more lenient, shared by `test`, `grade` and `campaign`.
+
+use clap::Args;
+use serde::{Deserialize, Serialize};
+use workloads::options::{Availability, unknown_name_message};
+use workloads::{RunOptions, resolve_workload};
+
+use crate::cli::CliError;
+use crate::supervisor::shell_quote;
+
+/// Overrides for the options of a workload, a suite or a campaign.
+#[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
+pub(crate) struct Strictness {
+    /// Warn instead of failing on problems that Maelstrom tolerates. Lines on stdout that are not
+    /// messages are ignored.
+    #[arg(long, conflicts_with = "strict")]
+    lenient: bool,
+
+    /// Treat every problem as a failure, even if the suite, campaign or workload file is lenient.
+    #[arg(long)]
+    strict: bool,
+
+    /// Fraction of operations that must succeed, even during faults: a number from 0 to 1, or
+    /// `total`. Overrides the workload's availability rule.
+    #[arg(long, value_name = "FRACTION")]
+    availability: Option<Availability>,
+
+    /// Maximum time to wait for the nodes to converge after the last fault, in seconds
+    /// [default: 10]
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    recovery: Option<f64>,
+
+    /// Comma-separated checks to skip: progress, availability, side-channel, or any of the
+    /// workload's own checks.
+    #[arg(long, value_name = "CHECKS", value_delimiter = ',')]
+    without: Vec<String>,
+}
+
+impl Strictness {
+    /// Overrides the options of one run. Unknown checks are rejected when the run starts.
+    pub(crate) fn apply(&self, options: &mut RunOptions) {
+        options.lenient = (options.lenient || self.lenient) && !self.strict;
+        options.availability = self.availability.or(options.availability);
+        options.recovery = self.recovery.unwrap_or(options.recovery);
+        options.without.extend(self.without.iter().cloned());
+    }
+
+    /// Overrides the options of runs that may have different workloads. Each run skips only those
+    /// `--without` checks that its workload defines.
+    ///
+    /// # Errors
+    ///
+    /// Returns a usage error if no run has a check named in `--without`, or if a value is out of
+    /// range.
+    pub(crate) fn apply_all<'a>(
+        &self,
+        runs: impl IntoIterator<Item = &'a mut RunOptions>,
+    ) -> Result<(), CliError> {
+        let mut known = std::collections::BTreeSet::new();
+        for options in runs {
+            let workload = resolve_workload(options).map_err(CliError::usage)?;
+            self.apply(options);
+            let checks = workload.optional_checks();
+            options
+                .without
+                .retain(|name| checks.clone().any(|own| own == name));
+            known.extend(checks);
+            options
+                .validate()
+                .map_err(|error| CliError::usage(error.to_string()))?;
+        }
+        match self
+            .without
+            .iter()
+            .find(|name| !known.contains(name.as_str()))
+        {
+            Some(name) => Err(CliError::usage(unknown_name_message(
+                "check",
+                name,
+                known.into_iter(),
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the flags as they are typed in a shell, each with a leading space.
+    pub(crate) fn to_flags(&self) -> String {
+        let without = (!self.without.is_empty()).then(|| shell_quote(&self.without.join(",")));
+        let flags = [
+            self.lenient.then(|| " --lenient".to_owned()),
+            self.strict.then(|| " --strict".to_owned()),
+            self.availability
+                .map(|fraction| format!(" --availability {}", fraction.0)),
+            self.recovery
+                .map(|seconds| format!(" --recovery {seconds}")),
+            without.map(|checks| format!(" --without {checks}")),
+        ];
+        flags.into_iter().flatten().collect()
+    }
+}

@@ -1,0 +1,230 @@
+//! The layout of `-h`, `--help` and the man page.
+//!
+//! The argument structs declare the flags and their descriptions. This module adds the examples
+//! and headings from [`pages`]. It does so only when help is requested, to keep startup fast.
+
+mod pages;
+
+use clap::builder::PossibleValue;
+use clap::error::ErrorKind;
+use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
+
+use crate::cli::args::Cli;
+use pages::{HelpPage, PAGES};
+
+const GLOBAL_HEADING: &str = "Global options";
+
+/// The level of detail of the help output.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Layout {
+    /// `-h`: the essential flags, on one screen of 80 by 24 characters.
+    Brief,
+    /// `--help`: all flags, in two columns.
+    Full,
+    /// The man page, which also describes each possible value.
+    Manual,
+}
+
+/// Parses the arguments of this process. Exits after printing help, the version or a usage error.
+pub(crate) fn get_matches() -> ArgMatches {
+    Cli::command().try_get_matches().unwrap_or_else(|error| {
+        let mut flags = std::env::args_os().take_while(|arg| arg != "--");
+        let layout = match error.kind() {
+            ErrorKind::DisplayHelp if !flags.any(|arg| arg == "-h") => Layout::Full,
+            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+                Layout::Brief
+            }
+            _ => error.exit(),
+        };
+        let help = build_command(layout).try_get_matches().err();
+        help.unwrap_or(error).exit()
+    })
+}
+
+/// Returns the examples for a subcommand, as (description, command line) pairs.
+pub(crate) fn examples(command: &str) -> &'static [(&'static str, &'static str)] {
+    find_page(command).map_or(&[], |page| page.examples)
+}
+
+fn find_page(command: &str) -> Option<&'static HelpPage> {
+    PAGES.iter().find(|page| page.command == command)
+}
+
+/// Builds the clap command with its help formatted for `layout`.
+pub(crate) fn build_command(layout: Layout) -> Command {
+    // The automatic help and version flags cannot be given a heading.
+    let flag = |name: &'static str, short, action, help: &'static str| {
+        let flag = Arg::new(name).short(short).long(name).global(true);
+        flag.action(action).help(help)
+    };
+    let help = "Print help (-h for a summary, --help for all options)";
+    let root = Cli::command()
+        .disable_help_flag(true)
+        .disable_version_flag(true)
+        .disable_help_subcommand(layout == Layout::Brief)
+        .arg(flag("help", 'h', ArgAction::Help, help))
+        .arg(flag("version", 'V', ArgAction::Version, "Print version"))
+        .mut_subcommands(|command| apply_layout(command, layout));
+    apply_layout(root, layout)
+}
+
+fn apply_layout(command: Command, layout: Layout) -> Command {
+    let Some(page) = find_page(command.get_name()) else {
+        return command;
+    };
+    let command = group_flags(command, page);
+    if layout == Layout::Manual {
+        return command;
+    }
+    let template = help_template(&command, page, layout);
+    let command = command.help_template(template);
+    let command = command.mut_args(|arg| compact_help(arg, layout));
+    match layout {
+        Layout::Brief => hide_nonessential(command, page),
+        _ => command,
+    }
+}
+
+fn help_template(command: &Command, page: &HelpPage, layout: Layout) -> String {
+    let examples = page.examples.iter().map(|(purpose, line)| match layout {
+        Layout::Brief => format!("  {line}\n"),
+        _ => format!("  # {purpose}\n  {line}\n"),
+    });
+    let examples: String = examples.collect();
+    let style = command.get_styles().get_header();
+    let head = format!("{{about}}\n\n{style}Examples:{style:#}\n{examples}");
+    // In the brief layout, a command without arguments has nothing to list.
+    match layout == Layout::Brief && command.get_arguments().next().is_none() {
+        true => head + "\n{usage-heading} {usage}{after-help}",
+        false => head + "\n{usage-heading} {usage}\n\n{all-args}{after-help}",
+    }
+}
+
+/// Sorts the flags and assigns their headings: essential, ungrouped, grouped, and global.
+fn group_flags(mut command: Command, page: &HelpPage) -> Command {
+    let essential = page.essential.split(' ').map(|flag| (0, None, flag));
+    let grouped = page.groups.iter().flat_map(|group| {
+        let flags = group.flags.split(' ');
+        flags.map(|flag| (2, Some(group.heading), flag))
+    });
+    let listed: Vec<_> = essential.chain(grouped).collect();
+    let sort_key = |arg: &Arg| match listed.iter().position(|l| arg.get_long() == Some(l.2)) {
+        Some(index) => (listed[index].0, index, listed[index].1),
+        None if arg.is_global_set() => (3, 0, Some(GLOBAL_HEADING)),
+        None => (1, 0, None),
+    };
+    let flags = command.get_arguments().filter(|arg| !arg.is_positional());
+    let mut flags: Vec<_> = flags
+        .map(|arg| (sort_key(arg), arg.get_id().clone()))
+        .collect();
+    flags.sort_by_key(|(place, _)| *place);
+    // `mut_arg` moves the flag to the end, and clap prints headings in order of first use.
+    for (order, ((_, _, heading), id)) in flags.into_iter().enumerate() {
+        command = command.mut_arg(id, |arg| arg.help_heading(heading).display_order(order));
+    }
+    command
+}
+
+/// Merges an argument's long help and possible values into its short help. If any argument had
+/// long help, clap would spread every flag over three or more lines.
+fn compact_help(arg: Arg, layout: Layout) -> Arg {
+    let long = arg.get_long_help().filter(|_| layout == Layout::Full);
+    let text = long.or(arg.get_help()).map(ToString::to_string);
+    let text = text.unwrap_or_default().replace("]\n\n", "]. ");
+    let mut text = text.replace("\n\n", " ").trim_end_matches('.').to_owned();
+    let values = arg.get_possible_values();
+    if arg.get_action().takes_values() && !arg.is_hide_possible_values_set() && !values.is_empty() {
+        let names: Vec<&str> = values.iter().map(PossibleValue::get_name).collect();
+        let width = names.iter().map(|name| name.len()).max().unwrap_or(0);
+        let row = |value: &PossibleValue| {
+            Some(format!(
+                "\n  {:width$}  {}",
+                value.get_name(),
+                value.get_help()?
+            ))
+        };
+        text += &match values.iter().map(row).collect::<Option<String>>() {
+            Some(rows) if arg.is_positional() && layout == Layout::Full => format!(":{rows}"),
+            _ => format!(" [values: {}]", names.join(", ")),
+        };
+    }
+    let takes_values = arg.get_action().takes_values();
+    arg.help(text)
+        .long_help(None)
+        .hide_possible_values(takes_values)
+}
+
+/// Hides all but the essential flags and subcommands, and points to `--help` for the rest.
+fn hide_nonessential(command: Command, page: &HelpPage) -> Command {
+    let is_essential = |name: &str| page.essential.split(' ').any(|other| other == name);
+    let visible = command.get_subcommands().filter(|sub| !sub.is_hide_set());
+    let others: Vec<&str> = visible.map(Command::get_name).collect();
+    let others: Vec<&str> = others.into_iter().filter(|n| !is_essential(n)).collect();
+    let footer = match others.is_empty() {
+        true => format!("Run `splitbrain {} --help` for all options.", page.command),
+        false => format!(
+            "More commands: {}. Run `splitbrain --help` for details.",
+            others.join(", ")
+        ),
+    };
+    command
+        .after_help(footer)
+        .mut_args(|arg| match arg.get_long().is_none_or(is_essential) {
+            true => arg,
+            false => arg.hide(true),
+        })
+        .mut_subcommands(|sub| match is_essential(sub.get_name()) {
+            true => sub,
+            false => sub.hide(true),
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser;
+
+    #[test]
+    fn every_layout_is_a_valid_command() {
+        for layout in [Layout::Brief, Layout::Full, Layout::Manual] {
+            build_command(layout).debug_assert();
+        }
+    }
+
+    #[test]
+    fn every_command_has_examples_that_parse() {
+        let root = Cli::command();
+        let visible = root.get_subcommands().filter(|sub| !sub.is_hide_set());
+        for name in visible.chain([&root]).map(Command::get_name) {
+            assert!((2..=4).contains(&examples(name).len()), "{name}");
+            for (_, line) in examples(name) {
+                let words = line
+                    .split(' ')
+                    .take_while(|word| !["|", ">"].contains(word));
+                if let Err(error) = Cli::try_parse_from(words) {
+                    panic!("{line}: {error}");
+                }
+                assert!(line.split(' ').any(|word| word == name), "{line}");
+            }
+        }
+    }
+
+    #[test]
+    fn pages_name_only_existing_flags_and_commands() {
+        let root = Cli::command();
+        let has = |command: &Command, name: &str| {
+            let mut flags = command.get_arguments().filter_map(Arg::get_long);
+            flags.any(|flag| flag == name) || command.find_subcommand(name).is_some()
+        };
+        for page in PAGES {
+            let subcommand = root.find_subcommand(page.command).unwrap_or(&root);
+            assert_eq!(subcommand.get_name(), page.command);
+            for name in page.essential.split_whitespace() {
+                assert!(has(subcommand, name), "{}: {name}", page.command);
+            }
+            for name in page.groups.iter().flat_map(|group| group.flags.split(' ')) {
+                assert!(root.get_subcommands().any(|sub| has(sub, name)), "{name}");
+            }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Terminal output: color, table width and verbosity. The submodules print progress lines, help and
+//! man pages.
+
+pub(super) mod help;
+pub(super) mod manual;
+pub(super) mod progress;
+
+use std::io::{self, IsTerminal, Write};
+use std::path::Path;
+
+use results::Exit;
+use results::document::{CheckDocument, GradeDocument, VerdictDocument};
+use results::render::{self, Style, escape_workflow_commands};
+use results::run_dir::write_atomically;
+
+use super::CliError;
+use super::args::{Cli, Format};
+
+/// The output settings of a command, derived from its flags and the terminal.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Output {
+    /// Whether to use color on stdout.
+    pub(crate) color: bool,
+    /// The maximum table width, in columns.
+    pub(crate) width: usize,
+    /// Whether to draw a progress line.
+    pub(crate) progress: bool,
+    /// Whether to suppress progress and hints.
+    pub(crate) quiet: bool,
+    /// Whether to print full reports and log node problems as they happen.
+    pub(crate) verbose: bool,
+}
+
+/// The table width in columns when the terminal size is unknown.
+const DEFAULT_WIDTH: usize = 80;
+
+/// The maximum table width in columns. Wider tables are hard to read.
+const MAX_WIDTH: usize = 120;
+
+/// A row of a two-column table: a name and its description.
+pub(crate) type Row = (String, String);
+
+impl Output {
+    /// Derives the settings from the global flags, the terminal and the environment.
+    pub(crate) fn from_cli(cli: &Cli) -> Self {
+        let choice = anstream::AutoStream::choice(&io::stdout());
+        let ci = std::env::var_os("CI").is_some();
+        Self {
+            color: choice != anstream::ColorChoice::Never,
+            width: detect_width(),
+            progress: io::stderr().is_terminal() && !ci && !cli.quiet,
+            quiet: cli.quiet,
+            verbose: cli.verbose,
+        }
+    }
+
+    /// Prints a result to stdout. Escapes any text that a CI runner would interpret as a workflow
+    /// command.
+    pub(crate) fn print(&self, text: &str) -> Result<(), CliError> {
+        Self::write_stdout(&escape_workflow_commands(text))
+    }
+
+    /// Prints workflow commands for a CI runner, unescaped. With JSON output they go to stderr, so
+    /// that stdout remains valid JSON.
+    pub(crate) fn print_ci_commands(&self, text: &str, format: Format) -> Result<(), CliError> {
+        match format {
+            Format::Human => Self::write_stdout(text),
+            Format::Json => Ok(io::stderr().write_all(text.as_bytes())?),
+        }
+    }
+
+    /// Writes to stdout, ignoring a broken pipe (as with `| head`).
+    fn write_stdout(text: &str) -> Result<(), CliError> {
+        let mut stdout = anstream::stdout().lock();
+        match stdout
+            .write_all(text.as_bytes())
+            .and_then(|()| stdout.flush())
+        {
+            Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            other => other.map_err(CliError::from),
+        }
+    }
+
+    /// Renders the report for a run, in full if `--verbose` is set.
+    pub(crate) fn render_run_report(&self, verdict: &VerdictDocument) -> String {
+        match self.verbose {
+            true => render::full_run_report(verdict, self.style()),
+            false => render::run_report(verdict, self.style()),
+        }
+    }
+
+    /// Renders the report for a checked history. Includes every consistency level if `show_levels`
+    /// or `--verbose` is set.
+    pub(crate) fn render_history_report(&self, check: &CheckDocument, show_levels: bool) -> String {
+        render::history_report(check, self.style(), self.verbose || show_levels)
+    }
+
+    /// Renders the report for a graded suite. With `is_full`, shows every failed item in full.
+    pub(crate) fn render_grade_report(&self, grade: &GradeDocument, is_full: bool) -> String {
+        match is_full {
+            true => render::full_grade_report(grade, self.style()),
+            false => render::grade_report(grade, self.style()),
+        }
+    }
+
+    /// Renders a two-column table.
+    pub(crate) fn render_list(&self, header: [&str; 2], rows: &[Row]) -> String {
+        let rows: Vec<Vec<&str>> = rows
+            .iter()
+            .map(|(a, b)| vec![a.as_str(), b.as_str()])
+            .collect();
+        render::render_list(&header, &rows, self.style())
+    }
+
+    /// Wraps `text` to the output width.
+    pub(crate) fn wrap(&self, text: &str) -> String {
+        render::wrap_to_terminal(text, self.style())
+    }
+
+    /// Renders a table with any number of columns.
+    pub(crate) fn render_table(&self, header: &[&str], rows: &[Vec<String>]) -> String {
+        render::render_list(header, rows, self.style())
+    }
+
+    /// Returns the color and width settings for rendering.
+    pub(crate) fn style(&self) -> Style {
+        Style {
+            colour: self.color,
+            width: self.width,
+        }
+    }
+
+    /// Prints an informational line to stderr, unless `--quiet` is set.
+    pub(crate) fn info(&self, text: &str) {
+        if !self.quiet {
+            anstream::eprintln!("{}", escape_workflow_commands(text));
+        }
+    }
+}
+
+/// Returns the output width from `COLUMNS` or the terminal size, clamped to a readable range.
+fn detect_width() -> usize {
+    let columns = std::env::var("COLUMNS").ok().and_then(|c| c.parse().ok());
+    let measured = || terminal_size::terminal_size().map(|(columns, _)| usize::from(columns.0));
+    columns
+        .or_else(measured)
+        .unwrap_or(DEFAULT_WIDTH)
+        .clamp(40, MAX_WIDTH)
+}
+
+/// Formats a count with a regular noun: `1 run`, `2 runs`.
+pub(crate) fn pluralize(count: usize, noun: &str) -> String {
+    match count {
+        1 => format!("1 {noun}"),
+        _ => format!("{count} {noun}s"),
+    }
+}
+
+/// Writes a report file, atomically if possible. Falls back to a direct write for symlinks and
+/// special files, or if the atomic write fails.
+pub(crate) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), CliError> {
+    let is_special = file.symlink_metadata().is_ok_and(|found| !found.is_file());
+    if !is_special && write_atomically(file, text.as_ref()).is_ok() {
+        return Ok(());
+    }
+    std::fs::write(file, text)
+        .map_err(|e| CliError::new(Exit::CannotCreate, format!("{}: {e}", file.display())))
+}

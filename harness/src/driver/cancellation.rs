@@ -1,0 +1,187 @@
+//! Stops runs early, on an external request or when a resource limit is reached.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
+use workloads::RunOptions;
+
+use crate::engine::ComputeLimits;
+use crate::supervisor::StopReason;
+
+/// Wall-clock and CPU time limits for runs, from the command line.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RunLimits {
+    /// Maximum wall-clock time of a run, in seconds.
+    pub wall_limit_s: Option<u64>,
+    /// Maximum CPU time of a node, in seconds.
+    pub cpu_limit_s: Option<u64>,
+    /// Whether an earlier run of this grading found the program in an infinite loop.
+    pub has_looped: bool,
+}
+
+/// Base of the default wall-clock limit. Twice the duration of the run is added to it.
+const BASE_WALL_LIMIT_S: f64 = 300.0;
+/// Base of the default CPU time limit. Twice the duration of the run is added to it.
+const BASE_CPU_LIMIT_S: f64 = 60.0;
+
+/// Lower bound for the default limits in `compute_limits`, for runs with a short timeout.
+const MIN_COMPUTE_LIMIT: Duration = Duration::from_secs(2);
+/// CPU time limit per request once the program is known to have an infinite loop.
+const COMPUTE_LIMIT_AFTER_LOOP: Duration = Duration::from_millis(300);
+
+/// Time that nodes get to exit after their stdin is closed at the end of a run.
+pub(crate) const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(1);
+
+impl RunLimits {
+    /// Returns the wall-clock limit for a run that lasts `length_s` seconds.
+    fn wall_limit(self, length_s: f64) -> Duration {
+        let default = || Duration::from_secs_f64(BASE_WALL_LIMIT_S + 2.0 * length_s);
+        self.wall_limit_s.map_or_else(default, Duration::from_secs)
+    }
+
+    /// Returns the CPU time limit per node for a run that lasts `length_s` seconds.
+    #[must_use]
+    pub fn cpu_limit(self, length_s: f64) -> Duration {
+        let default = || Duration::from_secs_f64(BASE_CPU_LIMIT_S + 2.0 * length_s);
+        self.cpu_limit_s.map_or_else(default, Duration::from_secs)
+    }
+
+    /// Returns the CPU time that a node may spend computing without responding.
+    ///
+    /// By default this is the request's timeout, as in real time. If `--cpu-limit` is given, it is
+    /// half of that limit, because the node's startup also uses CPU time.
+    #[must_use]
+    pub fn compute_limits(self, options: &RunOptions) -> ComputeLimits {
+        let limit = |timeout_ms| match self.cpu_limit_s {
+            Some(limit_s) => Duration::from_secs(limit_s) / 2,
+            None => Duration::from_millis(timeout_ms).max(MIN_COMPUTE_LIMIT),
+        };
+        ComputeLimits {
+            init: limit(options.init_timeout),
+            request: match self.has_looped && self.cpu_limit_s.is_none() {
+                true => COMPUTE_LIMIT_AFTER_LOOP,
+                false => limit(options.timeout),
+            },
+        }
+    }
+}
+
+/// Signals when a run must stop early, because of an external request or its wall-clock deadline.
+#[derive(Debug)]
+pub struct Cancellation {
+    requests: mpsc::Receiver<Arc<str>>,
+    /// The limits that apply to each run.
+    pub limits: RunLimits,
+    /// Deadline of the current run, and its time limit.
+    deadline: Option<(Instant, Duration)>,
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the wall-clock limit applies even if the nodes use virtual time"
+)]
+impl Cancellation {
+    /// Creates an instance that receives stop requests from `requests`. No deadline is set until
+    /// `start_run` is called.
+    #[must_use]
+    pub fn new(requests: mpsc::Receiver<Arc<str>>, limits: RunLimits) -> Self {
+        Self {
+            requests,
+            limits,
+            deadline: None,
+        }
+    }
+
+    /// Sets the wall-clock deadline for a run that starts now and lasts `length_s` seconds.
+    pub fn start_run(&mut self, length_s: f64) {
+        let limit = self.limits.wall_limit(length_s);
+        self.deadline = Some((Instant::now() + limit, limit));
+    }
+
+    /// Waits until the run must stop, and returns the reason. Never completes if there is no
+    /// deadline and no request arrives.
+    pub async fn cancelled(&mut self) -> StopReason {
+        let deadline = self.deadline;
+        let timeout = async {
+            match deadline {
+                Some((at, _)) if Instant::now() >= at => {}
+                Some((at, _)) => sleep_until(at).await,
+                None => std::future::pending().await,
+            }
+        };
+        let request = async {
+            match self.requests.recv().await {
+                Some(reason) => reason,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            biased;
+            reason = request => StopReason::Interrupt(reason),
+            () = timeout => {
+                let limit = self.deadline.take().map_or(0, |(_, limit)| limit.as_secs());
+                StopReason::Limit(format!("it had had its time of {limit} s (--wall-limit)"))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn stops_on_request_or_deadline() {
+        let (sender, requests) = mpsc::channel(1);
+        let limits = RunLimits {
+            wall_limit_s: Some(0),
+            ..RunLimits::default()
+        };
+        let mut stops = Cancellation::new(requests, limits);
+        stops.start_run(60.0);
+        sender
+            .send(Arc::from("Ctrl-C"))
+            .await
+            .expect("an open channel");
+        assert_eq!(
+            stops.cancelled().await,
+            StopReason::Interrupt(Arc::from("Ctrl-C"))
+        );
+        drop(sender);
+        let cause = stops.cancelled().await;
+        assert_eq!(
+            cause.to_string(),
+            "it exceeded the time limit of 0 s (--wall-limit)"
+        );
+        assert!(!cause.is_interrupt());
+    }
+
+    #[test]
+    fn limits_scale_with_duration_unless_overridden() {
+        let limits = RunLimits::default();
+        assert_eq!(limits.wall_limit(60.0), Duration::from_secs(420));
+        assert_eq!(limits.cpu_limit(60.0), Duration::from_secs(180));
+        let options = RunOptions::default();
+        assert_eq!(
+            limits.compute_limits(&options).init,
+            Duration::from_secs(10)
+        );
+        assert_eq!(
+            limits.compute_limits(&options).request,
+            Duration::from_secs(5)
+        );
+        let given = RunLimits {
+            wall_limit_s: Some(5),
+            cpu_limit_s: Some(3),
+            has_looped: false,
+        };
+        assert_eq!(given.wall_limit(60.0), Duration::from_secs(5));
+        assert_eq!(given.cpu_limit(60.0), Duration::from_secs(3));
+        assert_eq!(
+            given.compute_limits(&options).request,
+            Duration::from_millis(1500)
+        );
+    }
+}

@@ -1,0 +1,114 @@
+//! The logic that all drivers share: stepping the engine and executing its outputs.
+
+use workloads::Event;
+
+use crate::engine::{Engine, EngineOutcome, Input, Output, TimeNs};
+use crate::plan::ClockSkew;
+
+/// A backend that runs the nodes, either as processes or as in-process state machines.
+pub(super) trait NodeBackend {
+    /// The time by which the run's clock advances for each line written to a node.
+    const LINE_COST_NS: TimeNs;
+
+    /// Starts a node's process.
+    fn start(&mut self, node: usize);
+
+    /// Writes a line, including its newline, to a node. Returns false the first time that the
+    /// node's stdin backlog is found to be full.
+    fn send(&mut self, node: usize, line: &[u8], now_ns: TimeNs) -> bool;
+
+    /// Kills a node's process.
+    fn kill(&mut self, node: usize);
+
+    /// Pauses a node's process.
+    fn pause(&mut self, node: usize);
+
+    /// Resumes a paused node's process.
+    fn resume(&mut self, node: usize);
+
+    /// Applies a clock offset and drift to a node, starting at `now_ns`.
+    fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs);
+}
+
+/// A run in progress, which connects the engine to a node backend and an event sink.
+pub(super) struct Driver<'a, H> {
+    pub(super) backend: H,
+    /// The current time, measured from the start of the run.
+    pub(super) now_ns: TimeNs,
+    pub(super) is_done: bool,
+    core: Engine<'a>,
+    sink: &'a mut dyn FnMut(&Event),
+    out: Vec<Output>,
+}
+
+impl<'a, H: NodeBackend> Driver<'a, H> {
+    /// Starts a run. Every event is passed to `sink`.
+    pub(super) fn start(core: Engine<'a>, backend: H, sink: &'a mut dyn FnMut(&Event)) -> Self {
+        let mut driver = Self {
+            backend,
+            now_ns: 0,
+            is_done: false,
+            core,
+            sink,
+            out: Vec::new(),
+        };
+        driver.core.start(&mut driver.out);
+        driver.execute_outputs();
+        driver
+    }
+
+    /// Returns the time by which the engine needs the next [`Input::Tick`].
+    pub(super) fn next_deadline_ns(&self) -> Option<TimeNs> {
+        self.core.next_deadline_ns()
+    }
+
+    /// Returns whether a request is waiting for this node.
+    pub(super) fn has_pending_request(&self, node: usize) -> bool {
+        self.core.has_pending_request(node)
+    }
+
+    /// Returns whether a node's behaviour ended the run early, such as an endless loop or a storm.
+    pub(super) fn was_aborted(&self) -> bool {
+        self.core.was_aborted()
+    }
+
+    /// Passes an input to the engine and executes the resulting outputs.
+    pub(super) fn step(&mut self, input: Input<'_>) {
+        self.core.step(self.now_ns, input, &mut self.out);
+        self.execute_outputs();
+    }
+
+    /// Records a node's output after its last newline, to diagnose a missing newline on a timeout.
+    pub(super) fn record_unterminated(&mut self, node: usize, text: &[u8]) {
+        self.core.record_unterminated(node, text);
+    }
+
+    fn execute_outputs(&mut self) {
+        let mut not_reading = None;
+        for output in self.out.drain(..) {
+            match output {
+                Output::Event(event) => (self.sink)(&event),
+                Output::Start(node) => self.backend.start(node),
+                Output::Send(node, line) => {
+                    self.now_ns += H::LINE_COST_NS;
+                    if !self.backend.send(node, &line, self.now_ns) {
+                        not_reading = Some(node);
+                    }
+                }
+                Output::Kill(node) => self.backend.kill(node),
+                Output::Pause(node) => self.backend.pause(node),
+                Output::Resume(node) => self.backend.resume(node),
+                Output::Skew(node, change) => self.backend.skew(node, change, self.now_ns),
+                Output::Done => self.is_done = true,
+            }
+        }
+        if let Some(node) = not_reading {
+            self.step(Input::NotReading(node));
+        }
+    }
+
+    /// Checks the finished run, and returns the backend with the result.
+    pub(super) fn finish(self) -> (H, EngineOutcome) {
+        (self.backend, self.core.finish())
+    }
+}

@@ -1,0 +1,215 @@
+//! Runs reference nodes in this process under a simulated clock.
+//!
+//! Time jumps from event to event. Each line costs a node one microsecond, so that events are
+//! ordered in time and an endless exchange of messages cannot stall the clock.
+
+mod node_clock;
+
+use std::collections::{BTreeSet, VecDeque};
+
+use bytes::Bytes;
+use nodes::{Instance, InstanceConfig, Outputs};
+use workloads::{Event, Workload};
+
+use super::executor::{Driver, NodeBackend};
+use crate::engine::{
+    Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
+};
+use crate::plan::{ClockSkew, Plan};
+use node_clock::NodeClock;
+
+/// Runs a plan with the reference node `node` and checks the result. `bug` names a bug to inject
+/// into the node. Every event is passed to `sink`.
+///
+/// # Errors
+///
+/// Fails if the node or the bug is unknown.
+pub fn run(
+    plan: &Plan,
+    workload: &'static Workload,
+    node: &str,
+    bug: Option<&str>,
+    sink: &mut dyn FnMut(&Event),
+) -> Result<EngineOutcome, nodes::BuildNodeError> {
+    // Validate the node and bug names before the run starts.
+    nodes::build(node, bug, InstanceConfig::default())?;
+    let limits = HostLimits {
+        max_concurrent_starts: usize::MAX,
+        language: None,
+        max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
+    };
+    let hosts = (0..plan.node_ids.len()).map(|index| Host::new(plan, index));
+    let simulation = Simulation {
+        hosts: hosts.collect(),
+        node,
+        bug,
+        inputs: VecDeque::new(),
+        deadlines: BTreeSet::new(),
+    };
+    let core = Engine::new(plan, workload, limits);
+    let mut driver = Driver::start(core, simulation, sink);
+    while !driver.is_done {
+        let pending = driver.backend.inputs.pop_front();
+        let input = match &pending {
+            Some(QueuedInput::Started(node)) => Input::Started(*node),
+            Some(QueuedInput::Line(node, line)) => Input::Line(*node, line),
+            None if driver.advance_to_next_deadline() => Input::Tick,
+            None => Input::Idle,
+        };
+        driver.step(input);
+    }
+    Ok(driver.finish().1)
+}
+
+/// A simulated machine. Its storage and clock survive restarts of its node.
+struct Host {
+    instance: Option<Instance>,
+    clock: NodeClock,
+    storage: Vec<u8>,
+    paused: bool,
+    seed: u64,
+    starts: u64,
+    /// Its entry in [`Simulation::deadlines`].
+    due_ns: Option<TimeNs>,
+}
+
+impl Host {
+    fn new(plan: &Plan, index: usize) -> Self {
+        let seed = plan.seed.stream(&format!("node/{index}")).next_u64();
+        Self {
+            instance: None,
+            clock: NodeClock::default(),
+            storage: Vec::new(),
+            paused: false,
+            seed,
+            starts: 0,
+            due_ns: None,
+        }
+    }
+
+    fn deadline_ns(&self) -> Option<TimeNs> {
+        if self.paused {
+            None
+        } else {
+            let local_ns = self.instance.as_ref()?.next_deadline_ns()?;
+            Some(self.clock.global_time_ns(local_ns))
+        }
+    }
+}
+
+/// An owned input that is queued for the engine.
+enum QueuedInput {
+    Started(usize),
+    Line(usize, Bytes),
+}
+
+/// The backend that runs reference nodes in this process.
+struct Simulation<'a> {
+    hosts: Vec<Host>,
+    node: &'a str,
+    bug: Option<&'a str>,
+    inputs: VecDeque<QueuedInput>,
+    /// The next timer of each node that has one.
+    deadlines: BTreeSet<(TimeNs, usize)>,
+}
+
+impl Driver<'_, Simulation<'_>> {
+    /// Advances the clock to the next deadline, and runs the timers of nodes. Returns false if
+    /// there is no deadline.
+    fn advance_to_next_deadline(&mut self) -> bool {
+        let nodes_ns = self.backend.deadlines.first().map(|(at_ns, _)| *at_ns);
+        let Some(at_ns) = nodes_ns.into_iter().chain(self.next_deadline_ns()).min() else {
+            return false;
+        };
+        self.now_ns = self.now_ns.max(at_ns);
+        self.backend.run_timers(self.now_ns);
+        true
+    }
+}
+
+impl Simulation<'_> {
+    fn run_timers(&mut self, now_ns: TimeNs) {
+        let due = self.deadlines.range(..=(now_ns, usize::MAX));
+        for node in due.map(|(_, node)| *node).collect::<BTreeSet<_>>() {
+            let host = &mut self.hosts[node];
+            if let Some(instance) = &mut host.instance {
+                let outputs = instance.on_timer(host.clock.local_time_ns(now_ns));
+                self.apply_outputs(node, &outputs);
+            }
+        }
+    }
+
+    /// Updates a node's entry in `deadlines`, in O(log nodes). Call it after every change to a
+    /// node.
+    fn reschedule(&mut self, node: usize) {
+        let host = &mut self.hosts[node];
+        let due_ns = host.deadline_ns();
+        if let Some(old_ns) = std::mem::replace(&mut host.due_ns, due_ns) {
+            self.deadlines.remove(&(old_ns, node));
+        }
+        self.deadlines.extend(due_ns.map(|at_ns| (at_ns, node)));
+    }
+
+    fn apply_outputs(&mut self, node: usize, outputs: &Outputs) {
+        self.hosts[node].storage.extend_from_slice(&outputs.stored);
+        let lines = outputs
+            .lines()
+            .map(|line| QueuedInput::Line(node, Bytes::copy_from_slice(line)));
+        self.inputs.extend(lines);
+        self.reschedule(node);
+    }
+}
+
+impl NodeBackend for Simulation<'_> {
+    const LINE_COST_NS: TimeNs = 1_000;
+
+    fn start(&mut self, node: usize) {
+        let host = &mut self.hosts[node];
+        host.starts += 1;
+        host.paused = false;
+        let seed = host.seed.wrapping_add(host.starts);
+        let setup = InstanceConfig {
+            seed,
+            wall_offset_ns: host.clock.wall_offset_ns(),
+            storage: &host.storage,
+        };
+        // Cannot fail, because `run` has already built this node once.
+        host.instance = nodes::build(self.node, self.bug, setup).ok();
+        self.inputs.push_back(QueuedInput::Started(node));
+        self.reschedule(node);
+    }
+
+    fn send(&mut self, node: usize, line: &[u8], now_ns: TimeNs) -> bool {
+        let host = &mut self.hosts[node];
+        let local_ns = host.clock.local_time_ns(now_ns);
+        if let Some(instance) = &mut host.instance {
+            let outputs = instance.on_line(local_ns, line);
+            self.apply_outputs(node, &outputs);
+        }
+        true
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.hosts[node].instance = None;
+        self.reschedule(node);
+    }
+
+    fn pause(&mut self, node: usize) {
+        self.hosts[node].paused = true;
+        self.reschedule(node);
+    }
+
+    fn resume(&mut self, node: usize) {
+        self.hosts[node].paused = false;
+        self.reschedule(node);
+    }
+
+    fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
+        let host = &mut self.hosts[node];
+        host.clock.set(change, now_ns);
+        if let Some(instance) = &mut host.instance {
+            instance.set_wall_offset_ns(host.clock.wall_offset_ns());
+        }
+        self.reschedule(node);
+    }
+}

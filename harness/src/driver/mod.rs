@@ -1,0 +1,18 @@
+//! Drivers, which feed inputs to the engine and execute its outputs.
+//!
+//! - `executor`: the logic that all drivers share.
+//! - [`in_process`]: runs reference nodes in this process under a simulated clock. A one-minute run
+//!   takes milliseconds and is deterministic.
+//! - [`real_time`]: runs real processes in real time, and proxies the TCP links between them.
+//! - `virtual_time`: runs real processes under a virtual clock.
+//! - [`cancellation`], `stop_handle`: stop a run early, on request or at a resource limit.
+
+pub mod cancellation;
+mod executor;
+pub mod in_process;
+pub mod real_time;
+mod stop_handle;
+pub(crate) mod virtual_time;
+
+pub(crate) use stop_handle::StopHandle;
+pub(crate) use virtual_time::work_dirs::WorkDirs;

@@ -1,0 +1,274 @@
+//! Runs real processes in real time.
+
+pub mod tcp_links;
+
+use std::io;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use results::document::NodeExit;
+use tokio::sync::mpsc;
+use workloads::{Event, Workload};
+
+use super::StopHandle;
+use super::executor::{Driver, NodeBackend};
+use crate::driver::cancellation::EXIT_GRACE_PERIOD;
+use crate::engine::{Engine, EngineOutcome, HostLimits, Input, TimeNs};
+use crate::plan::{ClockSkew, Plan};
+use crate::supervisor::{
+    ExitStatus, ExitSummary, NodeEvent, NodeEventKind, NodeLimits, ProcessExit, ProcessState,
+    Program, SendError, StopReason, Supervisor,
+};
+
+/// Capacity of the channel from the supervisor to the engine, in events.
+const EVENT_CHANNEL_CAPACITY: usize = 1024;
+
+/// Maximum number of events to receive in one batch.
+const MAX_EVENT_BATCH: usize = 64;
+
+/// A node's exit status, start count and stderr at the end of a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NodeReport {
+    /// The exit status of its last process, unless it was still running or the harness killed it.
+    pub(crate) exit: Option<NodeExit>,
+    /// Number of times the node was started.
+    pub(crate) starts: u32,
+    /// The last lines of its stderr.
+    pub(crate) stderr_tail: Vec<String>,
+    /// Whether its stderr exceeded the size limit.
+    pub(crate) stderr_truncated: bool,
+}
+
+/// Runs a plan with `program` in real time, and passes each event to `sink` as it happens. A stop
+/// request ends the run early. Returns after all processes have exited.
+///
+/// # Errors
+///
+/// Fails if the nodes' directories cannot be created.
+#[expect(clippy::disallowed_methods, reason = "this driver runs in real time")]
+pub(crate) async fn run(
+    plan: &Plan,
+    workload: &'static Workload,
+    program: &Program,
+    nodes_dir: &Path,
+    limits: HostLimits,
+    sink: &mut dyn FnMut(&Event),
+    stop: &mut StopHandle<'_>,
+) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
+    let (sender, mut events) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
+    let ids = &plan.node_ids;
+    let node_limits = NodeLimits {
+        max_cpu_time: stop.cancellation.limits.cpu_limit(plan.options.time_limit),
+        ..NodeLimits::default()
+    };
+    let processes = ProcessBackend {
+        supervisor: Supervisor::new(program, nodes_dir, ids, node_limits, sender)?,
+        nodes: vec![NodeState::default(); ids.len()],
+        ids,
+    };
+    let start_time = Instant::now();
+    processes
+        .supervisor
+        .enable_stderr_timestamps(start_time.into());
+    let mut driver = Driver::start(Engine::new(plan, workload, limits), processes, sink);
+    let mut batch = Vec::new();
+    while !driver.is_done {
+        tokio::select! {
+            reason = stop.wait() => {
+                driver.now_ns = elapsed_ns(start_time);
+                driver.step(Input::Interrupt(reason));
+            }
+            _ = events.recv_many(&mut batch, MAX_EVENT_BATCH) => {
+                for event in batch.drain(..) {
+                    if let Some(cause) = driver.backend.stop_reason(&event) {
+                        let reason = stop.record(cause);
+                        driver.step(Input::Interrupt(reason));
+                    }
+                    driver.now_ns = elapsed_ns(start_time);
+                    driver.on_node_event(event);
+                }
+            }
+            () = sleep_until_deadline(start_time, driver.next_deadline_ns()) => {
+                driver.now_ns = elapsed_ns(start_time);
+                driver.step(Input::Tick);
+            }
+        }
+    }
+    let is_graceful = stop.reason.is_none() && !driver.was_aborted();
+    let (mut processes, checked_run) = driver.finish();
+    let reports = processes.reports();
+    if is_graceful {
+        let _expired =
+            tokio::time::timeout(EXIT_GRACE_PERIOD, processes.close_stdin(&mut events)).await;
+    }
+    processes.supervisor.shutdown().await;
+    Ok((reports, checked_run))
+}
+
+/// Returns the nanoseconds elapsed since `start_time`.
+fn elapsed_ns(start_time: Instant) -> TimeNs {
+    u64::try_from(start_time.elapsed().as_nanos()).unwrap_or(TimeNs::MAX)
+}
+
+/// The driver's bookkeeping for one node.
+#[derive(Debug, Clone, Default)]
+struct NodeState {
+    starts: u32,
+    exit: Option<ProcessExit>,
+    reported_stdin_full: bool,
+}
+
+/// The backend that runs nodes as supervised processes.
+struct ProcessBackend<'a> {
+    supervisor: Supervisor,
+    nodes: Vec<NodeState>,
+    ids: &'a [String],
+}
+
+impl Driver<'_, ProcessBackend<'_>> {
+    fn on_node_event(&mut self, event: NodeEvent) {
+        let NodeEvent {
+            node,
+            incarnation,
+            kind,
+        } = event;
+        // Fire due timers first, because they may kill this process and start a new one.
+        self.step(Input::Tick);
+        // Ignore events from a killed process once its replacement has been started.
+        if incarnation != self.backend.nodes[node].starts {
+            return;
+        }
+        match kind {
+            NodeEventKind::Started { .. } => self.step(Input::Started(node)),
+            NodeEventKind::StartFailed(error) => {
+                let hint = error.hint().unwrap_or_default();
+                self.step(Input::StartFailed(node, error.to_string(), hint));
+            }
+            NodeEventKind::Lines(batch) => {
+                for line in batch.iter() {
+                    self.step(Input::Line(node, line));
+                }
+            }
+            NodeEventKind::LineTooLong {
+                prefix,
+                limit_bytes,
+            } => self.step(Input::LineTooLong(node, &prefix, limit_bytes)),
+            NodeEventKind::Unterminated(text) => self.record_unterminated(node, &text),
+            NodeEventKind::PartialLine(partial) => self.step(Input::PartialLine(node, &partial)),
+            NodeEventKind::Exited(exit) => {
+                let ExitSummary {
+                    description: how,
+                    error,
+                } = self.backend.record_exit(node, exit);
+                self.step(Input::Exited(node, how, error));
+            }
+        }
+    }
+}
+
+impl ProcessBackend<'_> {
+    /// Returns the stop reason if this event ends the run: a CPU limit or a host failure.
+    fn stop_reason(&self, event: &NodeEvent) -> Option<StopReason> {
+        match &event.kind {
+            NodeEventKind::Exited(exit) => {
+                StopReason::from_exit_status(&self.ids[event.node], exit.status)
+            }
+            NodeEventKind::StartFailed(error) => StopReason::from_start_error(error),
+            _ => None,
+        }
+    }
+
+    fn record_exit(&mut self, node: usize, exit: ProcessExit) -> ExitSummary {
+        self.nodes[node].exit = Some(exit);
+        ExitSummary::new(exit.status, &self.supervisor.stderr_tail(node))
+    }
+
+    /// Closes every node's stdin, and discards events until all nodes have exited.
+    async fn close_stdin(&mut self, events: &mut mpsc::Receiver<NodeEvent>) {
+        let nodes = 0..self.nodes.len();
+        for node in nodes.clone() {
+            self.supervisor.resume(node);
+            self.supervisor.close_stdin(node);
+        }
+        let is_running = |node| {
+            self.supervisor
+                .lifecycle(node)
+                .is_some_and(ProcessState::accepts_input)
+        };
+        while nodes.clone().any(is_running) && events.recv().await.is_some() {}
+    }
+
+    fn reports(&self) -> Vec<NodeReport> {
+        let report = |(node, state): (usize, &NodeState)| NodeReport {
+            exit: state
+                .exit
+                .filter(|e| !e.killed_by_harness)
+                .map(|e| to_node_exit(e.status)),
+            starts: state.starts,
+            stderr_tail: self.supervisor.stderr_tail(node),
+            stderr_truncated: self.supervisor.is_stderr_truncated(node),
+        };
+        self.nodes.iter().enumerate().map(report).collect()
+    }
+}
+
+impl NodeBackend for ProcessBackend<'_> {
+    const LINE_COST_NS: TimeNs = 0;
+
+    fn start(&mut self, node: usize) {
+        if self.supervisor.start(node) {
+            self.nodes[node].starts += 1;
+            self.nodes[node].exit = None;
+        }
+    }
+
+    fn send(&mut self, node: usize, line: &[u8], _now_ns: TimeNs) -> bool {
+        let line = line.strip_suffix(b"\n").unwrap_or(line);
+        let is_full = matches!(
+            self.supervisor.send(node, line),
+            Err(SendError::Full { .. })
+        );
+        !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.supervisor.kill(node);
+    }
+
+    fn pause(&mut self, node: usize) {
+        self.supervisor.pause(node);
+    }
+
+    fn resume(&mut self, node: usize) {
+        self.supervisor.resume(node);
+    }
+
+    /// Does nothing, because `run::clock` rejects plans with clock skew in real time.
+    fn skew(&mut self, _node: usize, _change: ClockSkew, _now_ns: TimeNs) {}
+}
+
+/// Converts an exit status to its form in the result document.
+pub(crate) fn to_node_exit(status: ExitStatus) -> NodeExit {
+    match status {
+        ExitStatus::Code(code) => NodeExit {
+            code: Some(code),
+            signal: None,
+        },
+        ExitStatus::Signal(signal) => NodeExit {
+            code: None,
+            signal: Some(signal),
+        },
+        ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => NodeExit {
+            code: None,
+            signal: None,
+        },
+    }
+}
+
+/// Sleeps until `deadline_ns` after `start_time`, or forever if there is no deadline.
+async fn sleep_until_deadline(start_time: Instant, deadline_ns: Option<TimeNs>) {
+    match deadline_ns {
+        Some(ns) => tokio::time::sleep_until((start_time + Duration::from_nanos(ns)).into()).await,
+        None => std::future::pending().await,
+    }
+}

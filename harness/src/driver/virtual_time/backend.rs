@@ -1,0 +1,279 @@
+//! The node backend for virtual time: the traced processes and their stdout and stderr.
+
+use std::collections::VecDeque;
+use std::ffi::{CString, OsStr};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+use std::time::Duration;
+
+use bytes::Bytes;
+use vtime::{Command, EventKind, World};
+
+use super::work_dirs::WorkDirs;
+use crate::driver::cancellation::EXIT_GRACE_PERIOD;
+use crate::driver::executor::NodeBackend;
+use crate::driver::real_time::{NodeReport, to_node_exit};
+use crate::engine::TimeNs;
+use crate::plan::{ClockSkew, Plan};
+use crate::supervisor::policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
+use crate::supervisor::{
+    ExitStatus, ExitSummary, LineSplitter, NodeLimits, OutputSegment, Program, StartError,
+    StderrLog, StopReason,
+};
+
+/// The final state of a run in virtual time.
+pub(crate) struct VirtualRun {
+    /// The final report for each node.
+    pub(crate) nodes: Vec<NodeReport>,
+    /// The world, which holds the diagnostics of the run.
+    pub(crate) world: World,
+    /// The nodes' working directories, which have not been moved to the run directory yet.
+    pub(crate) work_dirs: WorkDirs,
+}
+
+/// The backend that runs nodes as traced processes in virtual time.
+pub(super) struct VirtualBackend {
+    pub(super) world: World,
+    pub(super) limits: NodeLimits,
+    /// Results of process starts that have not been reported to the engine yet.
+    pub(super) pending_starts: VecDeque<(usize, Result<(), StartError>)>,
+    program: Program,
+    environment: Vec<CString>,
+    sandboxes: SandboxFactory,
+    work_dirs: WorkDirs,
+    nodes: Vec<Node>,
+    ids: Vec<String>,
+    poll_count: u32,
+}
+
+/// Number of polls between CPU time checks, each of which reads one file per process.
+const CPU_CHECK_INTERVAL: u32 = 10;
+
+struct Node {
+    lines: LineSplitter,
+    stderr: StderrLog,
+    starts: u32,
+    exit: Option<ExitStatus>,
+    reported_stdin_full: bool,
+    /// Set when the node is killed, so that its events in the current batch are discarded.
+    is_muted: bool,
+}
+
+impl VirtualBackend {
+    pub(super) fn new(
+        mut world: World,
+        program: &Program,
+        nodes_dir: &Path,
+        plan: &Plan,
+        cpu_limit: Duration,
+    ) -> io::Result<Self> {
+        let ids = &plan.node_ids;
+        let program = program.to_absolute(&std::env::current_dir()?);
+        let limits = NodeLimits {
+            max_cpu_time: cpu_limit,
+            ..NodeLimits::default()
+        };
+        std::fs::create_dir_all(nodes_dir)?;
+        let node = |id: &String| -> io::Result<Node> {
+            let log = nodes_dir.join(format!("{id}.stderr.log"));
+            Ok(Node {
+                lines: LineSplitter::new(limits.max_line_bytes),
+                stderr: StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?,
+                starts: 0,
+                exit: None,
+                reported_stdin_full: false,
+                is_muted: false,
+            })
+        };
+        Ok(Self {
+            nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
+            work_dirs: WorkDirs::acquire(nodes_dir, plan)?,
+            environment: program_environment(&program, STABLE_CWD_PATH.as_ref())
+                .into_iter()
+                .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
+                .collect(),
+            sandboxes: SandboxFactory::new(&program, nodes_dir).with_tracer(world.stub_directory()),
+            pending_starts: VecDeque::new(),
+            ids: ids.clone(),
+            poll_count: 0,
+            world,
+            limits,
+            program,
+        })
+    }
+
+    fn spawn(&mut self, node: usize) -> Result<(), StartError> {
+        self.program.validate()?;
+        let bin = to_c_string(self.program.bin.as_os_str());
+        let args = self
+            .program
+            .args
+            .iter()
+            .map(|arg| to_c_string(OsStr::new(arg)));
+        let command = Command {
+            args: std::iter::once(bin.clone()).chain(args).collect(),
+            program: bin,
+            env: self.environment.clone(),
+            directory: self.work_dirs.directory(node).to_owned(),
+            stderr: None,
+            sandbox: self
+                .sandboxes
+                .create(self.work_dirs.directory(node))
+                .map_err(|error| StartError::diagnose(&self.program, &error))?,
+        };
+        self.world
+            .start(node, &command)
+            .map_err(|error| match error {
+                vtime::Error::Start { errno, .. } => {
+                    StartError::diagnose(&self.program, &io::Error::from_raw_os_error(errno))
+                }
+                vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => {
+                    StartError::HostFailure {
+                        reason: error.to_string(),
+                    }
+                }
+            })
+    }
+
+    pub(super) fn node_count(&self) -> usize {
+        self.nodes.len()
+    }
+
+    /// Returns a stop reason if a node has reached its CPU limit. Only checks on every tenth call.
+    pub(super) fn poll_cpu_limit(&mut self) -> Option<StopReason> {
+        self.poll_count += 1;
+        if !self.poll_count.is_multiple_of(CPU_CHECK_INTERVAL) {
+            return None;
+        }
+        let limit = self.limits.max_cpu_time;
+        let is_over_limit = |node: &usize| self.world.cpu_time(*node) >= limit;
+        let node = (0..self.nodes.len()).find(is_over_limit)?;
+        StopReason::from_exit_status(&self.ids[node], ExitStatus::CpuLimitExceeded(limit))
+    }
+
+    /// Returns whether the node was killed during the current batch of events.
+    pub(super) fn is_muted(&self, node: usize) -> bool {
+        self.nodes[node].is_muted
+    }
+
+    /// Stops discarding the events of killed nodes. Call it before each new batch of events.
+    pub(super) fn unmute_all(&mut self) {
+        for node in &mut self.nodes {
+            node.is_muted = false;
+        }
+    }
+
+    /// Appends `bytes` to a node's stdout buffer and returns the lines that are now complete.
+    pub(super) fn split_lines(&mut self, node: usize, bytes: &[u8]) -> Vec<OutputSegment> {
+        let lines = &mut self.nodes[node].lines;
+        lines.buffer_mut(bytes.len()).extend_from_slice(bytes);
+        lines.split()
+    }
+
+    /// Returns a node's output after its last newline. See [`LineSplitter::unterminated`].
+    pub(super) fn unterminated_output(&self, node: usize) -> Option<Vec<u8>> {
+        self.nodes[node]
+            .lines
+            .unterminated_object()
+            .map(<[u8]>::to_vec)
+    }
+
+    /// Takes the unterminated last line of a node that has exited.
+    pub(super) fn take_partial_line(&mut self, node: usize) -> Option<Bytes> {
+        let fresh = LineSplitter::new(self.limits.max_line_bytes);
+        std::mem::replace(&mut self.nodes[node].lines, fresh).finish()
+    }
+
+    pub(super) fn append_stderr(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
+        self.nodes[node].stderr.record_timestamp(now_ns);
+        self.nodes[node].stderr.append(bytes);
+    }
+
+    /// Records that a node's process exited. The cause is found in its exit status and the last
+    /// lines of its stderr.
+    pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> ExitSummary {
+        self.nodes[node].exit = Some(status);
+        ExitSummary::new(status, &self.nodes[node].stderr.tail())
+    }
+
+    /// Kills all processes, after a grace period if `is_graceful`. The reports describe the nodes
+    /// before this shutdown.
+    pub(super) fn finish(mut self, is_graceful: bool) -> VirtualRun {
+        let report = |node: &Node| NodeReport {
+            exit: node.exit.map(to_node_exit),
+            starts: node.starts,
+            stderr_tail: node.stderr.tail(),
+            stderr_truncated: node.stderr.is_truncated(),
+        };
+        let reports = self.nodes.iter().map(report).collect();
+        if is_graceful {
+            self.world.shut_down(EXIT_GRACE_PERIOD, |event| {
+                if let EventKind::Stderr(bytes) = event.kind {
+                    self.nodes[event.node]
+                        .stderr
+                        .record_timestamp(event.time_ns);
+                    self.nodes[event.node].stderr.append(&bytes);
+                }
+            });
+        }
+        for node in 0..self.nodes.len() {
+            self.world.kill(node);
+        }
+        VirtualRun {
+            nodes: reports,
+            world: self.world,
+            work_dirs: self.work_dirs,
+        }
+    }
+}
+
+impl NodeBackend for VirtualBackend {
+    const LINE_COST_NS: TimeNs = 1_000;
+
+    fn start(&mut self, node: usize) {
+        let state = &mut self.nodes[node];
+        state.starts += 1;
+        state.exit = None;
+        state.lines = LineSplitter::new(self.limits.max_line_bytes);
+        let started = self.spawn(node);
+        self.pending_starts.push_back((node, started));
+    }
+
+    fn send(&mut self, node: usize, line: &[u8], _now_ns: TimeNs) -> bool {
+        self.world.send(node, line);
+        let is_full = self.world.buffered_stdin_bytes(node) > self.limits.stdin_backlog_bytes;
+        !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.world.kill(node);
+        self.nodes[node].is_muted = true;
+    }
+
+    fn pause(&mut self, node: usize) {
+        self.world.pause(node);
+    }
+
+    fn resume(&mut self, node: usize) {
+        self.world.resume(node);
+    }
+
+    fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
+        let skew = vtime::ClockSkew {
+            offset_ns: change.offset_ns,
+            drift_ppm: change.drift_ppm,
+        };
+        self.world.set_clock_skew(node, skew, now_ns);
+    }
+}
+
+/// Converts an argument for `execve`. Truncates it at the first NUL byte, as the kernel would.
+fn to_c_string(text: &OsStr) -> CString {
+    let bytes = text.as_bytes();
+    let end = bytes
+        .iter()
+        .position(|byte| *byte == 0)
+        .unwrap_or(bytes.len());
+    CString::new(&bytes[..end]).unwrap_or_default()
+}

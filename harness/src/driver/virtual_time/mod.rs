@@ -1,0 +1,215 @@
+//! Runs real processes under a virtual clock.
+//!
+//! Time does not advance while any node is runnable. A node writes each line at its own local time,
+//! which may be slightly ahead. The world's clock then catches up, so that no message arrives
+//! before it was sent.
+
+mod backend;
+pub(crate) mod work_dirs;
+
+use std::io;
+use std::path::Path;
+
+use vtime::{Event as WorldEvent, EventKind, Progress, TimeSlice, World};
+use workloads::{Event, Workload};
+
+use super::StopHandle;
+use super::executor::Driver;
+use crate::engine::{
+    Computation, ComputeLimits, Engine, EngineOutcome, HostLimits, Input,
+    MAX_LINES_PER_VIRTUAL_SECOND,
+};
+use crate::plan::Plan;
+use crate::supervisor::{ExitStatus, ExitSummary, OutputSegment, Program, StopReason};
+use backend::{VirtualBackend, VirtualRun};
+
+/// Runs a plan with `program` in virtual time, and passes each event to `sink` as it happens. A
+/// stop request ends the run early. Returns after all processes have exited.
+///
+/// # Errors
+///
+/// Fails if the nodes' directories cannot be created.
+pub(crate) async fn run(
+    world: World,
+    plan: &Plan,
+    workload: &'static Workload,
+    program: &Program,
+    nodes_dir: &Path,
+    sink: &mut dyn FnMut(&Event),
+    stop: &mut StopHandle<'_>,
+) -> io::Result<(VirtualRun, EngineOutcome)> {
+    let limits = HostLimits {
+        // Startup takes no virtual time, and a host-specific limit would break determinism.
+        max_concurrent_starts: usize::MAX,
+        language: program.language(),
+        max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
+    };
+    let cpu_limit = stop.cancellation.limits.cpu_limit(plan.options.time_limit);
+    let nodes = VirtualBackend::new(world, program, nodes_dir, plan, cpu_limit)?;
+    let mut driver = Driver::start(Engine::new(plan, workload, limits), nodes, sink);
+    let compute_limits = stop.cancellation.limits.compute_limits(&plan.options);
+    driver.run(stop, compute_limits).await;
+    let is_graceful = stop.reason.is_none() && !driver.was_aborted();
+    let (nodes, checked_run) = driver.finish();
+    Ok((nodes.finish(is_graceful), checked_run))
+}
+
+impl Driver<'_, VirtualBackend> {
+    async fn run(&mut self, stop: &mut StopHandle<'_>, limits: ComputeLimits) {
+        while !self.is_done {
+            if let Err(failure) = self.run_time_slice() {
+                self.step(Input::Interrupt(stop.record(failure)));
+            }
+            if !self.is_done {
+                self.check_for_infinite_loops(limits);
+            }
+            if !self.is_done
+                && let Some(reason) = self.poll_stop_reason(stop).await
+            {
+                self.step(Input::Interrupt(reason));
+            }
+        }
+    }
+
+    /// Runs the world for one time slice. Fails if the host runs out of a resource.
+    fn run_time_slice(&mut self) -> Result<(), StopReason> {
+        let (time_slice, mut events) = (TimeSlice::start(), Vec::new());
+        while !self.is_done && !time_slice.is_expired() {
+            self.report_starts()?;
+            self.backend.unmute_all();
+            let progress = self.backend.world.run(&mut events);
+            if let Some(error) = self.backend.world.resource_error() {
+                return Err(StopReason::HostFailure(format!(
+                    "tracing the nodes failed: {error}"
+                )));
+            }
+            if events.is_empty() && progress == Progress::Unfinished {
+                continue;
+            }
+            if events.is_empty() {
+                self.advance_to_next_deadline();
+            } else {
+                // The sort is stable, so simultaneous events stay in node order.
+                events.sort_by_key(|event| event.time_ns);
+                events.drain(..).for_each(|event| self.on_node_event(event));
+            }
+            if progress == Progress::Quiescent {
+                self.backend.world.advance_to(self.now_ns);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the reason if the run must stop now: a signal such as Ctrl-C, the wall-clock limit,
+    /// or a node's CPU limit.
+    async fn poll_stop_reason(&mut self, stop: &mut StopHandle<'_>) -> Option<String> {
+        if let Some(reason) = poll_stop_request(stop).await {
+            return Some(reason);
+        }
+        let cause = self.backend.poll_cpu_limit()?;
+        Some(stop.record(cause))
+    }
+
+    fn check_for_infinite_loops(&mut self, limits: ComputeLimits) {
+        for node in 0..self.backend.node_count() {
+            let has_pending_request = self.has_pending_request(node);
+            self.backend.world.set_awaited(node, has_pending_request);
+            let time = self.backend.world.take_compute_time(node);
+            if !time.is_zero() {
+                let computation = Computation {
+                    time,
+                    is_self_contained: self.backend.world.is_self_contained(node),
+                    limits,
+                };
+                self.step(Input::Computing(node, computation));
+            }
+        }
+    }
+
+    /// Advances the clock to the next deadline of the engine or the world.
+    fn advance_to_next_deadline(&mut self) {
+        let world_ns = self.backend.world.next_deadline_ns();
+        match world_ns.into_iter().chain(self.next_deadline_ns()).min() {
+            Some(at_ns) => {
+                self.now_ns = self.now_ns.max(at_ns);
+                self.step(Input::Tick);
+            }
+            None => self.step(Input::Idle),
+        }
+    }
+
+    fn report_starts(&mut self) -> Result<(), StopReason> {
+        while let Some((node, started)) = self.backend.pending_starts.pop_front() {
+            match started {
+                Ok(()) => self.step(Input::Started(node)),
+                Err(error) => {
+                    StopReason::from_start_error(&error).map_or(Ok(()), Err)?;
+                    let hint = error.hint().unwrap_or_default();
+                    self.step(Input::StartFailed(node, error.to_string(), hint));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn on_node_event(&mut self, event: WorldEvent) {
+        let node = event.node;
+        if self.backend.is_muted(node) {
+            return;
+        }
+        self.now_ns = self.now_ns.max(event.time_ns);
+        match event.kind {
+            EventKind::Stdout(bytes) => {
+                for piece in self.backend.split_lines(node, &bytes) {
+                    self.on_stdout_piece(node, &piece);
+                }
+                if let Some(text) = self.backend.unterminated_output(node) {
+                    self.record_unterminated(node, &text);
+                }
+            }
+            EventKind::Stderr(bytes) => self.backend.append_stderr(node, &bytes, self.now_ns),
+            EventKind::Exited(exit) => {
+                if let Some(partial) = self.backend.take_partial_line(node) {
+                    self.step(Input::PartialLine(node, &partial));
+                }
+                let status = match exit {
+                    vtime::ExitStatus::Code(code) => ExitStatus::Code(code),
+                    vtime::ExitStatus::Signal(signal) => ExitStatus::Signal(signal),
+                };
+                let ExitSummary {
+                    description: how,
+                    error,
+                } = self.backend.record_exit(node, status);
+                self.step(Input::Exited(node, how, error));
+            }
+        }
+    }
+
+    fn on_stdout_piece(&mut self, node: usize, piece: &OutputSegment) {
+        match piece {
+            OutputSegment::Lines(block) => {
+                let body = block.strip_suffix(b"\n").unwrap_or(block);
+                for line in body.split(|byte| *byte == b'\n') {
+                    if !self.backend.is_muted(node) {
+                        self.step(Input::Line(node, line));
+                    }
+                }
+            }
+            OutputSegment::TooLong(prefix) => {
+                let limit_bytes = self.backend.limits.max_line_bytes;
+                self.step(Input::LineTooLong(node, prefix, limit_bytes));
+            }
+        }
+    }
+}
+
+/// Yields to the signal handler, then checks for a stop request without blocking.
+async fn poll_stop_request(stop: &mut StopHandle<'_>) -> Option<String> {
+    // Yield twice: once to run the signal task, and once for its message to arrive.
+    tokio::task::yield_now().await;
+    tokio::select! {
+        biased;
+        reason = stop.wait() => Some(reason),
+        () = tokio::task::yield_now() => None,
+    }
+}

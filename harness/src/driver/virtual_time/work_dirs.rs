@@ -1,0 +1,242 @@
+//! Working directories for nodes in virtual time. Their paths are the same in every run, because a
+//! node's output may depend on them.
+//!
+//! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot. During the run,
+//! the run directory holds symlinks to them. Afterwards they are moved there.
+//!
+//! A sandbox with namespaces hides the slot number (see `policy::mount_point`). For other
+//! sandboxes, a run prefers a slot that depends on its plan, so that unrelated runs rarely
+//! displace it.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
+use std::path::{Path, PathBuf};
+
+use nix::fcntl::{Flock, FlockArg};
+use results::run_dir::{make_writable, remove_tree};
+
+use crate::plan::Plan;
+use crate::supervisor::policy::work_root;
+
+/// Number of slots, which limits the concurrent runs of one user.
+const SLOT_COUNT: u32 = 100;
+
+/// The nodes' working directories for one run, in a locked slot.
+pub(crate) struct WorkDirs {
+    slot: PathBuf,
+    /// Each node's working directory and its final path in the run directory.
+    nodes: Vec<(PathBuf, PathBuf)>,
+    _lock: Flock<File>,
+}
+
+impl WorkDirs {
+    /// Locks a free slot, creates an empty directory for each node, and links it from `nodes_dir`.
+    pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
+        let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
+        let preferred = hash.as_bytes()[0].into();
+        Self::acquire_in(&ensure_work_root()?, preferred, nodes_dir, &plan.node_ids)
+    }
+
+    fn acquire_in(
+        root: &Path,
+        preferred: u32,
+        nodes_dir: &Path,
+        ids: &[String],
+    ) -> io::Result<Self> {
+        let (slot, lock) = lock_free_slot(root, preferred)?;
+        fs::create_dir_all(nodes_dir)?;
+        let mut nodes = Vec::new();
+        for id in ids {
+            let (work_dir, final_dir) = (slot.join(id), nodes_dir.join(id));
+            fs::create_dir_all(&work_dir)?;
+            symlink(&work_dir, &final_dir)?;
+            nodes.push((work_dir, final_dir));
+        }
+        Ok(Self {
+            slot,
+            nodes,
+            _lock: lock,
+        })
+    }
+
+    /// Returns a node's working directory.
+    pub(crate) fn directory(&self, node: usize) -> &Path {
+        &self.nodes[node].0
+    }
+
+    /// Moves the working directories into the run directory and releases the slot.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first error from moving a directory or removing the slot. The other directories
+    /// are still moved.
+    pub(crate) fn persist(mut self) -> io::Result<()> {
+        self.move_to_run_dir()
+    }
+
+    fn move_to_run_dir(&mut self) -> io::Result<()> {
+        let mut first_error = Ok(());
+        for (work_dir, final_dir) in std::mem::take(&mut self.nodes) {
+            first_error = first_error.and(move_dir(&work_dir, &final_dir));
+        }
+        first_error.and(remove_tree(&self.slot))
+    }
+}
+
+impl Drop for WorkDirs {
+    fn drop(&mut self) {
+        if !self.nodes.is_empty() {
+            // Errors are ignored, because the next run in this slot removes any leftovers.
+            let _ignored = self.move_to_run_dir();
+        }
+    }
+}
+
+/// Creates the work root with mode 0700, and checks that the current user owns it.
+fn ensure_work_root() -> io::Result<PathBuf> {
+    let user = nix::unistd::getuid();
+    let root = work_root();
+    match fs::DirBuilder::new().mode(0o700).create(&root) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+        _ => {}
+    }
+    let metadata = fs::symlink_metadata(&root)?;
+    if metadata.is_dir() && metadata.uid() == user.as_raw() {
+        Ok(root)
+    } else {
+        let message = format!(
+            "{} is not a directory owned by the current user",
+            root.display()
+        );
+        Err(io::Error::other(message))
+    }
+}
+
+fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
+    for number in (0..SLOT_COUNT).map(|step| (preferred + step) % SLOT_COUNT) {
+        let slot = root.join(format!("{number:02}"));
+        let lock = File::create(slot.with_extension("lock"))?;
+        if let Ok(lock) = Flock::lock(lock, FlockArg::LockExclusiveNonblock)
+            // Remove the leftovers of a killed run. If that fails, skip this slot.
+            && remove_tree(&slot).is_ok()
+        {
+            return Ok((slot, lock));
+        }
+    }
+    Err(io::Error::other(format!(
+        "more than {SLOT_COUNT} concurrent runs"
+    )))
+}
+
+/// Replaces the symlink `to` with the directory `from`.
+fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
+    fs::remove_file(to)?;
+    make_writable(from);
+    match fs::rename(from, to) {
+        // `rename` fails across file systems, so fall back to copying.
+        Err(_) => copy_tree(from, to),
+        moved => moved,
+    }
+}
+
+/// Copies files, directories and symlinks recursively. An error skips the rest of its directory,
+/// and the first error is returned.
+fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    let mut first_error = Ok(());
+    let mut stack = vec![(from.to_owned(), to.to_owned())];
+    while let Some((from, to)) = stack.pop() {
+        make_writable(&from);
+        let entries = fs::create_dir_all(&to).and_then(|()| fs::read_dir(&from));
+        let copied = entries.and_then(|entries| {
+            for entry in entries {
+                let entry = entry?;
+                let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
+                if kind.is_dir() {
+                    stack.push((entry.path(), target));
+                } else if kind.is_symlink() {
+                    symlink(fs::read_link(entry.path())?, target)?;
+                } else if kind.is_file() {
+                    fs::copy(entry.path(), target)?;
+                }
+            }
+            Ok(())
+        });
+        first_error = first_error.and(copied);
+    }
+    first_error
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    fn ids() -> Vec<String> {
+        vec!["n0".to_owned(), "n1".to_owned()]
+    }
+
+    #[test]
+    fn slots_are_exclusive_and_reused() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let acquire = |run: &str| {
+            let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &temp.path().join(run), &ids());
+            work_dirs.expect("a slot is free")
+        };
+        let (first, second) = (acquire("a"), acquire("b"));
+        assert_eq!(first.directory(1), temp.path().join("00/n1"));
+        assert_eq!(second.directory(1), temp.path().join("01/n1"));
+        first.persist().expect("the directories can be moved");
+        assert_eq!(acquire("c").directory(0), temp.path().join("00/n0"));
+    }
+
+    #[test]
+    fn node_files_are_readable_during_and_after_run() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let run = temp.path().join("run");
+        let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &run, &ids()).expect("a slot is free");
+        fs::write(work_dirs.directory(0).join("log"), "text").expect("written");
+        let read = || fs::read_to_string(run.join("n0/log")).expect("readable");
+        assert_eq!(read(), "text");
+        work_dirs.persist().expect("the directories can be moved");
+        assert_eq!(read(), "text");
+        assert!(
+            !fs::symlink_metadata(run.join("n0"))
+                .expect("the directory exists")
+                .is_symlink()
+        );
+        assert!(!temp.path().join("00").exists());
+    }
+
+    #[test]
+    fn leftovers_of_killed_run_are_removed() {
+        let temp = tempfile::tempdir().expect("a directory");
+        fs::create_dir_all(temp.path().join("00/n0/old")).expect("left over");
+        let run = temp.path().join("run");
+        let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &run, &ids()).expect("a slot is free");
+        assert_eq!(
+            fs::read_dir(work_dirs.directory(0))
+                .expect("readable")
+                .count(),
+            0
+        );
+    }
+
+    #[test]
+    fn copy_tree_keeps_symlinks_and_skips_fifos() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let (from, to) = (temp.path().join("from"), temp.path().join("to"));
+        fs::create_dir_all(from.join("a/b")).expect("made");
+        fs::write(from.join("a/b/file"), "text").expect("written");
+        symlink("/dev/zero", from.join("endless")).expect("a link");
+        nix::unistd::mkfifo(&from.join("pipe"), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
+        fs::set_permissions(from.join("a"), fs::Permissions::from_mode(0o500)).expect("read-only");
+        copy_tree(&from, &to).expect("copied");
+        assert_eq!(
+            fs::read_to_string(to.join("a/b/file")).expect("the file was copied"),
+            "text"
+        );
+        assert!(fs::read_link(to.join("endless")).is_ok());
+        assert!(!to.join("pipe").exists());
+    }
+}

@@ -1,0 +1,505 @@
+//! Simulated clients. Each is bound to one node and has at most one pending request.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use checker::history::{Invocation, OpError};
+use protocol::{Reply, Request};
+use serde_json::Value;
+use workloads::event::{MessageEventKind, Problem};
+use workloads::random::RandomStream;
+use workloads::{ClientContext, Event, GeneratedOp, Generator, OpOutcome};
+
+use super::lines::quote;
+use super::phases::Phase;
+use super::recorder::{Message, ProblemDetails};
+use super::{Engine, NS_PER_MS, TimeNs, Timer};
+use crate::plan::Plan;
+
+/// A client that sends operations to one node, one at a time.
+pub(super) struct Client {
+    pub(super) id: Arc<str>,
+    node: usize,
+    next_msg_id: u64,
+    pending: Option<PendingOp>,
+    /// The release operation for the lease it holds. It is inactive until the lease expires.
+    lease_release: Option<GeneratedOp>,
+    /// The `msg_id`s of abandoned requests, which may still get a late response.
+    abandoned: BTreeSet<u64>,
+    next_op_ns: TimeNs,
+    timeout_armed: bool,
+    /// Number of main-phase operations generated for this client, including skipped ones.
+    generated_ops: u64,
+    pace_rng: RandomStream,
+    op_rng: RandomStream,
+}
+
+struct PendingOp {
+    msg_id: u64,
+    /// The ID of the last response that asked the client to retry.
+    retry_response: Option<u64>,
+    deadline_ns: TimeNs,
+    op: GeneratedOp,
+    invocation: Invocation,
+}
+
+impl Client {
+    fn is_idle(&self) -> bool {
+        self.pending.is_none() && self.lease_release.is_none()
+    }
+
+    /// Returns whether this client has a pending request to `node`.
+    pub(super) fn is_waiting_for(&self, node: usize) -> bool {
+        self.node == node && self.pending.is_some()
+    }
+}
+
+/// Delay before a client retries an operation that the node has not finished yet.
+const RETRY_DELAY_NS: TimeNs = 10 * NS_PER_MS;
+/// Time limit for an operation and all its retries, as a multiple of the request timeout.
+const MAX_TIMEOUTS: u64 = 10;
+
+/// Backoff after a request to an unreachable node, so that the client does not spin.
+const NODE_DOWN_BACKOFF_NS: TimeNs = 50 * NS_PER_MS;
+
+/// Creates the clients of a plan and assigns them to nodes round-robin.
+pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Client> {
+    let client = |slot: usize| Client {
+        id: generator.client_name(slot).into(),
+        node: slot % plan.node_ids.len(),
+        next_msg_id: 1,
+        pending: None,
+        lease_release: None,
+        abandoned: BTreeSet::new(),
+        next_op_ns: 0,
+        timeout_armed: false,
+        generated_ops: 0,
+        pace_rng: plan.seed.stream(&format!("process/{slot}/pace")),
+        op_rng: plan.seed.stream(&format!("process/{slot}/ops")),
+    };
+    (0..plan.options.client_count()).map(client).collect()
+}
+
+impl Engine<'_> {
+    /// Schedules each client's first operation after a random delay.
+    pub(super) fn start_clients(&mut self) {
+        if self.plan.options.rate == 0.0 {
+            return;
+        }
+        for slot in 0..self.clients.len() {
+            let gap_ns = self.sample_interval_ns(slot) / 2;
+            self.clients[slot].next_op_ns = self.now_ns + gap_ns;
+            self.timers
+                .schedule(self.now_ns + gap_ns, Timer::Client(slot));
+        }
+    }
+
+    /// Samples the interval between two operations of a client: uniform in [0, 2 * mean).
+    fn sample_interval_ns(&mut self, slot: usize) -> TimeNs {
+        let mean_ns = self.clients.len() as f64 / self.plan.options.rate * 1e9;
+        (self.clients[slot].pace_rng.next_f64() * 2.0 * mean_ns) as TimeNs
+    }
+
+    /// Generates and invokes the client's next main-phase operation, if the client is idle.
+    pub(super) fn on_client_timer(&mut self, slot: usize) {
+        if !matches!(self.phase, Phase::Main { .. }) || !self.clients[slot].is_idle() {
+            return;
+        }
+        let process = self.client_view(slot);
+        let gap_ns = self.sample_interval_ns(slot);
+        let client = &mut self.clients[slot];
+        // A client that has fallen behind does not catch up, which would cause a burst.
+        client.next_op_ns = client.next_op_ns.max(self.now_ns.saturating_sub(gap_ns)) + gap_ns;
+        let op = self.generator.next(process, &mut client.op_rng);
+        match op.filter(|_| self.try_issue(slot)) {
+            Some(op) => self.invoke(slot, op, false),
+            None => self.schedule_next_op(slot),
+        }
+    }
+
+    /// Counts a generated operation, and returns false if the plan skips it. A skipped operation
+    /// still uses its time slot, so the other operations keep their timing.
+    fn try_issue(&mut self, slot: usize) -> bool {
+        let number = self.clients[slot].generated_ops;
+        self.clients[slot].generated_ops += 1;
+        !self.plan.left_out.contains(slot, number)
+    }
+
+    fn client_view(&self, slot: usize) -> ClientContext {
+        let has_peer_messages = self.recorder.peer_message_count > 0;
+        ClientContext {
+            slot,
+            node: self.clients[slot].node,
+            nodes_communicate: has_peer_messages,
+        }
+    }
+
+    /// Returns a client's next final-phase operation. A dead node is read in the first pass only.
+    pub(super) fn next_final_read(
+        &mut self,
+        pass: u32,
+        round: u32,
+        slot: usize,
+    ) -> Option<GeneratedOp> {
+        if pass > 0 && self.nodes[self.clients[slot].node].is_dead() {
+            return None;
+        }
+        let process = self.client_view(slot);
+        self.generator.next_final_op(pass, round, process)
+    }
+
+    fn schedule_next_op(&mut self, slot: usize) {
+        let is_gone = self.nodes[self.clients[slot].node].is_dead();
+        if matches!(self.phase, Phase::Main { .. })
+            && !is_gone
+            && self.clients[slot].lease_release.is_none()
+        {
+            let at_ns = self.clients[slot].next_op_ns.max(self.now_ns);
+            self.timers.schedule(at_ns, Timer::Client(slot));
+        }
+    }
+
+    /// Assigns an operation its history index and builds its invocation.
+    fn new_invocation(&mut self, slot: usize, op: &GeneratedOp, is_final: bool) -> Invocation {
+        self.recorder.op_count += 1;
+        let (index, process) = self.recorder.history.invoke(slot);
+        let node = self.clients[slot].node;
+        Invocation {
+            index,
+            time_ns: self.now_ns,
+            process,
+            f: op.f.to_owned(),
+            key: op.key.clone(),
+            value: op.value.clone(),
+            node: self.nodes[node].id.to_string(),
+            message: None,
+            is_final,
+        }
+    }
+
+    /// Records the invocation of `op` and sends its request. Fails it if the node is unreachable.
+    pub(super) fn invoke(&mut self, slot: usize, op: GeneratedOp, is_final: bool) {
+        let mut invocation = self.new_invocation(slot, &op, is_final);
+        let node = self.clients[slot].node;
+        if let Some(reason) = self.nodes[node].unreachable_reason() {
+            self.emit(Event::Invoke(Box::new(invocation.clone())));
+            self.fail_unreachable(slot, &op, invocation, reason);
+            return;
+        }
+        let (src, dest) = (Arc::clone(&self.clients[slot].id), self.node_id(node));
+        let msg_id = self.clients[slot].next_msg_id;
+        self.clients[slot].next_msg_id += 1;
+        let message =
+            self.recorder
+                .new_message(&src, &dest, Arc::from(op.request.to_raw(msg_id)), false);
+        invocation.message = Some(message.id);
+        self.emit(Event::Invoke(Box::new(invocation.clone())));
+        let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+        self.clients[slot].pending = Some(PendingOp {
+            msg_id,
+            retry_response: None,
+            deadline_ns,
+            op,
+            invocation,
+        });
+        self.arm_timeout(slot, deadline_ns);
+        self.record_message(MessageEventKind::Send, &message, None);
+        self.deliver_to_node(node, &message);
+    }
+
+    /// Fails an operation whose node is unreachable. No request is sent, so it has no effect.
+    fn fail_unreachable(
+        &mut self,
+        slot: usize,
+        op: &GeneratedOp,
+        invocation: Invocation,
+        reason: &str,
+    ) {
+        let error = OpError {
+            code: None,
+            name: "node-down".to_owned(),
+            text: reason.to_owned(),
+        };
+        let process = self.client_view(slot);
+        self.generator.on_op_error(process, op, &error);
+        self.complete(slot, invocation, OpOutcome::Fail(error), None);
+        let client = &mut self.clients[slot];
+        client.next_op_ns = client.next_op_ns.max(self.now_ns + NODE_DOWN_BACKOFF_NS);
+        self.schedule_next_op(slot);
+    }
+
+    fn arm_timeout(&mut self, slot: usize, deadline_ns: TimeNs) {
+        if !std::mem::replace(&mut self.clients[slot].timeout_armed, true) {
+            self.timers.schedule(deadline_ns, Timer::Timeout(slot));
+        }
+    }
+
+    /// Handles the client's single timeout timer, and re-arms it if the deadline has moved.
+    pub(super) fn on_client_timeout(&mut self, slot: usize) {
+        self.clients[slot].timeout_armed = false;
+        let Some(deadline_ns) = self.clients[slot].pending.as_ref().map(|w| w.deadline_ns) else {
+            return;
+        };
+        if deadline_ns > self.now_ns {
+            self.arm_timeout(slot, deadline_ns);
+            return;
+        }
+        let mut text = format!("no answer within {} ms", self.plan.options.timeout);
+        if let Some(cause) = self.describe_missing_newline(self.clients[slot].node) {
+            text = format!("{cause}, so {text}");
+        }
+        self.abandon_op(slot, "timeout", &text);
+    }
+
+    /// Completes a client's pending operation without a response: `fail` if read-only, else `info`.
+    fn abandon_op(&mut self, slot: usize, name: &str, text: &str) {
+        let Some(pending) = self.clients[slot].pending.take() else {
+            return;
+        };
+        self.clients[slot].abandoned.insert(pending.msg_id);
+        let error = OpError {
+            code: None,
+            name: name.to_owned(),
+            text: text.to_owned(),
+        };
+        let process = self.client_view(slot);
+        self.generator.on_op_error(process, &pending.op, &error);
+        let completion = match pending.op.is_read_only {
+            true => OpOutcome::Fail(error),
+            false => OpOutcome::Info(error),
+        };
+        self.complete(slot, pending.invocation, completion, pending.retry_response);
+        self.schedule_next_op(slot);
+    }
+
+    /// Abandons all pending operations on a node that can no longer respond.
+    pub(super) fn abandon_ops_on_node(&mut self, node: usize, reason: &str) {
+        for slot in 0..self.clients.len() {
+            if self.clients[slot].node == node {
+                self.abandon_op(slot, "node-lost", reason);
+            }
+        }
+    }
+
+    /// Abandons all pending operations at the end of the run.
+    pub(super) fn abandon_all_ops(&mut self, reason: &str) {
+        for slot in 0..self.clients.len() {
+            self.abandon_op(slot, "interrupted", reason);
+        }
+    }
+
+    /// Handles a message to a client that responds to the request `msg_id`.
+    pub(super) fn on_client_reply(
+        &mut self,
+        slot: usize,
+        from: usize,
+        message: &Message,
+        msg_id: u64,
+    ) {
+        let client = &mut self.clients[slot];
+        match client.pending.take_if(|w| w.msg_id == msg_id) {
+            Some(pending) => self.on_expected_reply(slot, from, message, pending),
+            None => self.on_unexpected_reply(slot, from, message, msg_id),
+        }
+    }
+
+    fn on_expected_reply(
+        &mut self,
+        slot: usize,
+        from: usize,
+        message: &Message,
+        pending: PendingOp,
+    ) {
+        let process = self.client_view(slot);
+        let reply = serde_json::from_str(message.body.get()).map(Reply::new);
+        if let Ok(reply) = &reply
+            && let Some(request) = self.generator.follow_up_request(process, reply)
+        {
+            self.schedule_retry(slot, pending, request, message.id);
+            return;
+        }
+        let PendingOp { op, invocation, .. } = pending;
+        let answer = match reply {
+            Ok(reply) => {
+                let answer = self.generator.interpret_response(process, &op, &reply);
+                let about = (message, &op, invocation.index);
+                self.check_field_encodings(from, about, reply.into_encodings());
+                answer
+            }
+            // Valid JSON that serde_json rejects, such as a lone surrogate or very deep nesting.
+            Err(error) => OpOutcome::Malformed(format!("a body that can be read ({error})")),
+        };
+        if let OpOutcome::Malformed(expected) = &answer {
+            self.report_malformed_reply(from, message, &op, &invocation, expected);
+            let error = OpOutcome::malformed_error(expected);
+            self.generator.on_op_error(process, &op, &error);
+        }
+        let answer = self
+            .start_lease(slot, invocation.time_ns)
+            .map_or_else(OpOutcome::Fail, |()| answer);
+        self.complete(slot, invocation, answer, Some(message.id));
+        self.schedule_next_op(slot);
+    }
+
+    /// Starts a granted lease. It runs from the request, so a late grant fails as expired.
+    fn start_lease(&mut self, slot: usize, requested_ns: TimeNs) -> Result<(), OpError> {
+        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_view(slot)) else {
+            return Ok(());
+        };
+        if requested_ns + lease_ns <= self.now_ns {
+            let text = "the lease was over when its answer came".to_owned();
+            return Err(OpError {
+                code: None,
+                name: "expired".to_owned(),
+                text,
+            });
+        }
+        self.clients[slot].lease_release = Some(release);
+        self.timers
+            .schedule(requested_ns + lease_ns, Timer::LeaseExpiry(slot));
+        Ok(())
+    }
+
+    /// Records the release of an expired lease in the history. No message is sent.
+    pub(super) fn on_lease_expired(&mut self, slot: usize) {
+        if let Some(release) = self.clients[slot].lease_release.take() {
+            let invocation = self.new_invocation(slot, &release, false);
+            self.emit(Event::Invoke(Box::new(invocation.clone())));
+            self.complete(slot, invocation, OpOutcome::Ok(release.value), None);
+            self.schedule_next_op(slot);
+        }
+    }
+
+    /// Schedules a follow-up request for an operation that the node has not finished yet.
+    fn schedule_retry(
+        &mut self,
+        slot: usize,
+        pending: PendingOp,
+        request: Request,
+        response_id: u64,
+    ) {
+        let timeout_ns = self.plan.options.timeout * NS_PER_MS;
+        let last_ns = pending.invocation.time_ns + MAX_TIMEOUTS * timeout_ns;
+        self.clients[slot].pending = Some(PendingOp {
+            msg_id: 0,
+            retry_response: Some(response_id),
+            deadline_ns: last_ns.min(self.now_ns + timeout_ns),
+            op: GeneratedOp {
+                request,
+                ..pending.op
+            },
+            ..pending
+        });
+        self.timers
+            .schedule(self.now_ns + RETRY_DELAY_NS, Timer::Retry(slot));
+    }
+
+    /// Sends the follow-up request that `schedule_retry` prepared, if it is still pending.
+    pub(super) fn send_retry(&mut self, slot: usize) {
+        let client = &mut self.clients[slot];
+        let Some(pending) = client.pending.as_mut().filter(|w| w.msg_id == 0) else {
+            return;
+        };
+        pending.msg_id = client.next_msg_id;
+        client.next_msg_id += 1;
+        let body = Arc::from(pending.op.request.to_raw(pending.msg_id));
+        let (src, node) = (Arc::clone(&client.id), client.node);
+        let dest = self.node_id(node);
+        let message = self.recorder.new_message(&src, &dest, body, false);
+        self.record_message(MessageEventKind::Send, &message, None);
+        self.deliver_to_node(node, &message);
+    }
+
+    fn report_malformed_reply(
+        &mut self,
+        from: usize,
+        message: &Message,
+        op: &GeneratedOp,
+        invocation: &Invocation,
+        expected: &str,
+    ) {
+        let exchange = self.describe_exchange(from, message, op);
+        let description = format!("{exchange}; expected {expected}.");
+        let details = ProblemDetails {
+            hint: None,
+            message: Some(message.id),
+            op: Some(invocation.index),
+        };
+        self.report_problem(from, Problem::MalformedReply, description, details);
+    }
+
+    /// Describes a request and its response, for use at the start of a problem description.
+    pub(super) fn describe_exchange(
+        &self,
+        from: usize,
+        message: &Message,
+        op: &GeneratedOp,
+    ) -> String {
+        let request = Value::Object(op.request.body.clone()).to_string();
+        format!(
+            "{} answered {} with {}",
+            self.nodes[from].id,
+            quote(request.as_bytes()),
+            quote(message.body.get().as_bytes()),
+        )
+    }
+
+    fn on_unexpected_reply(&mut self, slot: usize, from: usize, message: &Message, msg_id: u64) {
+        let client = &mut self.clients[slot];
+        let problem = if client.abandoned.remove(&msg_id) {
+            Problem::LateReply
+        } else if msg_id >= 1 && msg_id < client.next_msg_id {
+            Problem::DuplicateReply
+        } else {
+            Problem::UnsolicitedReply
+        };
+        self.report_unexpected_reply(from, message, problem);
+    }
+
+    /// Reports a response that is late, a duplicate, or matches no request.
+    pub(super) fn report_unexpected_reply(
+        &mut self,
+        from: usize,
+        message: &Message,
+        problem: Problem,
+    ) {
+        let detail = match problem {
+            Problem::LateReply => "that had been given up",
+            Problem::DuplicateReply => "that was answered already",
+            _ => "that it was never sent",
+        };
+        let description = format!(
+            "{} answered a request of {} {detail}: {}.",
+            self.nodes[from].id,
+            message.dest,
+            quote(message.body.get().as_bytes())
+        );
+        let details = ProblemDetails {
+            message: Some(message.id),
+            ..ProblemDetails::default()
+        };
+        self.report_problem(from, problem, description, details);
+    }
+
+    /// Records the completion of an operation.
+    fn complete(
+        &mut self,
+        slot: usize,
+        invocation: Invocation,
+        completion: OpOutcome,
+        message: Option<u64>,
+    ) {
+        let history = &mut self.recorder.history;
+        let operation = history.complete(slot, invocation, completion, message, self.now_ns);
+        self.track_unanswered_read(self.clients[slot].node, &operation);
+        self.emit(Event::Complete(Box::new(operation)));
+    }
+
+    /// Returns whether no client has a pending operation or holds a lease.
+    pub(super) fn all_clients_idle(&self) -> bool {
+        self.clients.iter().all(Client::is_idle)
+    }
+}
+
+#[cfg(test)]
+mod tests;

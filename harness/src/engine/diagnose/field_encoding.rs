@@ -1,0 +1,85 @@
+//! Checks how nodes encode the fields of their responses.
+//!
+//! Encodings that a stricter client would reject are accepted with a warning. An omitted field is
+//! treated as empty. If no response ever contains the field, it is reported as missing at the end
+//! of the run.
+
+use std::collections::BTreeMap;
+
+use protocol::FieldEncoding;
+use workloads::GeneratedOp;
+use workloads::event::Problem;
+
+use crate::engine::Engine;
+use crate::engine::recorder::{Message, ProblemDetails};
+
+/// Maps an operation name and a response field to the first response that omitted the field. The
+/// value becomes `None` once any response contains the field.
+pub(in crate::engine) type OmittedFields =
+    BTreeMap<(&'static str, &'static str), Option<MissingField>>;
+
+/// A deferred problem report about a response that omitted a field.
+pub(in crate::engine) struct MissingField {
+    node: usize,
+    description: String,
+    details: ProblemDetails,
+}
+
+impl Engine<'_> {
+    /// Records how the fields of a response were encoded, and warns about nonstandard encodings.
+    pub(in crate::engine) fn check_field_encodings(
+        &mut self,
+        node: usize,
+        (message, op, index): (&Message, &GeneratedOp, u64),
+        encodings: Vec<(&'static str, FieldEncoding)>,
+    ) {
+        for (field, encoding) in encodings {
+            let key = (op.f, field);
+            let (problem, detail) = match encoding {
+                FieldEncoding::Canonical => {
+                    self.omitted_fields.insert(key, None);
+                    continue;
+                }
+                FieldEncoding::Null => (Problem::NullForList, "is null"),
+                FieldEncoding::Float => (Problem::DecimalNumber, "has a decimal point"),
+                FieldEncoding::Omitted => (Problem::OmittedField, "is left out"),
+            };
+            let exchange = self.describe_exchange(node, message, op);
+            let details = ProblemDetails {
+                hint: None,
+                message: Some(message.id),
+                op: Some(index),
+            };
+            if encoding == FieldEncoding::Omitted {
+                self.omitted_fields.entry(key).or_insert_with(|| {
+                    Some(MissingField {
+                        node,
+                        description: format!(
+                            "{exchange}; expected a field `{field}`, which no answer has."
+                        ),
+                        details: details.clone(),
+                    })
+                });
+            } else {
+                self.omitted_fields.insert(key, None);
+            }
+            let description = format!("{exchange}, where `{field}` {detail}.");
+            self.report_problem(node, problem, description, details);
+        }
+    }
+
+    /// Reports the fields that every response omitted. Called at the end of the run.
+    pub(in crate::engine) fn report_missing_fields(&mut self) {
+        for missing in std::mem::take(&mut self.omitted_fields)
+            .into_values()
+            .flatten()
+        {
+            let MissingField {
+                node,
+                description: what,
+                details,
+            } = missing;
+            self.report_problem(node, Problem::MalformedReply, what, details);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Detects infinite loops: a node computes without system calls while a request is pending.
+
+use std::time::Duration;
+
+use workloads::event::Problem;
+
+use crate::engine::Engine;
+use crate::engine::recorder::ProblemDetails;
+
+/// Limits on the CPU time that a node may spend in long computations without responding.
+#[derive(Debug, Clone, Copy)]
+pub struct ComputeLimits {
+    /// The limit while `init` or a setup request is pending.
+    pub init: Duration,
+    /// The limit while a client request is pending.
+    pub request: Duration,
+}
+
+/// CPU time that a node has spent without a system call, since the previous report.
+#[derive(Debug, Clone, Copy)]
+pub struct Computation {
+    /// The CPU time used since the previous report.
+    pub time: Duration,
+    /// Whether the node has no other thread and no timer that the loop could be waiting for.
+    pub is_self_contained: bool,
+    /// The limits of this run.
+    pub limits: ComputeLimits,
+}
+
+impl Engine<'_> {
+    /// Adds a computation to the node's total, and aborts the run if the total reaches the limit.
+    pub(in crate::engine) fn on_node_computing(&mut self, node: usize, computation: Computation) {
+        // The node may be busy-waiting for a message that a fault delays.
+        let may_wait = !computation.is_self_contained && !self.nemesis.active.is_empty();
+        if may_wait || !self.has_pending_request(node) {
+            self.nodes[node].compute_time = Duration::ZERO;
+            return;
+        }
+        self.nodes[node].compute_time += computation.time;
+        let limit = match self
+            .admin
+            .is_waiting_for(node, self.nodes[node].incarnation)
+        {
+            true => computation.limits.init,
+            false => computation.limits.request,
+        };
+        if self.nodes[node].compute_time < limit {
+            return;
+        }
+        let id = &self.nodes[node].id;
+        let last = self.nodes[node]
+            .last_message
+            .as_ref()
+            .map(|message| message.id);
+        let since = last.map_or("its start".to_owned(), |id| format!("message {id}"));
+        let description = format!(
+            "{id} is in an endless loop since {since}: it has computed for {} s without \
+             responding, while a request waits.",
+            limit.as_secs_f64()
+        );
+        let details = ProblemDetails {
+            message: last,
+            ..ProblemDetails::default()
+        };
+        self.report_problem(node, Problem::EndlessLoop, description, details);
+        self.abort_reason = Some("an endless loop ended the run");
+    }
+
+    /// Returns whether a client or the harness is waiting for a response from `node`.
+    pub(crate) fn has_pending_request(&self, node: usize) -> bool {
+        self.admin
+            .is_waiting_for(node, self.nodes[node].incarnation)
+            || self.clients.iter().any(|c| c.is_waiting_for(node))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use workloads::event::{NodeEventKind, Problem};
+    use workloads::random::Seed;
+    use workloads::{Event, RunOptions, workload_by_name};
+
+    use super::{Computation, ComputeLimits, Duration};
+    use crate::engine::{Engine, HostLimits, Input, Output};
+    use crate::plan::Plan;
+
+    fn computing_input(seconds: u64) -> Input<'static> {
+        let computation = Computation {
+            time: Duration::from_secs(seconds),
+            is_self_contained: true,
+            limits: ComputeLimits {
+                init: Duration::from_secs(10),
+                request: Duration::from_secs(5),
+            },
+        };
+        Input::Computing(0, computation)
+    }
+
+    #[test]
+    fn infinite_loop_is_reported_only_with_pending_request() {
+        let options = RunOptions {
+            workload: "echo".to_owned(),
+            node_count: 1,
+            ..RunOptions::default()
+        };
+        let plan = Plan::generate(vec!["test".to_owned()], Seed(1), options).expect("a plan");
+        let limits = HostLimits {
+            max_concurrent_starts: 1,
+            language: None,
+            max_lines_per_second: None,
+        };
+        let echo = workload_by_name("echo").expect("a workload");
+        let mut core = Engine::new(&plan, echo, limits);
+        let mut out = Vec::new();
+        core.start(&mut out);
+        core.step(0, Input::Started(0), &mut out);
+        core.step(0, computing_input(9), &mut out);
+        let init_ok = br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
+        core.step(1, Input::Line(0, init_ok), &mut out);
+        core.step(2, computing_input(60), &mut out);
+        assert!(
+            !out.iter().any(|o| matches!(o, Output::Done)),
+            "no request is pending, so the run must continue"
+        );
+        out.clear();
+        while !out.iter().any(|o| matches!(o, Output::Send(..))) {
+            let next_ns = core.next_deadline_ns().expect("a client timer is pending");
+            core.step(next_ns, Input::Tick, &mut out);
+        }
+        core.step(0, computing_input(4), &mut out);
+        assert!(
+            !matches!(out.last(), Some(Output::Done)),
+            "within the limit"
+        );
+        core.step(0, computing_input(1), &mut out);
+        let reported = out.iter().find_map(|output| match output {
+            Output::Event(Event::Node(event)) => match &event.kind {
+                NodeEventKind::Problem(problem) => Some(problem),
+                _ => None,
+            },
+            _ => None,
+        });
+        let reported = reported.expect("an endless loop");
+        assert_eq!(reported.problem, Problem::EndlessLoop);
+        assert!(
+            reported
+                .description
+                .contains("endless loop since message 2"),
+            "{}",
+            reported.description
+        );
+        assert!(matches!(out.last(), Some(Output::Done)));
+    }
+}

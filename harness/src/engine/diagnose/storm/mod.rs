@@ -1,0 +1,308 @@
+//! Detects message storms: far more traffic than the client operations can explain.
+//!
+//! In virtual time a storm can make one second of the run take arbitrarily long, so it ends the
+//! run. There are three criteria. None is met by a program that sends on a timer, retries, or
+//! replies to every reply:
+//!
+//! - `LineRate`: tens of thousands of lines in one second, and thousands per operation.
+//! - `Amplification`: thousands of messages in flight at once, and many per operation and link.
+//! - `Sustained`: several messages per link in flight throughout a 100 ms window, although latency
+//!   is a few milliseconds and few operations started.
+
+mod sample;
+
+use protocol::{BodyHeader, Envelope};
+use workloads::event::Problem;
+
+use crate::engine::lines::quote;
+use crate::engine::recorder::ProblemDetails;
+use crate::engine::{Engine, NS_PER_MS, TimeNs};
+use crate::plan::Plan;
+use sample::Sample;
+
+/// Storm threshold in virtual time, in lines per second from all nodes. It only applies if the
+/// client operations do not explain the traffic.
+pub const MAX_LINES_PER_VIRTUAL_SECOND: u64 = 50_000;
+
+/// Storm threshold in real time. It is lower because CPU speed limits how fast nodes can write.
+const MAX_LINES_PER_REAL_SECOND: u64 = 20_000;
+
+/// Allowed lines per second and link, which raises the thresholds above for large clusters. Nodes
+/// that reply to every reply, which is wasteful but correct, write half as many.
+const MAX_LINES_PER_LINK: u64 = 1_000;
+
+/// Allowed lines per client operation. A naive broadcast among 25 nodes needs a few thousand if it
+/// acknowledges every message and retries during partitions.
+const MAX_LINES_PER_OP: u64 = 5_000;
+
+/// Number of lines to sample before reporting a storm, in order to describe its contents.
+const SAMPLE_SIZE: u64 = 1_000;
+
+/// Messages in flight above which a run counts as a message storm, unless its operations explain
+/// them.
+const MAX_IN_FLIGHT: usize = 10_000;
+
+/// Allowed messages in flight per link and operation. The first value is for the default latency.
+/// The second is for `--latency`, where a node may retry many times before a response arrives.
+const MAX_IN_FLIGHT_PER_OP: [usize; 2] = [5, 20];
+
+/// Number of messages per link that counts as a storm if that many stay in flight for a whole
+/// window. Each operation started in the window allows one more. Nodes that reply to every reply
+/// keep two in flight.
+const SUSTAINED_THRESHOLD_PER_LINK: usize = 10;
+
+/// Messages per link that a run may send without a warning about needless messages. One allowance
+/// is per operation, and the other per second of the run.
+const ALLOWED_MESSAGES_PER_OP: u64 = 5;
+const ALLOWED_MESSAGES_PER_SECOND: u64 = 50;
+
+const SECOND_NS: TimeNs = 1_000 * NS_PER_MS;
+const WINDOW_NS: TimeNs = 100 * NS_PER_MS;
+
+/// Detects message storms from the lines written per second and the messages in flight.
+pub(in crate::engine) struct StormDetector {
+    limit: u64,
+    total_lines: u64,
+    second: u64,
+    lines_this_second: u64,
+    lines_by_node: Vec<u64>,
+    sample: Sample,
+    links: usize,
+    /// Whether the run uses the default latency, under which few messages are in flight.
+    has_default_latency: bool,
+    window: u64,
+    /// The minimum number of messages in flight during the current window.
+    min_in_flight: usize,
+    ops_before_window: usize,
+    is_reported: bool,
+}
+
+/// The criterion by which a storm was detected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum StormKind {
+    LineRate,
+    Amplification(usize),
+    Sustained(usize),
+}
+
+impl StormDetector {
+    /// Creates a detector. `limit` is in lines per second, and defaults to the real-time threshold.
+    pub(in crate::engine) fn new(plan: &Plan, limit: Option<u64>) -> Self {
+        let nodes = plan.node_ids.len();
+        let links = nodes * nodes.saturating_sub(1);
+        Self {
+            limit: limit
+                .unwrap_or(MAX_LINES_PER_REAL_SECOND)
+                .max(links as u64 * MAX_LINES_PER_LINK),
+            total_lines: 0,
+            second: 0,
+            lines_this_second: 0,
+            lines_by_node: vec![0; nodes],
+            sample: Sample::default(),
+            // A single node can still send messages to itself.
+            links: links.max(1),
+            has_default_latency: plan.options.latency.is_none(),
+            window: 0,
+            min_in_flight: 0,
+            ops_before_window: 0,
+            is_reported: false,
+        }
+    }
+
+    /// Counts a line from the node `from`, and returns true if this second's lines are a storm.
+    /// `ops` is the number of operations invoked, and `message` is the ID that the line gets if it
+    /// is a message.
+    fn on_line(
+        &mut self,
+        now_ns: TimeNs,
+        from: usize,
+        line: &[u8],
+        ops: u64,
+        message: u64,
+    ) -> bool {
+        let second = now_ns / SECOND_NS;
+        if second != self.second {
+            self.second = second;
+            self.lines_this_second = 0;
+            self.lines_by_node.fill(0);
+            self.sample = Sample::default();
+        }
+        self.total_lines += 1;
+        self.lines_this_second += 1;
+        self.lines_by_node[from] += 1;
+        if self.lines_this_second + SAMPLE_SIZE <= self.limit
+            || self.total_lines < MAX_LINES_PER_OP * ops.max(1)
+        {
+            return false;
+        }
+        self.sample_line(line, message);
+        self.lines_this_second > self.limit && self.sample.total >= SAMPLE_SIZE
+    }
+
+    fn sample_line(&mut self, line: &[u8], message: u64) {
+        let kind = Envelope::parse(line).ok().map(|envelope| {
+            let kind = BodyHeader::parse(envelope.body).kind.unwrap_or_default();
+            let (src, dest) = (envelope.src.to_string(), envelope.dest.to_string());
+            (kind.into_owned(), src, dest)
+        });
+        let message = kind.as_ref().map(|_| message);
+        self.sample.add(kind, message, || quote(line));
+    }
+
+    /// Updates the window's minimum with the number of messages in flight after a delivery.
+    pub(in crate::engine) fn on_delivery(&mut self, in_flight: usize) {
+        self.min_in_flight = self.min_in_flight.min(in_flight);
+    }
+
+    /// Detects a storm if the `count` messages in flight are more than `ops` operations explain.
+    fn check_in_flight(&mut self, now_ns: TimeNs, count: usize, ops: u64) -> Option<StormKind> {
+        let ops = usize::try_from(ops).unwrap_or(usize::MAX);
+        let per_op = MAX_IN_FLIGHT_PER_OP[usize::from(!self.has_default_latency)];
+        let allowed = (per_op * self.links).saturating_mul(ops);
+        if count > allowed.max(MAX_IN_FLIGHT) {
+            return Some(StormKind::Amplification(count));
+        }
+        let window = now_ns / WINDOW_NS;
+        if window == self.window {
+            return None;
+        }
+        self.window = window;
+        let min_in_flight = std::mem::replace(&mut self.min_in_flight, count);
+        let recent = ops - std::mem::replace(&mut self.ops_before_window, ops);
+        let is_sustained = self.has_default_latency
+            && min_in_flight >= self.links * (SUSTAINED_THRESHOLD_PER_LINK + recent);
+        is_sustained.then_some(StormKind::Sustained(min_in_flight))
+    }
+
+    fn busiest_node(&self) -> usize {
+        let nodes = 0..self.lines_by_node.len();
+        nodes
+            .rev()
+            .max_by_key(|n| self.lines_by_node[*n])
+            .unwrap_or(0)
+    }
+}
+
+impl Engine<'_> {
+    /// Counts a line from a node, and reports a storm if one is detected.
+    pub(in crate::engine) fn check_for_storm(&mut self, from: usize, line: &[u8]) {
+        if self.storm.is_reported {
+            return;
+        }
+        let (ops, message) = (self.recorder.op_count, self.recorder.next_message_id());
+        let storm_kind = if self.storm.on_line(self.now_ns, from, line, ops, message) {
+            Some(StormKind::LineRate)
+        } else {
+            let count = self.router.in_flight();
+            self.storm.check_in_flight(self.now_ns, count, ops)
+        };
+        if let Some(storm_kind) = storm_kind {
+            self.report_storm(storm_kind);
+        }
+    }
+
+    /// Warns at the end of a run if the nodes sent far more messages than the operations needed.
+    pub(in crate::engine) fn report_needless_messages(&mut self) {
+        let (sent, ops) = (self.recorder.peer_message_count, self.recorder.op_count);
+        let others = self.nodes.len().saturating_sub(1) + self.services.used().count();
+        let links = (self.nodes.len() * others) as u64;
+        let allowed = ops.max(1) * ALLOWED_MESSAGES_PER_OP
+            + self.now_ns / SECOND_NS * ALLOWED_MESSAGES_PER_SECOND;
+        if self.storm.is_reported || sent <= allowed * links {
+            return;
+        }
+        let description = format!(
+            "The nodes sent each other {sent} messages, {} for each operation of a client.",
+            sent / ops.max(1)
+        );
+        let busiest = self.storm.busiest_node();
+        self.report_problem(
+            busiest,
+            Problem::ExcessMessages,
+            description,
+            ProblemDetails::default(),
+        );
+    }
+
+    fn report_storm(&mut self, storm_kind: StormKind) {
+        let ends_run = self.limits.max_lines_per_second.is_some();
+        if storm_kind != StormKind::LineRate {
+            self.storm.sample = Sample::default();
+            for message in self.router.messages() {
+                let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
+                let kind = (
+                    kind.into_owned(),
+                    message.src.to_string(),
+                    message.dest.to_string(),
+                );
+                let text = || quote(message.body.get().as_bytes());
+                self.storm.sample.add(Some(kind), Some(message.id), text);
+            }
+        }
+        let description = self.describe_storm(storm_kind, ends_run);
+        let details = ProblemDetails {
+            hint: self.storm_hint(),
+            message: self
+                .storm
+                .sample
+                .most_frequent()
+                .and_then(|(_, most)| most.message),
+            ..ProblemDetails::default()
+        };
+        let busiest = self.storm.busiest_node();
+        self.storm.is_reported = true;
+        self.abort_reason = ends_run.then_some("a storm of messages ended the run");
+        self.report_problem(busiest, Problem::MessageStorm, description, details);
+    }
+
+    fn describe_storm(&self, storm_kind: StormKind, ends_run: bool) -> String {
+        let storm = &self.storm;
+        let busiest = storm.busiest_node();
+        let ops = match self.recorder.op_count {
+            0 => "before the first operation of a client".to_owned(),
+            1 => "and there had been 1 operation by then".to_owned(),
+            ops => format!("and there had been {ops} operations by then"),
+        };
+        let at_s = self.now_ns as f64 / 1e9;
+        let mut description = "A storm of messages: ".to_owned();
+        description += &match storm_kind {
+            StormKind::LineRate => format!(
+                "between {from_s} s and {to_s} s of the run the nodes wrote more than {limit} \
+                 lines, {count} of them {id}, {ops}.",
+                from_s = storm.second,
+                to_s = storm.second + 1,
+                limit = storm.limit,
+                count = storm.lines_by_node[busiest],
+                id = self.nodes[busiest].id,
+            ),
+            StormKind::Amplification(count) => format!(
+                "they multiply. After {at_s:.1} s of the run {count} were on their way between \
+                 nodes at once, {ops}."
+            ),
+            StormKind::Sustained(min_in_flight) => format!(
+                "they never come to an end. After {at_s:.1} s of the run at least {min_in_flight} were on \
+                 their way between nodes at every moment, {ops}."
+            ),
+        };
+        description += &storm.sample.describe();
+        if ends_run {
+            description += " The run was ended.";
+        }
+        description
+    }
+
+    /// Returns a specific hint for this storm, or `None` if the default hint applies.
+    fn storm_hint(&self) -> Option<String> {
+        let (kind, _) = self.storm.sample.most_frequent()?;
+        let hint = sample::hint(kind);
+        let without_latency = self.plan.options.latency == Some(0.0);
+        hint.or_else(|| without_latency.then(|| ZERO_LATENCY_HINT.to_owned()))
+    }
+}
+
+const ZERO_LATENCY_HINT: &str = "With `--latency 0` an answer takes no time, so what answers every \
+                               answer at once is a storm as well: leave it out, or send on only \
+                               what is new.";
+
+#[cfg(test)]
+mod tests;

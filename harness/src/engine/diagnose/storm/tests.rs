@@ -1,0 +1,211 @@
+//! Tests for the storm thresholds, and for heavy traffic that is not a storm.
+
+use super::*;
+
+use workloads::event::NodeEventKind;
+use workloads::random::Seed;
+use workloads::{Event, RunOptions, workload_by_name};
+
+use crate::engine::{Engine, HostLimits, Input, Output};
+use crate::plan::Plan;
+
+const GOSSIP: &[u8] = br#"{"src":"n0","dest":"n1","body":{"type":"gossip","all":[7]}}"#;
+
+/// Returns a plan with two nodes and no client operations.
+fn plan(latency: Option<f64>) -> Plan {
+    let options = RunOptions {
+        workload: "echo".to_owned(),
+        node_count: 2,
+        rate: 0.0,
+        latency,
+        ..RunOptions::default()
+    };
+    Plan::generate(vec!["test".to_owned()], Seed(1), options).expect("a plan")
+}
+
+fn new_engine(plan: &Plan, lines_per_second: Option<u64>) -> Engine<'_> {
+    let workload = workload_by_name("echo").expect("a workload");
+    let limits = HostLimits {
+        max_concurrent_starts: 2,
+        language: None,
+        max_lines_per_second: lines_per_second,
+    };
+    Engine::new(plan, workload, limits)
+}
+
+/// Returns the text of the storm report, if `output` is one.
+fn storm_report(output: &Output) -> Option<String> {
+    if let Output::Event(Event::Node(event)) = output
+        && let NodeEventKind::Problem(problem) = &event.kind
+        && problem.problem == Problem::MessageStorm
+    {
+        return Some(format!(
+            "{}: {} {}",
+            event.node, problem.description, problem.hint
+        ));
+    }
+    None
+}
+
+/// Feeds `(time, node, line)` inputs to a two-node run with zero latency. Returns the storm reports
+/// and whether the run ended.
+fn feed_lines(
+    lines: impl Iterator<Item = (TimeNs, usize, &'static [u8])>,
+    lines_per_second: Option<u64>,
+) -> (Vec<String>, bool) {
+    let plan = plan(Some(0.0));
+    let mut core = new_engine(&plan, lines_per_second);
+    let mut out = Vec::new();
+    core.start(&mut out);
+    (0..2).for_each(|node| core.step(0, Input::Started(node), &mut out));
+    let (mut reports, mut done) = (Vec::new(), false);
+    for (now_ns, from, line) in lines {
+        core.step(now_ns, Input::Line(from, line), &mut out);
+        for output in out.drain(..) {
+            assert!(!done, "after the end: {output:?}");
+            reports.extend(storm_report(&output));
+            done |= matches!(output, Output::Done);
+        }
+    }
+    (reports, done)
+}
+
+/// Returns `count` lines from n0, evenly spaced over `seconds` seconds, starting at 2 s.
+fn gossip(count: u64, seconds: u64) -> impl Iterator<Item = (TimeNs, usize, &'static [u8])> {
+    (0..count).map(move |i| ((2 * count + i * seconds) * SECOND_NS / count, 0, GOSSIP))
+}
+
+#[test]
+fn exceeding_line_rate_ends_virtual_run() {
+    let (reports, done) = feed_lines(gossip(50_000, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    assert_eq!((reports.len(), done), (0, false));
+    let (reports, done) = feed_lines(gossip(50_001, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    assert!(done);
+    let expected = "n0: A storm of messages: between 2 s and 3 s of the run the nodes wrote more \
+                    than 50000 lines, 50001 of them n0, before the first operation of a client. Of \
+                    the last 1001, 100% were of type `gossip`, most often from n0 to n1, such as \
+                    `{\"src\":\"n0\",\"dest\":\"n1\",\"body\":{\"type\":\"gossip\",\"all\":[7]}}`. \
+                    The run was ended. ";
+    assert_eq!(reports.len(), 1);
+    assert!(reports[0].starts_with(expected), "{}", reports[0]);
+    assert!(reports[0].contains("--latency 0"), "{}", reports[0]);
+}
+
+#[test]
+fn line_rate_is_measured_per_second() {
+    let (reports, done) = feed_lines(gossip(99_000, 2), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    assert_eq!((reports.len(), done), (0, false));
+}
+
+#[test]
+fn real_time_storm_is_reported_once_and_run_continues() {
+    let (reports, done) = feed_lines(gossip(200_000, 2), None);
+    assert_eq!((reports.len(), done), (1, false));
+    assert!(!reports[0].contains("ended"), "{}", reports[0]);
+}
+
+#[test]
+fn non_peer_storms_get_specific_hints() {
+    let report_for = |line: &'static [u8]| {
+        let lines = (0..50_001).map(move |i| (i, 1, line));
+        let (mut reports, _) = feed_lines(lines, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+        reports.pop().expect("a storm")
+    };
+    let junk = report_for(b"x");
+    assert!(
+        junk.contains("100% were no messages, such as `x`"),
+        "{junk}"
+    );
+    assert!(junk.ends_with("a loop that prints without end."), "{junk}");
+    let responses =
+        report_for(br#"{"src":"n1","dest":"c1","body":{"type":"echo_ok","in_reply_to":1}}"#);
+    assert!(
+        responses.contains("Answer each request once"),
+        "{responses}"
+    );
+    let self_sends = report_for(br#"{"src":"n1","dest":"n1","body":{"type":"tick"}}"#);
+    assert!(self_sends.contains("to itself without end"), "{self_sends}");
+}
+
+/// Runs two nodes that send `first` messages after `init`, and `replies` messages for each one they
+/// receive. Returns the storm report and its time, if there is one within half a second.
+fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
+    let plan = plan(None);
+    let mut core = new_engine(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    let (mut out, mut now_ns) = (Vec::new(), 0);
+    core.start(&mut out);
+    (0..2).for_each(|node| core.step(0, Input::Started(node), &mut out));
+    while now_ns < SECOND_NS / 2 {
+        for output in std::mem::take(&mut out) {
+            if let Some(report) = storm_report(&output) {
+                return Some((report, now_ns));
+            }
+            let Output::Send(node, line) = output else {
+                continue;
+            };
+            let is_init = line.windows(6).any(|part| part == b"\"init\"");
+            let gossip = GOSSIP_BY_NODE[node];
+            if is_init {
+                let msg_id = node + 1;
+                let ok = format!(
+                    r#"{{"src":"n{node}","dest":"c0","body":{{"type":"init_ok","in_reply_to":{msg_id}}}}}"#
+                );
+                core.step(now_ns, Input::Line(node, ok.as_bytes()), &mut out);
+            }
+            for _ in 0..if is_init { first } else { replies } {
+                core.step(now_ns, Input::Line(node, gossip), &mut out);
+            }
+        }
+        if out.is_empty() {
+            now_ns = core.next_deadline_ns().expect("the end of the run");
+            core.step(now_ns, Input::Tick, &mut out);
+        }
+    }
+    None
+}
+
+const GOSSIP_BY_NODE: [&[u8]; 2] = [
+    GOSSIP,
+    br#"{"src":"n1","dest":"n0","body":{"type":"gossip","all":[7]}}"#,
+];
+
+#[test]
+fn ping_pong_is_not_a_storm() {
+    assert_eq!(run_gossip(2, 1), None);
+}
+
+#[test]
+fn sustained_traffic_is_detected_quickly() {
+    let (report, at_ns) = run_gossip(20, 1).expect("a storm");
+    assert!(report.contains("they never come to an end"), "{report}");
+    assert!(report.contains("100% were of type `gossip`"), "{report}");
+    assert!(at_ns <= 3 * WINDOW_NS, "{at_ns}");
+}
+
+#[test]
+fn amplification_is_detected_quickly() {
+    let (report, at_ns) = run_gossip(1, 2).expect("a storm");
+    assert!(report.contains("they multiply"), "{report}");
+    assert!(at_ns <= 2 * WINDOW_NS, "{at_ns}");
+}
+
+#[test]
+fn thresholds_scale_with_op_count() {
+    let mut detector = StormDetector::new(&plan(None), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    let mut detects_storm = |ops| (0..60_000).any(|i| detector.on_line(i, 0, GOSSIP, ops, 0));
+    assert!(!detects_storm(25), "fewer than 5000 lines per operation");
+    assert!(detects_storm(20), "up to 6000 lines per operation");
+    assert_eq!(detector.check_in_flight(0, 20_000, 2_000), None);
+    assert_ne!(detector.check_in_flight(0, 20_001, 2_000), None);
+}
+
+#[test]
+fn line_limit_scales_with_cluster_size() {
+    let limit = |nodes| {
+        let mut plan = plan(None);
+        plan.node_ids = (0..nodes).map(|n| format!("n{n}")).collect();
+        StormDetector::new(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND)).limit
+    };
+    assert_eq!([1, 2, 5, 7].map(limit), [50_000; 4]);
+    assert_eq!(limit(25), 600_000);
+}

@@ -1,0 +1,304 @@
+//! A run as a sans-I/O state machine: `step(now, input) -> outputs`.
+//!
+//! A driver supplies the time and the events of nodes, and executes the resulting [`Output`]s: it
+//! starts, stops and signals processes, writes lines to them, and consumes [`Event`]s. The engine
+//! is deterministic. The same plan and the same inputs at the same times produce the same outputs
+//! under any driver.
+//!
+//! - `admin`: the harness's own `init` and setup requests.
+//! - `nodes`: startup, initialization, exit and restart of nodes, and the startup barrier.
+//! - `clients`: requests, timeouts and responses, with one outstanding request per client.
+//! - `router`: one queue per directed link, latency, and the effect of faults on messages.
+//! - `services`: `lin-kv` and the other services that nodes can call.
+//! - `service_memory`: the memory budget of services.
+//! - `nemesis`: starts and ends the planned faults.
+//! - `phases`: boot, main, recovery, final reads.
+//! - `recorder`: numbers messages and operations and emits events.
+//! - `lines`: parses and routes the lines that nodes write.
+//! - `timers`: the timer queue.
+//! - `diagnose`: detects common mistakes in nodes, such as message storms and infinite loops.
+
+mod admin;
+mod clients;
+mod diagnose;
+mod lines;
+mod nemesis;
+mod nodes;
+mod phases;
+mod recorder;
+mod router;
+mod service_memory;
+mod services;
+mod timers;
+
+use bytes::Bytes;
+use workloads::checks::{RunChecks, RunReport};
+use workloads::{Event, Generator, RunSetup, Workload};
+
+use crate::plan::{ClockSkew, Plan};
+use clients::Client;
+pub use diagnose::infinite_loop::{Computation, ComputeLimits};
+pub use diagnose::language::Language;
+pub use diagnose::storm::MAX_LINES_PER_VIRTUAL_SECOND;
+use diagnose::storm::StormDetector;
+use nemesis::Nemesis;
+use nodes::Node;
+use phases::Phase;
+use recorder::Recorder;
+use router::Router;
+use timers::{Timer, TimerQueue};
+
+/// Nanoseconds since the start of the run.
+pub type TimeNs = u64;
+
+/// One millisecond, in nanoseconds.
+pub(crate) const NS_PER_MS: TimeNs = 1_000_000;
+
+/// An external event that the driver passes to the engine. The first field is the index of the
+/// node, where there is one.
+#[derive(Debug)]
+pub enum Input<'a> {
+    /// A node's process has started.
+    Started(usize),
+    /// A node's process could not be started. Contains the error message and a hint.
+    StartFailed(usize, String, String),
+    /// A node wrote a line (without its newline).
+    Line(usize, &'a [u8]),
+    /// A node wrote a line that exceeds the length limit. Contains the start of the line and the
+    /// limit.
+    LineTooLong(usize, &'a [u8], usize),
+    /// A node exited in the middle of a line.
+    PartialLine(usize, &'a [u8]),
+    /// A node's process exited. Contains a description of the exit status, and the error that the
+    /// node printed, if any.
+    Exited(usize, String, Option<String>),
+    /// A line could not be delivered because the node is not reading its stdin.
+    NotReading(usize),
+    /// A node has spent CPU time without a single system call.
+    Computing(usize, Computation),
+    /// Time has passed without any other event.
+    Tick,
+    /// The run must stop now, for the given reason. Pending operations become indeterminate.
+    Interrupt(String),
+    /// No further events can occur.
+    Idle,
+}
+
+/// An action that the driver must execute.
+#[derive(Debug)]
+pub enum Output {
+    /// Start a node's process.
+    Start(usize),
+    /// Write this line (with its newline) to a node.
+    Send(usize, Bytes),
+    /// Kill a node's process.
+    Kill(usize),
+    /// Suspend a node's process.
+    Pause(usize),
+    /// Resume a suspended node's process.
+    Resume(usize),
+    /// Apply clock skew to a node. The skew persists across restarts.
+    Skew(usize, ClockSkew),
+    /// Pass an event on to the history, the journal and the progress display.
+    Event(Event),
+    /// The run has finished.
+    Done,
+}
+
+/// Settings that the driver chooses, because they depend on the machine or the program.
+#[derive(Debug, Clone, Copy)]
+pub struct HostLimits {
+    /// Maximum number of nodes that have been started but have not sent `init_ok` yet. Keeps slow
+    /// runtimes from starving each other.
+    pub max_concurrent_starts: usize,
+    /// The program's language, if it can be inferred from the name.
+    pub language: Option<&'static Language>,
+    /// The message storm threshold. The run is aborted if nodes write more lines than this in one
+    /// second, and thousands per operation. With `None`, as in real time, a storm is reported but
+    /// does not abort the run.
+    pub max_lines_per_second: Option<u64>,
+}
+
+/// The check results of a finished run.
+#[derive(Debug)]
+pub struct EngineOutcome {
+    /// The results of all checks, and statistics.
+    pub report: RunReport,
+    /// The time of the violation that stopped the run, if `stop_on_violation` is set and one
+    /// occurred.
+    pub violation_time_ns: Option<TimeNs>,
+    /// A description of the engine's resource limit that stopped the run early, if any.
+    pub exceeded_limit: Option<String>,
+}
+
+/// The state machine of a run. Performs no I/O and reads no clock.
+pub struct Engine<'a> {
+    plan: &'a Plan,
+    limits: HostLimits,
+    generator: Box<dyn Generator>,
+    checks: RunChecks,
+    /// The time of the violation that stopped the run, if `stop_on_violation` is set.
+    violation_time_ns: Option<TimeNs>,
+    nodes: Vec<Node>,
+    clients: Vec<Client>,
+    admin: admin::AdminClient,
+    router: Router,
+    services: services::ServiceHost,
+    recorder: Recorder,
+    storm: StormDetector,
+    omitted_fields: diagnose::field_encoding::OmittedFields,
+    timers: TimerQueue,
+    nemesis: Nemesis,
+    phase: Phase,
+    /// See [`Workload::converges_without_reads`].
+    converges_without_reads: bool,
+    /// Number of operations in the latest pass of final reads that got no response.
+    unanswered_final_ops: u64,
+    /// The reason to abort the run, if a node's behaviour requires it.
+    abort_reason: Option<&'static str>,
+    now_ns: TimeNs,
+    outputs: Vec<Output>,
+}
+
+impl<'a> Engine<'a> {
+    /// Creates the engine for a plan. Call `start` to start the run.
+    #[must_use]
+    pub fn new(plan: &'a Plan, workload: &'static Workload, limits: HostLimits) -> Self {
+        let setup = RunSetup {
+            options: &plan.options,
+            node_ids: &plan.node_ids,
+        };
+        let generator = workload.generator(&setup);
+        Self {
+            plan,
+            limits,
+            checks: RunChecks::new(workload, &setup),
+            violation_time_ns: None,
+            nodes: plan.node_ids.iter().map(|id| Node::new(id)).collect(),
+            clients: clients::create_clients(plan, &*generator),
+            generator,
+            admin: admin::AdminClient::new(),
+            router: Router::new(plan),
+            services: services::ServiceHost::new(plan),
+            recorder: Recorder::new(plan.options.client_count()),
+            storm: StormDetector::new(plan, limits.max_lines_per_second),
+            omitted_fields: diagnose::field_encoding::OmittedFields::new(),
+            timers: TimerQueue::default(),
+            nemesis: Nemesis::default(),
+            phase: Phase::Boot,
+            converges_without_reads: workload.converges_without_reads(),
+            unanswered_final_ops: 0,
+            abort_reason: None,
+            now_ns: 0,
+            outputs: Vec::new(),
+        }
+    }
+
+    /// Starts the run, and appends the actions that start the first nodes to `out`.
+    pub fn start(&mut self, out: &mut Vec<Output>) {
+        self.start_queued_nodes();
+        out.append(&mut self.outputs);
+    }
+
+    /// Fires the timers that are due at `now_ns`, handles `input`, and appends the resulting
+    /// actions to `out`.
+    pub fn step(&mut self, now_ns: TimeNs, input: Input<'_>, out: &mut Vec<Output>) {
+        // Keep time monotonic even if the driver's clock goes backwards.
+        self.now_ns = self.now_ns.max(now_ns);
+        if self.phase != Phase::Done {
+            self.run_timers();
+        }
+        if self.phase != Phase::Done {
+            self.on_input(input);
+            self.advance_phase();
+        }
+        out.append(&mut self.outputs);
+    }
+
+    /// Returns the time at which the driver must send the next [`Input::Tick`], unless another
+    /// input comes first.
+    #[must_use]
+    pub fn next_deadline_ns(&self) -> Option<TimeNs> {
+        match self.phase {
+            Phase::Done => None,
+            _ => self.timers.next_deadline_ns(),
+        }
+    }
+
+    /// Returns the name of the current phase and the current time, for the progress display.
+    #[must_use]
+    pub fn progress(&self) -> (&'static str, TimeNs) {
+        (self.phase.as_str(), self.now_ns)
+    }
+
+    /// Returns whether a node's behaviour ended the run early.
+    #[must_use]
+    pub fn was_aborted(&self) -> bool {
+        self.abort_reason.is_some()
+    }
+
+    fn on_input(&mut self, input: Input<'_>) {
+        match input {
+            Input::Started(node) => self.on_node_started(node),
+            Input::StartFailed(node, message, hint) => {
+                self.on_node_start_failed(node, &message, &hint)
+            }
+            Input::Line(node, line) => self.on_line(node, line),
+            Input::LineTooLong(node, prefix, limit) => self.on_line_too_long(node, prefix, limit),
+            Input::PartialLine(node, partial) => self.on_partial_line(node, partial),
+            Input::Exited(node, status, error) => {
+                self.on_node_exited(node, &status, error.as_deref())
+            }
+            Input::NotReading(node) => self.on_node_stdin_full(node),
+            Input::Computing(node, computation) => self.on_node_computing(node, computation),
+            Input::Tick => {}
+            Input::Interrupt(reason) => {
+                self.checks.on_interrupt();
+                self.interrupt(&reason);
+            }
+            // Otherwise the engine would wait forever for a node.
+            Input::Idle => self.interrupt("nothing is left to happen"),
+        }
+    }
+
+    fn run_timers(&mut self) {
+        while let Some(timer) = self.timers.pop_due(self.now_ns) {
+            match timer {
+                Timer::Client(slot) => self.on_client_timer(slot),
+                Timer::Timeout(slot) => self.on_client_timeout(slot),
+                Timer::Retry(slot) => self.send_retry(slot),
+                Timer::LeaseExpiry(slot) => self.on_lease_expired(slot),
+                Timer::Link(link) => self.deliver_due(link),
+                Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
+                Timer::FaultStart(index) => self.start_fault(index),
+                Timer::FaultEnd(index) => self.stop_fault(index),
+                Timer::Phase => {}
+            }
+            self.advance_phase();
+            if self.phase == Phase::Done {
+                return;
+            }
+        }
+    }
+
+    fn emit(&mut self, event: Event) {
+        self.checks.on_event(&event);
+        let ends_run = self.plan.options.stop_on_violation && self.violation_time_ns.is_none();
+        if ends_run && self.checks.is_violated() {
+            self.violation_time_ns = Some(event.time_ns());
+            self.checks.on_interrupt();
+            self.abort_reason = Some("the run was stopped at its first violation");
+        }
+        self.outputs.push(Output::Event(event));
+    }
+
+    /// Completes the checks and returns their results. The run must have finished.
+    #[must_use]
+    pub fn finish(self) -> EngineOutcome {
+        EngineOutcome {
+            report: self.checks.finish(),
+            violation_time_ns: self.violation_time_ns,
+            exceeded_limit: self.services.memory.limit_error(),
+        }
+    }
+}

@@ -1,0 +1,493 @@
+//! The node lifecycle: start, `init`, setup, exit and restart.
+//!
+//! Startup has a barrier: no client or peer message is delivered until every node has responded to
+//! `init`. The run continues without any node that fails to start or to respond.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::{BodyHeader, Request, init_request};
+use workloads::event::{MessageEventKind, NodeEventKind, Problem};
+
+use super::admin::PendingRequest;
+use super::diagnose::hints::{describe_exit, describe_setup_timeout, exit_hint};
+use super::lines::quote;
+use super::phases::Phase;
+use super::recorder::{Message, ProblemDetails};
+use super::{Engine, NS_PER_MS, Output, Timer};
+
+/// The engine's state for one node.
+pub(super) struct Node {
+    pub(super) id: Arc<str>,
+    state: NodeState,
+    paused: bool,
+    /// Number of times its process has been started.
+    pub(super) incarnation: u32,
+    held: Vec<Message>,
+    held_bytes: usize,
+    /// The first line it wrote while `init` was pending, quoted for display.
+    pub(super) first_line: Option<String>,
+    /// The output after its last newline, if that looks like a message.
+    pub(super) unterminated: Option<Vec<u8>>,
+    /// The last message delivered to it.
+    pub(super) last_message: Option<Message>,
+    /// CPU time in long computations while a request was waiting, since its last response.
+    pub(super) compute_time: Duration,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum NodeState {
+    /// Queued to start, because only a limited number of nodes may start at once.
+    Queued,
+    /// Its process is being started.
+    Starting,
+    /// `init` was sent, and the response is pending.
+    Initializing,
+    /// Has responded to `init`, and is waiting for the other nodes or for setup to finish.
+    Initialized,
+    /// Ready to serve requests.
+    Up,
+    /// Missed the `init` timeout, but may still respond.
+    InitTimedOut,
+    /// Killed by the nemesis, which will restart it.
+    Down,
+    /// Failed to start or exited unexpectedly, and will not be restarted.
+    Dead,
+}
+
+/// Maximum number of bytes that are queued for a node that is paused or not ready.
+const MAX_HELD_BYTES: usize = 16 << 20;
+
+impl Node {
+    pub(super) fn new(id: &str) -> Self {
+        Self {
+            id: id.into(),
+            state: NodeState::Queued,
+            paused: false,
+            incarnation: 0,
+            held: Vec::new(),
+            held_bytes: 0,
+            first_line: None,
+            unterminated: None,
+            last_message: None,
+            compute_time: Duration::ZERO,
+        }
+    }
+
+    /// Records a complete stdout line, and keeps the first one that is written during `init`.
+    pub(super) fn record_line(&mut self, line: &[u8]) {
+        self.unterminated = None;
+        if self.state == NodeState::Initializing && self.first_line.is_none() {
+            self.first_line = Some(quote(line));
+        }
+    }
+
+    /// Returns why the node is unreachable, if it is. During the first start, messages are held.
+    pub(super) fn unreachable_reason(&self) -> Option<&'static str> {
+        match self.state {
+            NodeState::Down => Some("the node is down"),
+            NodeState::Dead => Some("the node has ended"),
+            NodeState::InitTimedOut => Some("the node has not answered init"),
+            NodeState::Starting | NodeState::Initializing if self.incarnation > 1 => {
+                Some("the node is starting")
+            }
+            _ => None,
+        }
+    }
+
+    /// Buffers a message for later delivery. Returns false if the buffer is full.
+    pub(super) fn try_hold(&mut self, message: &Message) -> bool {
+        if self.held_bytes >= MAX_HELD_BYTES {
+            return false;
+        }
+        self.held_bytes += message.size_bytes();
+        self.held.push(message.clone());
+        true
+    }
+
+    /// Returns whether the node is queued, starting, initializing or waiting for setup.
+    fn is_starting_up(&self) -> bool {
+        matches!(
+            self.state,
+            NodeState::Queued
+                | NodeState::Starting
+                | NodeState::Initializing
+                | NodeState::Initialized
+        )
+    }
+
+    /// Returns whether the node is dead or has missed its `init` timeout.
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self.state, NodeState::Dead | NodeState::InitTimedOut)
+    }
+
+    /// Returns whether the node has exited for good or could not be started.
+    pub(super) fn is_dead(&self) -> bool {
+        self.state == NodeState::Dead
+    }
+
+    fn is_running(&self) -> bool {
+        matches!(
+            self.state,
+            NodeState::Initializing
+                | NodeState::Initialized
+                | NodeState::Up
+                | NodeState::InitTimedOut
+        )
+    }
+
+    /// Returns whether the node's process is running and not paused.
+    pub(super) fn can_receive(&self) -> bool {
+        self.is_running() && !self.paused
+    }
+
+    /// Marks the node as killed by the nemesis. Returns false if it has no process.
+    pub(super) fn kill(&mut self) -> bool {
+        let alive = self.is_running() || self.state == NodeState::Starting;
+        if alive {
+            self.state = NodeState::Down;
+            self.paused = false;
+        }
+        alive
+    }
+
+    /// Marks the node as paused. Returns false if it is not running or already paused.
+    pub(super) fn pause(&mut self) -> bool {
+        let can_pause = self.is_running() && !self.paused;
+        self.paused |= can_pause;
+        can_pause
+    }
+
+    /// Marks the node as resumed. Returns false if it was not paused.
+    pub(super) fn resume(&mut self) -> bool {
+        std::mem::take(&mut self.paused)
+    }
+}
+
+impl Engine<'_> {
+    /// Starts queued nodes, up to the limit on nodes between spawn and `init_ok`.
+    pub(super) fn start_queued_nodes(&mut self) {
+        let busy = |n: &&Node| matches!(n.state, NodeState::Starting | NodeState::Initializing);
+        let mut starting = self.nodes.iter().filter(busy).count();
+        for node in 0..self.nodes.len() {
+            if starting >= self.limits.max_concurrent_starts {
+                return;
+            }
+            if self.nodes[node].state == NodeState::Queued {
+                self.start_node(node);
+                starting += 1;
+            }
+        }
+    }
+
+    fn start_node(&mut self, node: usize) {
+        self.nodes[node].state = NodeState::Starting;
+        self.nodes[node].incarnation += 1;
+        self.nodes[node].first_line = None;
+        self.nodes[node].compute_time = Duration::ZERO;
+        self.nodes[node].unterminated = None;
+        self.nodes[node].last_message = None;
+        let incarnation = self.nodes[node].incarnation;
+        self.record_node_event(node, NodeEventKind::Starting(incarnation));
+        self.outputs.push(Output::Start(node));
+        let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
+        self.timers.schedule(
+            self.now_ns + limit_ns,
+            Timer::ReadyTimeout(node, incarnation),
+        );
+    }
+
+    /// Restarts a node that the nemesis killed.
+    pub(super) fn restart_node(&mut self, node: usize) {
+        if self.nodes[node].state == NodeState::Down {
+            self.start_node(node);
+        }
+    }
+
+    pub(super) fn on_node_started(&mut self, node: usize) {
+        if self.nodes[node].state == NodeState::Starting {
+            self.nodes[node].state = NodeState::Initializing;
+            let mut request = init_request(&self.nodes[node].id, &self.plan.node_ids);
+            request.body.extend(self.generator.init_fields(node));
+            self.send_admin_request(node, &request, true, "init_ok");
+        }
+    }
+
+    pub(super) fn on_node_start_failed(&mut self, node: usize, error: &str, hint: &str) {
+        self.nodes[node].state = NodeState::Dead;
+        let id = &self.nodes[node].id;
+        let description = format!("{id} could not be started: {error}.");
+        let hint = (!hint.is_empty()).then(|| format!("What to do: {hint}"));
+        let details = ProblemDetails {
+            hint,
+            ..ProblemDetails::default()
+        };
+        self.report_problem(node, Problem::StartFailed, description, details);
+        self.drop_held_messages(node, "the node could not be started");
+        self.start_queued_nodes();
+    }
+
+    pub(super) fn on_node_exited(&mut self, node: usize, status: &str, error: Option<&str>) {
+        if matches!(
+            self.nodes[node].state,
+            NodeState::Down | NodeState::Dead | NodeState::Queued
+        ) {
+            return;
+        }
+        let before_init = matches!(
+            self.nodes[node].state,
+            NodeState::Starting | NodeState::Initializing
+        );
+        let last = self.nodes[node].last_message.take();
+        let last = last.filter(|_| !before_init);
+        let description = describe_exit(&self.nodes[node].id, status, error, last.as_ref());
+        self.nodes[node].state = NodeState::Dead;
+        self.nodes[node].paused = false;
+        let details = ProblemDetails {
+            hint: Some(exit_hint(status)),
+            message: last.map(|message| message.id),
+            ..ProblemDetails::default()
+        };
+        self.report_problem(node, Problem::Exited, description, details);
+        self.drop_held_messages(node, "the node has ended");
+        self.abandon_ops_on_node(node, "the node ended before it answered");
+        self.start_queued_nodes();
+    }
+
+    pub(super) fn on_node_stdin_full(&mut self, node: usize) {
+        let description = format!(
+            "{} does not read its stdin fast enough: too much waits for it, and messages to it \
+             were dropped.",
+            self.nodes[node].id
+        );
+        self.report_problem(
+            node,
+            Problem::NotReading,
+            description,
+            ProblemDetails::default(),
+        );
+    }
+
+    /// Reports a node that has not responded to `init` or to a setup request in time.
+    pub(super) fn on_ready_timeout(&mut self, node: usize, incarnation: u32) {
+        if self.nodes[node].incarnation != incarnation {
+            return;
+        }
+        let id = Arc::clone(&self.nodes[node].id);
+        let limit_s = self.plan.options.init_timeout as f64 / 1000.0;
+        match self.nodes[node].state {
+            NodeState::Starting | NodeState::Initializing => {
+                self.nodes[node].state = NodeState::InitTimedOut;
+                let (description, hint) = self.describe_init_timeout(node);
+                let details = ProblemDetails {
+                    hint: Some(hint),
+                    ..ProblemDetails::default()
+                };
+                self.report_problem(node, Problem::NoInitOk, description, details);
+                self.start_queued_nodes();
+            }
+            NodeState::Initialized => {
+                // The setup response is missing. Report it and treat the node as ready.
+                let Some((msg_id, reply_kind)) = self.admin.pending_setup(node, incarnation) else {
+                    return;
+                };
+                let (description, hint) = describe_setup_timeout(&id, limit_s, msg_id, reply_kind);
+                let details = ProblemDetails {
+                    hint: Some(hint),
+                    ..ProblemDetails::default()
+                };
+                self.report_problem(node, Problem::NoSetupOk, description, details);
+                self.mark_node_ready(node);
+            }
+            _ => {}
+        }
+    }
+
+    /// Sends an `init` or setup request from the admin client `c0`.
+    fn send_admin_request(
+        &mut self,
+        node: usize,
+        request: &Request,
+        is_init: bool,
+        reply_kind: &'static str,
+    ) {
+        self.admin.destinations.push(node);
+        let msg_id = self.admin.destinations.len() as u64;
+        let incarnation = self.nodes[node].incarnation;
+        self.admin.pending.insert(
+            msg_id,
+            PendingRequest {
+                node,
+                incarnation,
+                is_init,
+                reply_kind,
+            },
+        );
+        let (src, dest) = (Arc::clone(&self.admin.id), self.node_id(node));
+        let body = Arc::from(request.to_raw(msg_id));
+        let message = self.recorder.new_message(&src, &dest, body, false);
+        self.record_message(MessageEventKind::Send, &message, None);
+        self.write_to_node(node, &message);
+    }
+
+    /// Handles a node's response to an `init` or setup request.
+    pub(super) fn on_admin_reply(
+        &mut self,
+        from: usize,
+        message: &Message,
+        in_reply_to: Option<u64>,
+    ) {
+        let Some(PendingRequest {
+            node,
+            incarnation,
+            is_init,
+            reply_kind,
+        }) = self.take_admin_request(from, message, in_reply_to)
+        else {
+            return;
+        };
+        if self.nodes[node].incarnation != incarnation {
+            return;
+        }
+        // A missing type becomes the empty string, which matches no expected type.
+        let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
+        if kind != reply_kind && (is_init || kind != "error") {
+            let description = format!(
+                "{} answered `{kind}` where `{reply_kind}` was expected: {}.",
+                self.nodes[node].id,
+                quote(message.body.get().as_bytes()),
+            );
+            let problem = if is_init {
+                Problem::InitRefused
+            } else {
+                Problem::MalformedReply
+            };
+            let details = ProblemDetails {
+                message: Some(message.id),
+                ..ProblemDetails::default()
+            };
+            self.report_problem(node, problem, description, details);
+        }
+        if is_init {
+            self.on_node_initialized(node);
+        } else if self.admin.pending_setup(node, incarnation).is_none() {
+            self.mark_node_ready(node);
+        }
+    }
+
+    /// Removes and returns the admin request that a response belongs to. If `in_reply_to` is wrong
+    /// or missing, falls back to the node's only pending request, so that the node can still join.
+    fn take_admin_request(
+        &mut self,
+        from: usize,
+        message: &Message,
+        in_reply_to: Option<u64>,
+    ) -> Option<PendingRequest> {
+        if let Some(msg_id) = in_reply_to {
+            let is_own = self.admin.destination(msg_id) == Some(from);
+            if !is_own {
+                self.report_unexpected_reply(from, message, Problem::UnsolicitedReply);
+            } else if let Some(pending) = self.admin.pending.remove(&msg_id) {
+                return Some(pending);
+            } else {
+                self.report_unexpected_reply(from, message, Problem::DuplicateReply);
+                return None;
+            }
+        }
+        let incarnation = self.nodes[from].incarnation;
+        let only = self.admin.sole_pending_id(from, incarnation)?;
+        self.admin.pending.remove(&only)
+    }
+
+    fn on_node_initialized(&mut self, node: usize) {
+        if matches!(
+            self.nodes[node].state,
+            NodeState::Initializing | NodeState::InitTimedOut
+        ) {
+            self.nodes[node].state = NodeState::Initialized;
+            self.start_queued_nodes();
+            if !matches!(self.phase, Phase::Boot) {
+                self.set_up_node(node);
+            }
+        }
+    }
+
+    /// Sends the workload's setup requests, or marks the node as ready if there are none.
+    fn set_up_node(&mut self, node: usize) {
+        let requests = self.generator.setup_requests(node);
+        if requests.is_empty() {
+            self.mark_node_ready(node);
+            return;
+        }
+        let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
+        let incarnation = self.nodes[node].incarnation;
+        self.timers.schedule(
+            self.now_ns + limit_ns,
+            Timer::ReadyTimeout(node, incarnation),
+        );
+        for (request, reply_kind) in requests {
+            self.send_admin_request(node, &request, false, reply_kind);
+        }
+    }
+
+    fn mark_node_ready(&mut self, node: usize) {
+        if self.nodes[node].state == NodeState::Initialized {
+            self.nodes[node].state = NodeState::Up;
+            self.record_node_event(node, NodeEventKind::Ready);
+            self.release_held_messages(node);
+        }
+    }
+
+    /// Returns whether messages to `node` must be held: it is paused, or nodes are still booting.
+    pub(super) fn should_hold_messages(&self, node: usize) -> bool {
+        self.nodes[node].paused || matches!(self.phase, Phase::Boot)
+    }
+
+    /// Delivers the messages held for a node, unless they must still be held.
+    pub(super) fn release_held_messages(&mut self, node: usize) {
+        if self.should_hold_messages(node) {
+            return;
+        }
+        self.nodes[node].held_bytes = 0;
+        for message in std::mem::take(&mut self.nodes[node].held) {
+            self.deliver_to_node(node, &message);
+        }
+    }
+
+    /// Drops the messages held for a node.
+    pub(super) fn drop_held_messages(&mut self, node: usize, reason: &'static str) {
+        self.nodes[node].held_bytes = 0;
+        for message in std::mem::take(&mut self.nodes[node].held) {
+            self.record_drop(&message, reason);
+        }
+    }
+
+    /// Returns whether every node has either responded to `init` or failed.
+    pub(super) fn all_nodes_initialized_or_failed(&self) -> bool {
+        let settled = |n: &Node| n.has_failed() || n.state == NodeState::Initialized;
+        self.nodes.iter().all(settled)
+    }
+
+    /// Returns whether no node is starting up or waiting to be restarted.
+    pub(super) fn is_startup_complete(&self) -> bool {
+        !self
+            .nodes
+            .iter()
+            .any(|n| n.is_starting_up() || n.state == NodeState::Down)
+    }
+
+    /// Returns whether every node is dead or has missed its `init` timeout.
+    pub(super) fn all_nodes_failed(&self) -> bool {
+        self.nodes.iter().all(Node::has_failed)
+    }
+
+    /// Sends the setup requests and releases held messages, once the `init` barrier is passed.
+    pub(super) fn set_up_all_nodes(&mut self) {
+        for node in 0..self.nodes.len() {
+            if self.nodes[node].state == NodeState::Initialized {
+                self.set_up_node(node);
+            }
+            self.release_held_messages(node);
+        }
+    }
+}

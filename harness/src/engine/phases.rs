@@ -1,0 +1,205 @@
+//! The phases of a run and the transitions between them.
+//!
+//! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
+//! → final passes → done. Final passes are repeated until every node has responded and the replicas
+//! have converged, or until the recovery deadline. A silent network proves nothing, because a node
+//! may gossip only every few seconds.
+
+use checker::history::Operation;
+use protocol::Service;
+
+use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
+
+/// The current phase of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    /// Nodes start and respond to `init`.
+    Boot,
+    /// Nodes respond to the workload's setup requests.
+    Setup,
+    /// Clients issue operations and the nemesis injects faults.
+    Main {
+        /// The time at which the phase ends.
+        end_ns: TimeNs,
+    },
+    /// All faults are healed. Pending operations complete and restarted nodes become ready.
+    Recovery,
+    /// Clients perform the final reads, in rounds.
+    Final(FinalPass),
+    /// A delay before the next final pass, to give the replicas time to converge.
+    Wait {
+        /// The next pass.
+        next: FinalPass,
+        /// The start time of the next pass.
+        at_ns: TimeNs,
+    },
+    /// The run has finished.
+    Done,
+}
+
+/// The progress of one pass of final reads, which consists of one or more rounds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct FinalPass {
+    pass: u32,
+    round: u32,
+    /// The recovery deadline. The last pass begins at this time, or as soon after it as possible.
+    deadline_ns: TimeNs,
+    /// Whether this pass began at or after the deadline.
+    is_last: bool,
+}
+
+/// The delay after the first final pass. It doubles with every pass, up to the maximum.
+const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
+const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
+
+impl Phase {
+    /// Returns the phase's label for the progress line.
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::Boot => "starting",
+            Self::Setup => "setting up",
+            Self::Main { .. } => "running",
+            Self::Recovery => "healing",
+            Self::Final(_) | Self::Wait { .. } => "final reads",
+            Self::Done => "done",
+        }
+    }
+}
+
+impl Engine<'_> {
+    /// Performs phase transitions until the current phase has to wait.
+    pub(super) fn advance_phase(&mut self) {
+        while let Some(next) = self.next_phase() {
+            self.phase = next;
+            self.enter_phase();
+        }
+    }
+
+    /// Returns the next phase, if the current one has finished.
+    fn next_phase(&mut self) -> Option<Phase> {
+        if self.abort_reason.is_some() && self.phase != Phase::Done {
+            return Some(Phase::Done);
+        }
+        match self.phase {
+            Phase::Boot => self
+                .all_nodes_initialized_or_failed()
+                .then_some(Phase::Setup),
+            Phase::Setup => self.is_startup_complete().then(|| {
+                let length_ns = (self.plan.options.time_limit * 1e9) as TimeNs;
+                Phase::Main {
+                    end_ns: self.now_ns + length_ns,
+                }
+            }),
+            // With no working node left, there is nothing more to test.
+            Phase::Main { .. } if self.all_nodes_failed() => Some(Phase::Done),
+            Phase::Main { end_ns } => (self.now_ns >= end_ns).then_some(Phase::Recovery),
+            Phase::Recovery => (self.all_clients_idle() && self.is_startup_complete()).then(|| {
+                let deadline_ns = self.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
+                let next = FinalPass {
+                    pass: 0,
+                    round: 0,
+                    deadline_ns,
+                    is_last: false,
+                };
+                match self.reads_could_cause_convergence() {
+                    true => Phase::Wait {
+                        next,
+                        at_ns: deadline_ns,
+                    },
+                    false => Phase::Final(next),
+                }
+            }),
+            Phase::Final(pass) if self.all_clients_idle() => Some(self.start_next_round(pass)),
+            Phase::Wait { next, at_ns } => (self.now_ns >= at_ns).then_some(Phase::Final(next)),
+            Phase::Final(_) | Phase::Done => None,
+        }
+    }
+
+    fn enter_phase(&mut self) {
+        match self.phase {
+            Phase::Setup => self.set_up_all_nodes(),
+            Phase::Main { end_ns } => {
+                self.timers.schedule(end_ns, Timer::Phase);
+                self.schedule_faults();
+                self.start_clients();
+            }
+            Phase::Recovery => self.heal_all_faults(),
+            Phase::Wait { at_ns, .. } => self.timers.schedule(at_ns, Timer::Phase),
+            Phase::Done => {
+                if self.abort_reason.is_none() {
+                    self.report_missing_fields();
+                }
+                self.end_run(self.abort_reason.unwrap_or("the run is over"));
+            }
+            Phase::Boot | Phase::Final(_) => {}
+        }
+    }
+
+    /// Returns whether repeated final reads could themselves cause convergence, because each
+    /// request advances a weakly consistent service. If so, nodes are read once, at the recovery
+    /// deadline.
+    fn reads_could_cause_convergence(&self) -> bool {
+        self.converges_without_reads && self.services.used().any(Service::allows_stale_reads)
+    }
+
+    /// Invokes the next round of final reads. A round without operations ends the pass.
+    fn start_next_round(&mut self, mut pass: FinalPass) -> Phase {
+        if pass.round == 0 {
+            pass.is_last = self.now_ns >= pass.deadline_ns;
+            self.unanswered_final_ops = 0;
+        }
+        let mut has_ops = false;
+        for slot in 0..self.clients.len() {
+            if let Some(op) = self.next_final_read(pass.pass, pass.round, slot) {
+                has_ops = true;
+                self.invoke(slot, op, true);
+            }
+        }
+        if has_ops {
+            return Phase::Final(FinalPass {
+                round: pass.round + 1,
+                ..pass
+            });
+        }
+        self.phase_after_pass(pass)
+    }
+
+    /// Counts `op` if it is a final read that got no response from a node that is not dead.
+    pub(super) fn track_unanswered_read(&mut self, node: usize, op: &Operation) {
+        let is_unanswered = op.invocation.is_final && !op.has_non_transient_response();
+        self.unanswered_final_ops += u64::from(is_unanswered && !self.nodes[node].is_dead());
+    }
+
+    fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
+        let has_converged = || self.unanswered_final_ops == 0 && self.checks.has_converged();
+        let is_settled =
+            || (pass.round == 0 || has_converged()) && !self.checks.is_awaiting_message();
+        if pass.is_last || self.all_nodes_failed() || is_settled() {
+            return Phase::Done;
+        }
+        let backoff_ns = (INITIAL_BACKOFF_NS << pass.pass.min(8)).min(MAX_BACKOFF_NS);
+        let at_ns = (self.now_ns + backoff_ns)
+            .min(pass.deadline_ns)
+            .max(self.now_ns);
+        let next = FinalPass {
+            pass: pass.pass + 1,
+            round: 0,
+            ..pass
+        };
+        Phase::Wait { next, at_ns }
+    }
+
+    /// Ends the run immediately, and abandons pending operations with `reason`.
+    pub(super) fn interrupt(&mut self, reason: &str) {
+        if self.phase != Phase::Done {
+            self.phase = Phase::Done;
+            self.end_run(reason);
+        }
+    }
+
+    fn end_run(&mut self, reason: &str) {
+        self.report_needless_messages();
+        self.abandon_all_ops(reason);
+        self.outputs.push(Output::Done);
+    }
+}

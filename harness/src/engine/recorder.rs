@@ -1,0 +1,173 @@
+//! Assigns IDs to messages and operations, and emits the events of a run.
+
+use std::sync::Arc;
+
+use protocol::RawValue;
+use workloads::event::{
+    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemEvent,
+    WRITTEN_BY_PREFIX,
+};
+use workloads::{Event, OpRecorder};
+
+use super::Engine;
+use crate::plan::PlannedFault;
+
+/// A message in transit.
+#[derive(Debug, Clone)]
+pub(super) struct Message {
+    pub(super) id: u64,
+    pub(super) src: Arc<str>,
+    pub(super) dest: Arc<str>,
+    pub(super) body: Arc<RawValue>,
+    pub(super) between_nodes: bool,
+}
+
+impl Message {
+    /// Estimates the memory that the message uses while queued, including a fixed overhead.
+    pub(super) fn size_bytes(&self) -> usize {
+        const OVERHEAD_BYTES: usize = 192;
+        self.body.get().len() + OVERHEAD_BYTES
+    }
+}
+
+/// Allocates message IDs and history indices, and counts operations and peer messages.
+pub(super) struct Recorder {
+    next_message_id: u64,
+    /// Builds the history of client operations.
+    pub(super) history: OpRecorder,
+    /// Number of operations invoked.
+    pub(super) op_count: u64,
+    /// Number of messages between nodes, including those to and from services.
+    pub(super) peer_message_count: u64,
+}
+
+impl Recorder {
+    pub(super) fn new(clients: usize) -> Self {
+        Self {
+            next_message_id: 0,
+            history: OpRecorder::new(clients),
+            op_count: 0,
+            peer_message_count: 0,
+        }
+    }
+
+    /// Creates a message with the next ID.
+    pub(super) fn new_message(
+        &mut self,
+        src: &Arc<str>,
+        dest: &Arc<str>,
+        body: Arc<RawValue>,
+        between_nodes: bool,
+    ) -> Message {
+        self.next_message_id += 1;
+        self.peer_message_count += u64::from(between_nodes);
+        let (src, dest) = (Arc::clone(src), Arc::clone(dest));
+        Message {
+            id: self.next_message_id - 1,
+            src,
+            dest,
+            body,
+            between_nodes,
+        }
+    }
+
+    /// Returns the ID that the next message will get.
+    pub(super) fn next_message_id(&self) -> u64 {
+        self.next_message_id
+    }
+}
+
+impl Engine<'_> {
+    /// Emits an event for one step of a message, such as its sending or delivery.
+    pub(super) fn record_message(
+        &mut self,
+        step: MessageEventKind,
+        message: &Message,
+        note: Option<Arc<str>>,
+    ) {
+        self.emit(Event::Message(MessageEvent {
+            time_ns: self.now_ns,
+            id: message.id,
+            kind: step,
+            src: Arc::clone(&message.src),
+            dest: Arc::clone(&message.dest),
+            is_internal: message.between_nodes,
+            body: Arc::clone(&message.body),
+            note,
+        }));
+    }
+
+    /// Records that a node sent a message. Names the actual sender if it differs from `src`.
+    pub(super) fn record_send(&mut self, from: usize, message: &Message) {
+        let writer = &self.nodes[from].id;
+        let note = (*writer != message.src).then(|| format!("{WRITTEN_BY_PREFIX}{writer}").into());
+        self.record_message(MessageEventKind::Send, message, note);
+    }
+
+    /// Records that a message was dropped, with the reason.
+    pub(super) fn record_drop(&mut self, message: &Message, reason: impl Into<Arc<str>>) {
+        self.record_message(MessageEventKind::Drop, message, Some(reason.into()));
+    }
+
+    /// Records a change of a node's state.
+    pub(super) fn record_node_event(&mut self, node: usize, kind: NodeEventKind) {
+        let id = Arc::clone(&self.nodes[node].id);
+        self.emit(Event::Node(NodeEvent {
+            time_ns: self.now_ns,
+            node: id,
+            kind,
+        }));
+    }
+
+    /// Reports a problem with a node, such as a protocol violation or a crash.
+    pub(super) fn report_problem(
+        &mut self,
+        node: usize,
+        problem: Problem,
+        description: String,
+        details: ProblemDetails,
+    ) {
+        let hint = details
+            .hint
+            .unwrap_or_else(|| problem.def().hint.to_owned());
+        let (message, op) = (details.message, details.op);
+        let event = ProblemEvent {
+            problem,
+            description,
+            hint,
+            message,
+            op,
+        };
+        self.record_node_event(node, NodeEventKind::Problem(event));
+    }
+
+    /// Records the start or end of a fault.
+    pub(super) fn record_fault(&mut self, fault: &PlannedFault, is_start: bool) {
+        let ids = &self.plan.node_ids;
+        let nodes = fault
+            .action
+            .nodes()
+            .into_iter()
+            .map(|i| ids[i].clone())
+            .collect();
+        let description = format!("{}: {}", fault.fault, fault.what);
+        self.emit(Event::Fault(FaultEvent {
+            time_ns: self.now_ns,
+            fault: fault.fault,
+            is_start,
+            description,
+            nodes,
+        }));
+    }
+}
+
+/// Optional context for a reported problem.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ProblemDetails {
+    /// Overrides the default hint for this kind of problem.
+    pub(super) hint: Option<String>,
+    /// The ID of the related message.
+    pub(super) message: Option<u64>,
+    /// The history index of the related operation.
+    pub(super) op: Option<u64>,
+}

@@ -1,0 +1,73 @@
+//! The table of directed links between endpoints (nodes and services). Links are created on first
+//! use, because 1,000 nodes have a million links and use few of them.
+
+use std::collections::BTreeMap;
+
+use workloads::random::{RandomStream, Seed};
+
+use crate::plan::LinkEffect;
+
+/// All directed links, each with a state `T`. The link from `a` to `b` has the index `a * n + b`,
+/// where `n` is the number of endpoints.
+pub(in crate::engine) struct LinkTable<T> {
+    seed: Seed,
+    names: Vec<String>,
+    links: Vec<Option<Box<(T, RandomStream)>>>,
+    /// The active faults by plan index, each with its effect and a mask of the affected links.
+    faults: BTreeMap<usize, (LinkEffect, Vec<bool>)>,
+}
+
+impl<T: Default> LinkTable<T> {
+    pub(super) fn new(seed: Seed, names: Vec<String>) -> Self {
+        Self {
+            seed,
+            links: (0..names.len() * names.len()).map(|_| None).collect(),
+            names,
+            faults: BTreeMap::new(),
+        }
+    }
+
+    /// Returns a link's state and random stream, creating them on first use.
+    pub(super) fn get_or_init(&mut self, link: usize) -> &mut (T, RandomStream) {
+        self.links[link].get_or_insert_with(|| {
+            let endpoints = self.names.len();
+            let (from, to) = (&self.names[link / endpoints], &self.names[link % endpoints]);
+            Box::new((T::default(), self.seed.stream(&format!("link/{from}>{to}"))))
+        })
+    }
+
+    /// Iterates over the links that have been used, in index order.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
+        self.links.iter().flatten().map(|link| &link.0)
+    }
+
+    /// Activates a fault on `links`, given as `(from, to)` pairs.
+    pub(in crate::engine) fn add_fault(
+        &mut self,
+        fault: usize,
+        links: &[(usize, usize)],
+        effect: LinkEffect,
+    ) {
+        let mut is_affected = vec![false; self.links.len()];
+        for (from, to) in links {
+            is_affected[from * self.names.len() + to] = true;
+        }
+        self.faults.insert(fault, (effect, is_affected));
+    }
+
+    /// Deactivates the fault with this plan index.
+    pub(in crate::engine) fn remove_fault(&mut self, fault: usize) {
+        self.faults.remove(&fault);
+    }
+
+    /// Returns the combined effect of the active faults on a link, in O(active faults).
+    pub(super) fn effect(&self, link: usize) -> LinkEffect {
+        let applicable = self
+            .faults
+            .values()
+            .filter(|(_, is_affected)| is_affected[link]);
+        applicable.fold(LinkEffect::default(), |all, (effect, _)| {
+            all.combine(*effect)
+        })
+    }
+}

@@ -1,0 +1,379 @@
+//! The simulated network between nodes and services, with per-link queues, latency and faults.
+
+mod link_table;
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::{Envelope, Service};
+use workloads::event::{LOST_NOTE, MessageEventKind};
+use workloads::options::{LatencyDist, RunOptions};
+use workloads::random::RandomStream;
+
+use super::recorder::Message;
+use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
+use crate::plan::Plan;
+use link_table::LinkTable;
+
+/// Maximum total size of all link queues. Further messages are dropped, so that a message storm
+/// cannot exhaust memory.
+const MAX_QUEUED_BYTES: usize = 64 << 20;
+
+/// The mean latency without `--latency`. With zero latency, nodes that reply to every reply would
+/// cause a message storm, and races between different links would stay hidden.
+const DEFAULT_LATENCY_MS: f64 = 5.0;
+
+/// The default mean latency to and from a service. It is lower because a program may make hundreds
+/// of sequential service requests for one operation, and would otherwise time out.
+const DEFAULT_SERVICE_LATENCY_MS: f64 = 0.5;
+
+/// The simulated network: all links and the messages queued on them.
+pub(super) struct Router {
+    node_count: usize,
+    /// Number of link endpoints. Nodes are indexed first, then services.
+    endpoint_count: usize,
+    pub(super) links: LinkTable<Link>,
+    /// Whether the run has no latency, loss, duplication or faults. Messages are then delivered
+    /// immediately, without random sampling.
+    is_ideal: bool,
+    latency: Latency,
+    loss: f64,
+    duplicate: f64,
+    queued_bytes: usize,
+    /// Number of node-to-node messages in flight, excluding those delayed by a fault.
+    in_flight: usize,
+    sequence: u64,
+}
+
+/// The distribution of message latency in the absence of faults.
+struct Latency {
+    mean_ms: f64,
+    service_mean_ms: f64,
+    dist: LatencyDist,
+    /// Whether each link delivers in order, like a TCP connection.
+    is_fifo: bool,
+}
+
+impl Latency {
+    fn from_options(options: &RunOptions) -> Self {
+        match options.latency {
+            Some(mean_ms) => Self {
+                mean_ms,
+                service_mean_ms: mean_ms,
+                dist: options.latency_dist,
+                is_fifo: false,
+            },
+            None => Self {
+                mean_ms: DEFAULT_LATENCY_MS,
+                service_mean_ms: DEFAULT_SERVICE_LATENCY_MS,
+                dist: LatencyDist::Uniform,
+                is_fifo: true,
+            },
+        }
+    }
+}
+
+/// The message queue of one directed link.
+#[derive(Default)]
+pub(super) struct Link {
+    queue: BinaryHeap<Reverse<QueuedMessage>>,
+    /// The arrival time of the most recently sent message, ignoring faults.
+    last_arrival_ns: TimeNs,
+}
+
+/// A message in a link's queue, ordered by arrival time and then by send order.
+struct QueuedMessage {
+    at_ns: TimeNs,
+    sequence: u64,
+    /// Whether a fault or duplication added a delay.
+    is_delayed: bool,
+    message: Message,
+}
+
+impl PartialEq for QueuedMessage {
+    fn eq(&self, other: &Self) -> bool {
+        (self.at_ns, self.sequence) == (other.at_ns, other.sequence)
+    }
+}
+impl Eq for QueuedMessage {}
+impl PartialOrd for QueuedMessage {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+impl Ord for QueuedMessage {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        (self.at_ns, self.sequence).cmp(&(other.at_ns, other.sequence))
+    }
+}
+
+/// The random samples for one message. All are taken even if unused, so that the start or end of a
+/// fault does not shift the random stream for later messages.
+struct MessageSamples {
+    loss: f64,
+    duplication: f64,
+    reorder: f64,
+    extra_delay: f64,
+    latency_ns: [TimeNs; 2],
+}
+
+impl Router {
+    pub(super) fn new(plan: &Plan) -> Self {
+        let options = &plan.options;
+        let nodes = plan.node_ids.iter().map(String::as_str);
+        let ids: Vec<&str> = nodes.chain(Service::ALL.map(Service::name)).collect();
+        Self {
+            node_count: plan.node_ids.len(),
+            endpoint_count: ids.len(),
+            links: LinkTable::new(plan.seed, ids.into_iter().map(str::to_owned).collect()),
+            is_ideal: options.latency == Some(0.0)
+                && options.loss == 0.0
+                && options.duplicate == 0.0
+                && plan.faults.is_empty(),
+            latency: Latency::from_options(options),
+            loss: options.loss,
+            duplicate: options.duplicate,
+            queued_bytes: 0,
+            in_flight: 0,
+            sequence: 0,
+        }
+    }
+
+    /// Returns the endpoint index of a service.
+    pub(super) fn service_endpoint(&self, service: Service) -> usize {
+        self.node_count + service as usize
+    }
+
+    /// Returns whether a link leads to or from a service.
+    fn is_service_link(&self, link: usize) -> bool {
+        (link / self.endpoint_count).max(link % self.endpoint_count) >= self.node_count
+    }
+
+    fn sample(&mut self, link: usize, now_ns: TimeNs) -> MessageSamples {
+        let latency = &self.latency;
+        let mean_ms = match self.is_service_link(link) {
+            true => latency.service_mean_ms,
+            false => latency.mean_ms,
+        };
+        let (link, random) = self.links.get_or_init(link);
+        let mut samples = MessageSamples {
+            loss: random.next_f64(),
+            duplication: random.next_f64(),
+            reorder: random.next_f64(),
+            extra_delay: random.next_f64(),
+            latency_ns: [0; 2].map(|_| sample_latency_ns(latency.dist, mean_ms, random)),
+        };
+        if latency.is_fifo {
+            link.last_arrival_ns = link.last_arrival_ns.max(now_ns + samples.latency_ns[0]);
+            samples.latency_ns[0] = link.last_arrival_ns - now_ns;
+        }
+        samples
+    }
+
+    /// Returns the number of node-to-node messages in flight, excluding those delayed by a fault.
+    pub(super) fn in_flight(&self) -> usize {
+        self.in_flight
+    }
+
+    /// Iterates over all queued messages.
+    pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
+        let queues = self.links.iter().flat_map(|link| &link.queue);
+        queues.map(|Reverse(queued)| &queued.message)
+    }
+
+    fn enqueue(&mut self, link: usize, at_ns: TimeNs, is_delayed: bool, message: Message) {
+        self.queued_bytes += message.size_bytes();
+        self.in_flight += usize::from(!is_delayed && !self.is_service_link(link));
+        self.sequence += 1;
+        let sequence = self.sequence;
+        self.links
+            .get_or_init(link)
+            .0
+            .queue
+            .push(Reverse(QueuedMessage {
+                at_ns,
+                sequence,
+                is_delayed,
+                message,
+            }));
+    }
+
+    fn pop_due(&mut self, link: usize, now_ns: TimeNs) -> Option<Message> {
+        let queue = &mut self.links.get_or_init(link).0.queue;
+        if queue.peek()?.0.at_ns > now_ns {
+            return None;
+        }
+        let Reverse(QueuedMessage {
+            is_delayed: is_late,
+            message,
+            ..
+        }) = queue.pop()?;
+        self.queued_bytes -= message.size_bytes();
+        self.in_flight -= usize::from(!is_late && !self.is_service_link(link));
+        Some(message)
+    }
+}
+
+fn sample_latency_ns(dist: LatencyDist, mean_ms: f64, random: &mut RandomStream) -> TimeNs {
+    let ms = match dist {
+        LatencyDist::Constant => mean_ms,
+        LatencyDist::Uniform => random.next_f64() * 2.0 * mean_ms,
+        LatencyDist::Exponential => random.exponential(mean_ms),
+    };
+    (ms * NS_PER_MS as f64) as TimeNs
+}
+
+impl Engine<'_> {
+    /// Sends a message between two endpoints, applying latency, loss, duplication and reordering.
+    pub(super) fn transmit(&mut self, from: usize, to: usize, message: &Message) {
+        let link = from * self.router.endpoint_count + to;
+        if self.router.is_ideal {
+            self.on_arrival(link, message);
+            return;
+        }
+        let samples = self.router.sample(link, self.now_ns);
+        if from == to {
+            // A message from a node to itself bypasses faults, but still has a small latency.
+            let max_ns = (DEFAULT_LATENCY_MS * NS_PER_MS as f64) as TimeNs;
+            let delay_ns = samples.latency_ns[0].min(max_ns);
+            self.enqueue(link, delay_ns, 0, message.clone());
+            return;
+        }
+        if self.router.is_service_link(link) {
+            self.enqueue(link, samples.latency_ns[0], 0, message.clone());
+            return;
+        }
+        let effect = self.router.links.effect(link);
+        let to_probability = |percent: u64| percent as f64 / 100.0;
+        if samples.loss < self.router.loss.max(to_probability(effect.loss_percent)) {
+            self.record_drop(message, LOST_NOTE);
+            return;
+        }
+        let is_duplicated = samples.duplication
+            < self
+                .router
+                .duplicate
+                .max(to_probability(effect.duplicate_percent));
+        for (copy, latency_ns) in samples.latency_ns.into_iter().enumerate() {
+            if copy == 1 && !is_duplicated {
+                break;
+            }
+            let reorder_ns =
+                if copy == 0 && samples.reorder < to_probability(effect.reorder_percent) {
+                    (samples.extra_delay * (effect.reorder_ms * NS_PER_MS) as f64) as TimeNs
+                } else {
+                    0
+                };
+            // A duplicate is more likely to expose a bug if it arrives late.
+            let duplicate_delay_ns = if copy == 1 {
+                (samples.extra_delay * (100 * NS_PER_MS) as f64) as TimeNs
+            } else {
+                0
+            };
+            let extra_delay_ns = reorder_ns + duplicate_delay_ns + effect.delay_ms * NS_PER_MS;
+            self.enqueue(link, latency_ns, extra_delay_ns, message.clone());
+        }
+    }
+
+    fn enqueue(
+        &mut self,
+        link: usize,
+        latency_ns: TimeNs,
+        extra_delay_ns: TimeNs,
+        message: Message,
+    ) {
+        if self.router.queued_bytes > MAX_QUEUED_BYTES {
+            self.record_drop(&message, "too many messages are on their way");
+            return;
+        }
+        let at_ns = self.now_ns + latency_ns + extra_delay_ns;
+        if at_ns == self.now_ns && self.router.links.get_or_init(link).0.queue.is_empty() {
+            self.on_arrival(link, &message);
+            return;
+        }
+        self.router
+            .enqueue(link, at_ns, extra_delay_ns > 0, message);
+        self.timers.schedule(at_ns, Timer::Link(link));
+    }
+
+    /// Delivers all messages on a link whose arrival time has been reached.
+    pub(super) fn deliver_due(&mut self, link: usize) {
+        while let Some(message) = self.router.pop_due(link, self.now_ns) {
+            self.storm.on_delivery(self.router.in_flight());
+            self.on_arrival(link, &message);
+        }
+    }
+
+    /// Handles a message at the end of its link. It is dropped if the link is cut at this moment or
+    /// the receiver is unreachable.
+    fn on_arrival(&mut self, link: usize, message: &Message) {
+        if self.router.links.effect(link).cut {
+            let reason = format!("the link {} > {} is cut", message.src, message.dest);
+            self.record_drop(message, reason);
+            return;
+        }
+        let (from, to) = (
+            link / self.router.endpoint_count,
+            link % self.router.endpoint_count,
+        );
+        match to.checked_sub(self.router.node_count) {
+            Some(service) => self.on_service_request(Service::ALL[service], from, message),
+            // Bypass the `init` barrier: a node may need a service to respond to `init`.
+            None if from >= self.router.node_count && self.nodes[to].can_receive() => {
+                self.write_to_node(to, message);
+            }
+            None => self.deliver_to_node(to, message),
+        }
+    }
+
+    /// Delivers a message to a node. Holds it if the node is paused or the run is still booting,
+    /// and drops it if the node is unreachable.
+    pub(super) fn deliver_to_node(&mut self, to: usize, message: &Message) {
+        if let Some(reason) = self.nodes[to].unreachable_reason() {
+            self.record_drop(message, reason);
+        } else if self.should_hold_messages(to) {
+            if !self.nodes[to].try_hold(message) {
+                self.record_drop(message, "too many messages wait for the node");
+            }
+        } else {
+            self.write_to_node(to, message);
+        }
+    }
+
+    /// Writes a message to a node's stdin and records the delivery, regardless of the node's state.
+    pub(super) fn write_to_node(&mut self, to: usize, message: &Message) {
+        let line = Envelope::encode_line(message.id, &message.src, &message.dest, &message.body);
+        self.record_message(MessageEventKind::Deliver, message, None);
+        self.nodes[to].last_message = Some(message.clone());
+        self.outputs.push(Output::Send(to, Bytes::from(line)));
+    }
+
+    /// Returns the ID of a node as a shared string.
+    pub(super) fn node_id(&self, node: usize) -> Arc<str> {
+        Arc::clone(&self.nodes[node].id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use workloads::random::Seed;
+
+    #[test]
+    fn sampled_latency_has_configured_mean() {
+        for dist in [
+            LatencyDist::Constant,
+            LatencyDist::Uniform,
+            LatencyDist::Exponential,
+        ] {
+            let mut random = Seed(3).stream("latency");
+            let total: u64 = (0..20_000)
+                .map(|_| sample_latency_ns(dist, 10.0, &mut random))
+                .sum();
+            let mean_ms = total as f64 / 20_000.0 / NS_PER_MS as f64;
+            assert!((9.7..10.3).contains(&mean_ms), "{dist}: {mean_ms}");
+        }
+    }
+}

@@ -1,0 +1,14 @@
+//! Interprets the outcome of a replay. The `run` module opens the recorded run and compares the two
+//! journals.
+//!
+//! - `retest`: the outcome of replaying a plan against a program that has changed.
+//! - `report`: formats the outcome, including changes to the environment.
+
+mod report;
+mod retest;
+
+pub use report::{ReplayContext, format_report, is_reproduced};
+pub use retest::RetestOutcome;
+
+#[cfg(test)]
+mod tests;

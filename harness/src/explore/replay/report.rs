@@ -1,0 +1,146 @@
+//! Formats the outcome of a replay.
+
+use std::fmt::Write;
+
+use super::retest::RetestOutcome;
+use crate::run::describe::format_seconds;
+use crate::run::diff_summary::{excerpt, format_thousands};
+use crate::run::{Comparison, Divergence};
+
+/// Information about the recorded and the replayed run, in addition to their journals.
+#[derive(Debug, Clone, Default)]
+pub struct ReplayContext {
+    /// The outcome of retesting, or `None` if the program has not changed since the run.
+    pub retest: Option<RetestOutcome>,
+    /// Changes to the environment since the run, or `None` if the run has no fingerprint.
+    pub changes: Option<Vec<String>>,
+    /// Warnings from the runs that may explain a divergence.
+    pub warnings: Vec<String>,
+    /// Summaries of the recorded verdict and the new verdict, in that order.
+    pub verdicts: Option<(String, String)>,
+}
+
+impl ReplayContext {
+    fn is_same_verdict(&self) -> bool {
+        self.verdicts.as_ref().is_none_or(|(was, is)| was == is)
+    }
+}
+
+/// Returns true if the replay reproduced both the journal and the verdict of the run.
+#[must_use]
+pub fn is_reproduced(comparison: &Comparison, context: &ReplayContext) -> bool {
+    matches!(comparison, Comparison::Identical { .. }) && context.is_same_verdict()
+}
+
+/// Formats the outcome of a replay as a multi-line report.
+#[must_use]
+pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String {
+    let mut text = context
+        .retest
+        .map(RetestOutcome::headline)
+        .unwrap_or_default();
+    text += &match comparison {
+        Comparison::Identical {
+            lines,
+            hash,
+            truncated: cut_off,
+        } => format_identical(*lines, hash, *cut_off),
+        Comparison::Diverged(divergence) => format_divergence(divergence, context.retest.is_some()),
+    };
+    let same_journal = matches!(comparison, Comparison::Identical { .. });
+    let same_verdict = context.is_same_verdict();
+    if !same_verdict {
+        let (was, is) = context.verdicts.clone().unwrap_or_default();
+        let _ = write!(
+            text,
+            "\nThe verdict differs:\n  recorded  {was}\n  replayed  {is}\n"
+        );
+    }
+    if !same_journal || !same_verdict {
+        text.push_str(&format_possible_causes(context));
+    }
+    text
+}
+
+fn format_identical(lines: u64, hash: &str, truncated: bool) -> String {
+    let lines = format_thousands(lines);
+    if truncated {
+        return format!(
+            "The replay is identical up to the point where the recording ends: {lines} journal \
+             lines, hash {hash}.\n"
+        );
+    }
+    format!("The replay is identical: {lines} journal lines, hash {hash}.\n")
+}
+
+fn format_divergence(divergence: &Divergence, is_expected: bool) -> String {
+    let Divergence {
+        line,
+        time_ns,
+        first,
+        second,
+        endpoints: about,
+        context: before,
+    } = divergence;
+    let prefix = if is_expected {
+        ""
+    } else {
+        "The replay diverged. "
+    };
+    let mut text = format!(
+        "{prefix}The first difference is in journal line {}, at {}:\n\n",
+        format_thousands(*line),
+        format_seconds(*time_ns)
+    );
+    let ended = "(end of journal)".to_owned();
+    let first = first.clone().unwrap_or_else(|| ended.clone());
+    let second = second.clone().unwrap_or(ended);
+    let at = common_prefix_len(&first, &second);
+    let (first, column) = excerpt(&first, at);
+    let (second, _) = excerpt(&second, at);
+    let _ = writeln!(text, "  recorded  {first}\n  replayed  {second}");
+    let _ = writeln!(text, "            {}^", " ".repeat(column));
+    if !before.is_empty() {
+        let _ = writeln!(
+            text,
+            "\nPreceding events involving {} (identical in both runs):\n",
+            about.join(" and ")
+        );
+        for line in before {
+            let _ = writeln!(text, "  {}", excerpt(line, 0).0);
+        }
+    }
+    text
+}
+
+fn format_possible_causes(context: &ReplayContext) -> String {
+    let mut text = String::new();
+    match &context.changes {
+        None => text.push_str(
+            "\nThe run has no environment.json, so changes to the environment cannot be \
+             detected.\n",
+        ),
+        Some(changes) if changes.is_empty() => text.push_str(
+            "\nNo change to the environment was detected. The program may depend on something \
+             that\nvirtual time does not control, or this may be a bug in Splitbrain.\n",
+        ),
+        Some(changes) => {
+            text.push_str("\nChanges since the run was recorded:\n");
+            for change in changes {
+                let _ = writeln!(text, "  - {change}");
+            }
+        }
+    }
+    if !context.warnings.is_empty() {
+        text.push_str("\nWarnings from the run:\n");
+        for warning in &context.warnings {
+            let _ = writeln!(text, "  - {warning}");
+        }
+    }
+    text
+}
+
+/// Returns the length of the common prefix of two strings, in characters.
+fn common_prefix_len(a: &str, b: &str) -> usize {
+    a.chars().zip(b.chars()).take_while(|(x, y)| x == y).count()
+}

@@ -1,0 +1,153 @@
+//! Tests for journal comparison and replay reports.
+
+use std::borrow::Cow;
+
+use results::RunDir;
+use results::run_dir::{JournalEvent, JournalLine};
+use serde_json::value::RawValue;
+
+use super::*;
+use crate::run::{Comparison, compare_journals};
+
+/// Writes a journal of 30 messages between three nodes, followed by `extra_lines`. The last message
+/// has the body `last`.
+fn write_journal(last: &str, extra_lines: &[JournalLine<'_>]) -> (tempfile::TempDir, RunDir) {
+    let temp_dir = tempfile::tempdir().expect("a directory");
+    let dir = RunDir::create_at(temp_dir.path()).expect("empty");
+    let mut journal = dir.create_journal().expect("a journal");
+    for id in 0..30u64 {
+        let body = if id == 29 {
+            last.to_owned()
+        } else {
+            format!(r#"{{"type":"gossip","ids":[{id}]}}"#)
+        };
+        let body: Box<RawValue> = RawValue::from_string(body).expect("JSON");
+        let names = [format!("n{}", id % 3), format!("n{}", (id + 1) % 3)];
+        let message = |event, time| JournalLine {
+            id: Some(id),
+            src: Some(Cow::Borrowed(&*names[0])),
+            dest: Some(Cow::Borrowed(&*names[1])),
+            ..JournalLine::new(time, event)
+        };
+        let sent = JournalLine {
+            body: Some(&body),
+            ..message(JournalEvent::Send, id * 1_000_500)
+        };
+        journal.write(&sent).expect("written");
+        journal
+            .write(&message(JournalEvent::Deliver, id * 1_000_500 + 7))
+            .expect("written");
+    }
+    for line in extra_lines {
+        journal.write(line).expect("written");
+    }
+    journal.finish().expect("finished");
+    (temp_dir, dir)
+}
+
+fn compare_runs(a: &RunDir, b: &RunDir) -> Comparison {
+    let mut first = a.read_journal().expect("a journal");
+    let mut second = b.read_journal().expect("a journal");
+    compare_journals(&mut first, &mut second).expect("readable")
+}
+
+const GOSSIP: &str = r#"{"type":"gossip","ids":[29,30]}"#;
+
+fn node_killed_line() -> JournalLine<'static> {
+    JournalLine {
+        src: Some(Cow::Borrowed("n1")),
+        why: Some(Cow::Borrowed("it was killed by the nemesis")),
+        ..JournalLine::new(30_000_000, JournalEvent::Node)
+    }
+}
+
+#[test]
+fn identical_journals_report_file_hash() {
+    let (_a, a) = write_journal(GOSSIP, &[]);
+    let (_b, b) = write_journal(GOSSIP, &[]);
+    let comparison = compare_runs(&a, &b);
+    let file = a.path().join(results::run_dir::JOURNAL_FILE);
+    let hash = results::run_dir::hash_journal(&file).expect("a hash");
+    assert_eq!(
+        comparison,
+        Comparison::Identical {
+            lines: 60,
+            hash,
+            truncated: false
+        }
+    );
+    let text = format_report(&comparison, &ReplayContext::default());
+    assert!(
+        text.starts_with("The replay is identical: 60 journal lines, hash blake3:"),
+        "{text}"
+    );
+}
+
+#[test]
+fn divergence_shows_context_and_changes() {
+    let (_a, a) = write_journal(GOSSIP, &[]);
+    let (_b, b) = write_journal(r#"{"type":"gossip","ids":[30,29]}"#, &[]);
+    let context = ReplayContext {
+        changes: Some(vec![
+            "the program changed: /home/ada/node.py was 1a1a1a1a1a1a (1234 bytes) and is now \
+             abababababab (1240 bytes)"
+                .to_owned(),
+        ]),
+        retest: Some(RetestOutcome::NewFailure),
+        warnings: vec![],
+        verdicts: Some((
+            "valid: all 4 checks passed".to_owned(),
+            "invalid: an add is lost".to_owned(),
+        )),
+    };
+    insta::assert_snapshot!(format_report(&compare_runs(&a, &b), &context));
+}
+
+#[test]
+fn extra_line_in_either_journal_diverges() {
+    let (_a, short) = write_journal(GOSSIP, &[]);
+    let (_b, long) = write_journal(GOSSIP, &[node_killed_line()]);
+    let context = ReplayContext {
+        changes: Some(vec![]),
+        warnings: vec!["n1: it spins without system calls".to_owned()],
+        ..ReplayContext::default()
+    };
+    insta::assert_snapshot!(format_report(&compare_runs(&short, &long), &context));
+    let Comparison::Diverged(divergence) = compare_runs(&long, &short) else {
+        panic!("journals of different lengths should diverge");
+    };
+    assert_eq!((divergence.line, divergence.second), (61, None));
+}
+
+#[test]
+fn long_line_is_excerpted_around_difference() {
+    let body = |end: &str| {
+        format!(
+            r#"{{"type":"gossip","text":"{}{end}{}"}}"#,
+            "x".repeat(400),
+            "y".repeat(400)
+        )
+    };
+    let (_a, a) = write_journal(&body("1"), &[]);
+    let (_b, b) = write_journal(&body("2"), &[]);
+    insta::assert_snapshot!(format_report(
+        &compare_runs(&a, &b),
+        &ReplayContext::default()
+    ));
+}
+
+#[test]
+fn truncated_journal_is_compared_as_prefix() {
+    let (_a, a) = write_journal(GOSSIP, &[]);
+    let (_b, b) = write_journal(GOSSIP, &[]);
+    let file = a.path().join(results::run_dir::JOURNAL_FILE);
+    let bytes = std::fs::read(&file).expect("read");
+    std::fs::write(&file, &bytes[..bytes.len() - 12]).expect("written");
+    let Comparison::Identical {
+        truncated: cut_off, ..
+    } = compare_runs(&a, &b)
+    else {
+        panic!("the truncated journal should match as a prefix");
+    };
+    assert!(cut_off);
+}

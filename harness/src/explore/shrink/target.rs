@@ -1,0 +1,93 @@
+//! The failure that a smaller run must reproduce.
+
+use std::fmt;
+
+use checker::Verdict;
+use checker::report::CheckResult;
+use results::VerdictDocument;
+
+/// Identifies a failure by the name of the failed check and the kind of its first anomaly.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailureSignature {
+    check: String,
+    anomaly: Option<String>,
+}
+
+impl FailureSignature {
+    /// Returns the signature of the first failed check in `verdict`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if no check failed.
+    pub fn from_verdict(verdict: &VerdictDocument) -> Result<Self, String> {
+        let label = match verdict.verdict {
+            Verdict::Unknown => format!("UNKNOWN ({})", verdict.summary),
+            other => other.label().to_owned(),
+        };
+        Self::from_checks(&verdict.checks)
+            .ok_or_else(|| format!("its result is {label}, and only a failed run can be shrunk"))
+    }
+
+    /// Returns the signature of the first failed check, or `None` if no check failed.
+    #[must_use]
+    pub fn from_checks(checks: &[CheckResult]) -> Option<Self> {
+        let check = checks.iter().find(|c| c.verdict == Verdict::Invalid)?;
+        Some(Self {
+            check: check.name.clone(),
+            anomaly: first_anomaly_kind(check).map(str::to_owned),
+        })
+    }
+
+    /// Returns true if the same check fails in `checks` with the same kind of anomaly.
+    #[must_use]
+    pub fn matches(&self, checks: &[CheckResult]) -> bool {
+        let same_kind = |check: &CheckResult| match &self.anomaly {
+            Some(kind) => check.anomalies.iter().any(|a| a.kind == *kind),
+            None => true,
+        };
+        checks.iter().any(|check| {
+            check.name == self.check && check.verdict == Verdict::Invalid && same_kind(check)
+        })
+    }
+}
+
+fn first_anomaly_kind(check: &CheckResult) -> Option<&str> {
+    check.anomalies.first().map(|a| a.kind.as_str())
+}
+
+impl fmt::Display for FailureSignature {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.anomaly {
+            Some(kind) => write!(f, "the check `{}` fails with {kind}", self.check),
+            None => write!(f, "the check `{}` fails", self.check),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use checker::report::Anomaly;
+
+    fn invalid(name: &str, kind: &str) -> CheckResult {
+        CheckResult::invalid(name, "wrong", vec![Anomaly::new(kind, "wrong")])
+    }
+
+    #[test]
+    fn signature_requires_same_check_and_anomaly_kind() {
+        let checks = [
+            CheckResult::valid("crash", "none"),
+            invalid("counter", "lost-add"),
+        ];
+        let target = FailureSignature::from_checks(&checks).expect("a failed check");
+        assert_eq!(
+            target.to_string(),
+            "the check `counter` fails with lost-add"
+        );
+        assert!(target.matches(&checks));
+        assert!(!target.matches(&checks[..1]));
+        assert!(!target.matches(&[invalid("counter", "phantom")]));
+        assert!(!target.matches(&[invalid("set", "lost-add")]));
+        assert_eq!(FailureSignature::from_checks(&checks[..1]), None);
+    }
+}

@@ -1,0 +1,78 @@
+//! Tracks the traffic that the checks and faults of a scenario wait for.
+
+use std::collections::BTreeMap;
+
+use workloads::suite::scenario::{CheckTarget, Scenario, TrafficCondition};
+
+use crate::driver::real_time::tcp_links::{Link, LinkEvent, LinkEventKind, Side, StartLine};
+
+/// Pairs HTTP responses with their requests, and records which [`TrafficCondition`] conditions are
+/// met.
+#[derive(Default)]
+pub(super) struct TrafficLog<'a> {
+    /// The latest request on each link and connection, and whether its response has a 2xx status.
+    pending: BTreeMap<(usize, u64), (String, bool)>,
+    acknowledged: Vec<&'a TrafficCondition>,
+}
+
+impl<'a> TrafficLog<'a> {
+    /// Records an event. Returns the text of a request when its 2xx response has arrived.
+    pub(super) fn on_event(&mut self, scenario: &'a Scenario, event: &LinkEvent) -> Option<String> {
+        let key = (event.link, event.connection);
+        match &event.kind {
+            LinkEventKind::Sent(_, _, message) => match &message.start_line {
+                StartLine::Request { method, path } => {
+                    let body = String::from_utf8_lossy(&message.body);
+                    let text = format!("{method} {path}\n{body}");
+                    self.pending.insert(key, (text, false));
+                }
+                StartLine::Response { status } => {
+                    self.pending.get_mut(&key)?.1 = (200..300).contains(status);
+                }
+            },
+            LinkEventKind::Delivered(Side::Server, _) if self.pending.get(&key)?.1 => {
+                let (request, _) = self.pending.remove(&key)?;
+                let link = scenario.links().nth(event.link)?;
+                for traffic in conditions(scenario).filter(|traffic| traffic.includes(link)) {
+                    let pattern = traffic.request.as_ref();
+                    let is_match = pattern.is_some_and(|pattern| pattern.check(&request).is_ok());
+                    if is_match && !self.acknowledged.contains(&traffic) {
+                        self.acknowledged.push(traffic);
+                    }
+                }
+                return Some(request);
+            }
+            LinkEventKind::Closed { .. } => drop(self.pending.remove(&key)),
+            LinkEventKind::Opened | LinkEventKind::Delivered(..) => {}
+        }
+        None
+    }
+
+    /// Returns the conditions that are met so far.
+    pub(super) fn met_conditions(
+        &self,
+        scenario: &'a Scenario,
+        links: &[Link],
+    ) -> Vec<&'a TrafficCondition> {
+        let has_data = |traffic: &&TrafficCondition| {
+            let mut all = scenario.links().zip(links);
+            all.any(|(ends, link)| traffic.includes(ends) && link.delivered_bytes() > 0)
+        };
+        let data_conditions = conditions(scenario).filter(|traffic| traffic.request.is_none());
+        let acknowledged = self.acknowledged.iter().copied();
+        data_conditions
+            .filter(has_data)
+            .chain(acknowledged)
+            .collect()
+    }
+}
+
+fn conditions(scenario: &Scenario) -> impl Iterator<Item = &TrafficCondition> {
+    scenario
+        .checks
+        .iter()
+        .flat_map(|check| match &check.target {
+            CheckTarget::Traffic(all) => all.as_slice(),
+            _ => &[],
+        })
+}

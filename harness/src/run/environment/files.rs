@@ -1,0 +1,66 @@
+//! Finds and hashes the files that make up a node's program.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::Path;
+
+use results::document::{FileRole, ProgramFile};
+
+use crate::supervisor::{Program, shebang_interpreters};
+
+/// Maximum number of scripts in a chain of interpreters, as in the kernel.
+const MAX_INTERPRETERS: usize = 5;
+
+/// Lists and hashes the executable, its interpreters, and any arguments that name files.
+pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
+    let mut files = vec![describe_file(FileRole::Program, &program.bin)];
+    let mut script = program.bin.clone();
+    for _ in 0..MAX_INTERPRETERS {
+        let found = shebang_interpreters(&script);
+        files.extend(
+            found
+                .iter()
+                .map(|path| describe_file(FileRole::Interpreter, path)),
+        );
+        match found.last() {
+            Some(last) => script.clone_from(last),
+            None => break,
+        }
+    }
+    let arguments = program.args.iter().map(Path::new);
+    let is_file = |path: &&Path| path.is_absolute() && path.is_file();
+    files.extend(
+        arguments
+            .filter(is_file)
+            .map(|path| describe_file(FileRole::Argument, path)),
+    );
+    files
+}
+
+fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
+    ProgramFile {
+        role,
+        path: path.to_string_lossy().into_owned(),
+        bytes: fs::metadata(path).map_or(0, |m| m.len()),
+        hash: hash_file(path),
+    }
+}
+
+/// Returns the hash of the running executable, or an empty string if it cannot be read.
+pub(super) fn current_exe_hash() -> String {
+    std::env::current_exe().map_or_else(|_| String::new(), |path| hash_file(&path))
+}
+
+/// Returns a file's hash as `blake3:<hex>`, or an empty string if the file cannot be read.
+fn hash_file(path: &Path) -> String {
+    if !path.is_file() {
+        // Reading a FIFO or a device might never finish.
+        return String::new();
+    }
+    let read = || -> io::Result<String> {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update_reader(File::open(path)?)?;
+        Ok(format!("blake3:{}", hasher.finalize().to_hex()))
+    };
+    read().unwrap_or_default()
+}

@@ -1,0 +1,139 @@
+//! Captures the environment of a run: the harness version, the host, and the program's files.
+//!
+//! Properties that cannot be determined are left empty, so that capturing never fails a run.
+
+mod files;
+mod machine;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use results::document::{BuildInfo, EnvironmentDocument};
+
+use crate::supervisor::Program;
+use crate::supervisor::policy::recorded_environment;
+
+/// The parts of the environment that depend on how the nodes are run.
+#[derive(Debug, Clone, Copy)]
+pub struct NodeEnvironment<'a> {
+    /// The nodes' clock: `real`, or the name and version of the virtual clock.
+    pub time: &'a str,
+    /// Number of CPUs that the nodes see.
+    pub visible_cpus: u32,
+    /// Environment variables of all nodes.
+    pub variables: &'a BTreeMap<String, String>,
+    /// Directory in which relative paths of the program are resolved.
+    pub directory: &'a Path,
+    /// The parent of the nodes' working directories, if it differs from run to run.
+    pub nodes_dir: Option<&'a Path>,
+}
+
+/// Captures the environment of a run in real time.
+#[must_use]
+pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
+    let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let nodes = NodeEnvironment {
+        time: "real",
+        visible_cpus: u32::try_from(cpus).unwrap_or(u32::MAX),
+        variables: &recorded_environment(program),
+        directory: &std::env::current_dir().unwrap_or_default(),
+        nodes_dir: Some(nodes_dir),
+    };
+    capture(program, nodes)
+}
+
+/// Name and version of the virtual clock. Increase the version whenever the same seed and program
+/// would produce a different run.
+const VIRTUAL_CLOCK: &str = "vtime/3";
+
+/// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
+/// their paths are constant.
+#[must_use]
+pub fn capture_virtual_time(program: &Program) -> EnvironmentDocument {
+    let current_dir = std::env::current_dir().unwrap_or_default();
+    let nodes = NodeEnvironment {
+        time: VIRTUAL_CLOCK,
+        visible_cpus: vtime::Settings::default().visible_cpus,
+        variables: &recorded_environment(program),
+        directory: &current_dir,
+        nodes_dir: None,
+    };
+    capture(program, nodes)
+}
+
+/// Captures the environment in which `program` runs on this host, and hashes its files.
+#[must_use]
+pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocument {
+    EnvironmentDocument {
+        schema: EnvironmentDocument::SCHEMA.to_owned(),
+        harness: BuildInfo {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            hash: files::current_exe_hash(),
+        },
+        time: nodes.time.to_owned(),
+        kernel: machine::kernel_version(),
+        processor: machine::cpu_info(),
+        visible_cpus: nodes.visible_cpus,
+        rights: machine::privileges(),
+        directory: nodes.directory.to_string_lossy().into_owned(),
+        program: files::program_files(&program.to_absolute(nodes.directory)),
+        seal: crate::run::mac::program_mac(program, nodes.variables),
+        variables: nodes.variables.clone(),
+        nodes_dir: nodes
+            .nodes_dir
+            .map(|path| to_absolute(path).to_string_lossy().into_owned()),
+    }
+}
+
+fn to_absolute(path: &Path) -> PathBuf {
+    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use results::document::FileRole;
+    use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn captures_script_interpreters_and_file_arguments() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let script = dir.path().join("node.sh");
+        std::fs::write(&script, "#!/usr/bin/env sh\necho\n").expect("written");
+        let executable = std::fs::Permissions::from_mode(0o755);
+        std::fs::set_permissions(&script, executable).expect("executable");
+        std::fs::write(dir.path().join("config"), "x=1").expect("written");
+        let program = Program {
+            bin: script.clone(),
+            args: vec!["-v".to_owned(), "config".to_owned()],
+            ..Default::default()
+        };
+        let snapshot = || {
+            let nodes = NodeEnvironment {
+                time: "real",
+                visible_cpus: 2,
+                variables: &BTreeMap::new(),
+                directory: dir.path(),
+                nodes_dir: Some(dir.path()),
+            };
+            capture(&program, nodes)
+        };
+        let before = snapshot();
+        let roles: Vec<FileRole> = before.program.iter().map(|f| f.role).collect();
+        use FileRole::{Argument, Interpreter, Program as Itself};
+        assert_eq!(roles, [Itself, Interpreter, Interpreter, Argument]);
+        assert!(before.program[1].path.ends_with("/env"));
+        assert!(before.program[2].path.ends_with("/sh"));
+        assert!(before.program.iter().all(|f| f.hash.starts_with("blake3:")));
+        assert!(!before.kernel.is_empty() && !before.harness.hash.is_empty());
+        assert_eq!(before, snapshot());
+
+        std::fs::write(&script, "#!/usr/bin/env sh\necho 2\n").expect("written");
+        let changes = before.diff(&snapshot());
+        assert_eq!(changes.len(), 1, "{changes:?}");
+        assert!(
+            changes[0].starts_with("the program changed: "),
+            "{changes:?}"
+        );
+    }
+}

@@ -1,0 +1,146 @@
+//! Computes the longest linearizable prefix of a history, for HTML reports.
+//!
+//! Linearizability is a safety property, so binary search finds the first completion that violates
+//! it. The checker's order for the history before that completion is a partial linearization, like
+//! those that Porcupine visualizes.
+
+use std::path::Path;
+
+use checker::history::Val;
+use checker::{Budget, History, ModelKind, Settings, Verdict};
+use results::run_dir::{HISTORY_FILE, open_regular_file};
+use results::trace::Trace;
+use workloads::resolve_workload;
+
+use crate::run::recorded_run::RecordedRun;
+
+/// Maximum number of keys to linearize. This limit and the following ones keep report generation
+/// fast.
+const MAX_KEYS: usize = 8;
+/// Maximum number of operations on one key.
+const MAX_OPS: usize = 20_000;
+/// Maximum number of steps in one search.
+const MAX_STEPS: u64 = 5_000_000;
+/// Maximum size of the history file.
+const MAX_BYTES: u64 = 32 << 20;
+
+/// Annotates the trace of the run in `dir` with a linearization. Returns `None` if the workload
+/// does not guarantee linearizability or its files cannot be read.
+pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
+    let spec = resolve_workload(&RecordedRun::open(dir).ok()?.plan.options)
+        .ok()?
+        .linearizable_guarantee()?;
+    let (mut history, _) =
+        checker::read(open_regular_file(&dir.join(HISTORY_FILE), MAX_BYTES).ok()?).ok()?;
+    let settings = spec.settings(&mut history.values);
+    let is_covered = |number: &u32| {
+        let f = &*history.functions[usize::from(history.ops()[*number as usize].function)];
+        spec.functions.contains(&(f, f))
+    };
+    let covered = history.subhistory((0..history.ops().len() as u32).filter(is_covered));
+    annotate(trace, &covered, spec.guarantee.model, &settings);
+    Some(())
+}
+
+/// Sets each operation's position in the linearization of its key. Keys with anomalies take
+/// priority under `MAX_KEYS`.
+pub(super) fn annotate(
+    trace: &mut Trace,
+    history: &History,
+    model: ModelKind,
+    settings: &Settings,
+) {
+    let (ops, mut keys) = (history.ops(), Vec::<Val>::new());
+    let lines = trace.findings.iter().flat_map(|finding| &finding.lines);
+    let anomalous = lines.filter_map(|line| {
+        ops.binary_search_by_key(line, |op| op.call_line.into())
+            .ok()
+    });
+    for op in anomalous.map(|at| &ops[at]).chain(ops) {
+        if keys.len() < MAX_KEYS && !keys.contains(&op.key) {
+            keys.push(op.key);
+        }
+    }
+    for key in keys {
+        let numbers: Vec<u32> = (0..)
+            .zip(ops)
+            .filter(|(_, op)| op.key == key)
+            .map(|(at, _)| at)
+            .collect();
+        let positions = (numbers.len() <= MAX_OPS)
+            .then(|| linearization_positions(&history.subhistory(numbers), model, settings));
+        for (line, position) in positions.flatten().unwrap_or_default() {
+            if let Ok(at) = trace.ops.binary_search_by_key(&line.into(), |op| op.line) {
+                trace.ops[at].order = position;
+            }
+        }
+    }
+}
+
+/// Returns (invocation line, 1-based position) for each linearized operation. The first operation
+/// that cannot be linearized has position -1.
+fn linearization_positions(
+    history: &History,
+    model: ModelKind,
+    settings: &Settings,
+) -> Option<Vec<(u32, i32)>> {
+    let settings = Settings {
+        with_linearizations: true,
+        ..*settings
+    };
+    let check_prefix = |end: u32| {
+        Budget::DEFAULT
+            .with_step_limit(MAX_STEPS, |budget| {
+                model.check(&settings, &history.prefix(end), budget)
+            })
+            .ok()
+    };
+    let is_invalid =
+        |end: u32| check_prefix(end).is_some_and(|report| report.verdict() == Verdict::Invalid);
+    let mut ends: Vec<(u32, u32)> = history
+        .ops()
+        .iter()
+        .map(|op| (op.ret_line, op.call_line))
+        .collect();
+    ends.sort_unstable();
+    let first_invalid = is_invalid(u32::MAX)
+        .then(|| ends.get(ends.partition_point(|(line, _)| !is_invalid(line + 1))))
+        .flatten();
+    let before = check_prefix(first_invalid.map_or(u32::MAX, |(line, _)| *line))?;
+    // A set has a separate order for each element, so there is no single order to show.
+    if !before.undecided.is_empty() || before.linearizations.len() > 1 {
+        return None;
+    }
+    let order = before.linearizations.iter().flat_map(|(_, order)| order);
+    let lines = order.map(|op| history.ops()[*op as usize].call_line);
+    Some(
+        lines
+            .zip(1..)
+            .chain(first_invalid.map(|(_, line)| (*line, -1)))
+            .collect(),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::testing::TestHistory;
+
+    use super::*;
+
+    #[test]
+    fn order_ends_at_first_non_linearizable_op() {
+        let mut history = TestHistory::new();
+        let slow = history.invoke("n0", "write", 1);
+        history.ok("n1", "write", 2, 2);
+        history.complete_ok(slow, 1);
+        for found in [1, 2, 1] {
+            history.ok("n1", "read", (), found);
+        }
+        let positions = linearization_positions(
+            &history.into_history(),
+            ModelKind::Register,
+            &Settings::default(),
+        );
+        assert_eq!(positions, Some(vec![(2, 1), (1, 2), (5, 3), (7, -1)]));
+    }
+}

@@ -1,0 +1,162 @@
+//! Builds HTML reports, adding information that only the harness has: anomaly explanations and
+//! workload guarantees.
+
+mod linearization;
+
+use std::path::Path;
+
+use checker::{History, ModelKind, Settings};
+use results::campaign::CampaignDir;
+use results::document::{CheckDocument, GradeDocument, ItemResult};
+use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument};
+use results::render::{self, LinkBase};
+use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
+use results::trace::{Finding, MessageLimit, Op, Trace};
+use results::{RunDir, VerdictDocument};
+use workloads::anomaly;
+use workloads::event::Problem;
+
+/// Number of operations that a history report shows on each side of the first violation.
+const CONTEXT_OPS: usize = 500;
+/// Maximum number of violations in a history report.
+const MAX_FINDINGS: usize = 20;
+
+/// Renders the HTML report for an outcome.
+///
+/// # Errors
+///
+/// Fails if a run's journal exists but cannot be read.
+pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String, RunDirError> {
+    Ok(match &outcome.document {
+        ResultDocument::Run(run) => render::run_page(run, &load_trace(&outcome.dir, run)?),
+        ResultDocument::Grade(grade) => render::grade_page(grade, links),
+        ResultDocument::Class(class) => render::class_page(class, links),
+        ResultDocument::Campaign(campaign, records) => {
+            let previous = CampaignDir(&outcome.dir).previous_result(&records.manifest);
+            render::campaign_page(campaign, records, previous.as_ref(), links)
+        }
+    })
+}
+
+/// Writes the HTML report for an outcome to its directory.
+///
+/// # Errors
+///
+/// Fails if the journal cannot be read or the report cannot be written.
+pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
+    write_atomically(
+        &outcome.dir.join(REPORT_FILE),
+        render_html(outcome, &LinkBase::default())?.as_bytes(),
+    )
+}
+
+/// Writes a grade document, its HTML report, and the HTML reports of its runs.
+///
+/// # Errors
+///
+/// Fails if a file cannot be read or written.
+pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
+    write_json(&dir.join(GRADE_FILE), grade)?;
+    save_html(&CommandOutcome {
+        dir: dir.to_owned(),
+        document: ResultDocument::Grade(grade.clone()),
+    })?;
+    let runs = grade
+        .items
+        .iter()
+        .flat_map(ItemResult::leaves)
+        .flat_map(|item| &item.runs);
+    runs.chain(grade.start.as_deref())
+        .try_for_each(|run| save_html(&CommandOutcome::from_run(run)))
+}
+
+/// Loads the trace of a run. The trace is empty if there is no journal, because a campaign keeps
+/// only the verdict of a passing run.
+fn load_trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
+    if !dir.join(JOURNAL_FILE).is_file() {
+        return Ok(Trace::default());
+    }
+    let mut trace = Trace::read(&RunDir::open(dir)?, run, MessageLimit::Page)?;
+    linearization::annotate_run(dir, &mut trace);
+    Ok(with_explanations(trace))
+}
+
+fn with_explanations(mut trace: Trace) -> Trace {
+    for finding in &mut trace.findings {
+        let problems = Problem::ALL
+            .iter()
+            .map(|one| (one.def().name, one.def().doc));
+        let mut all = anomaly::all()
+            .map(|one| (one.name, one.meaning))
+            .chain(problems);
+        finding.meaning = all
+            .find(|(name, _)| *name == finding.kind)
+            .unwrap_or_default()
+            .1
+            .to_owned();
+    }
+    trace
+}
+
+/// Renders the HTML report for a checked history. If `model` is given, the report includes a
+/// linearization.
+#[must_use]
+pub fn render_history_html(
+    check: &CheckDocument,
+    history: &History,
+    model: Option<(ModelKind, &Settings)>,
+) -> String {
+    let mut trace = Trace::default();
+    trace
+        .findings
+        .extend(check.violations.iter().take(MAX_FINDINGS).map(|violation| {
+            Finding {
+                kind: violation.kind.clone(),
+                summary: violation.summary.clone(),
+                lines: violation
+                    .ops
+                    .iter()
+                    .rev()
+                    .filter(|op| op.is_told)
+                    .take(CONTEXT_OPS / 10)
+                    .map(|op| op.line.into())
+                    .collect(),
+                ..Finding::default()
+            }
+        }));
+    trace
+        .findings
+        .iter_mut()
+        .for_each(|finding| finding.lines.sort_unstable());
+    let lines: Vec<u64> = trace
+        .findings
+        .iter()
+        .flat_map(|finding| finding.lines.clone())
+        .collect();
+    let last = trace
+        .findings
+        .first()
+        .and_then(|finding| finding.lines.last().copied());
+    let centre = history
+        .ops()
+        .partition_point(|op| Some(op.call_line.into()) < last);
+    let ops = history.ops().iter().enumerate();
+    let near = ops.filter(|(at, op)| {
+        at.abs_diff(centre) <= CONTEXT_OPS || lines.contains(&op.call_line.into())
+    });
+    let show = |value| history.values.display(value);
+    trace.ops.extend(near.map(|(_, op)| Op {
+        line: op.call_line.into(),
+        end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),
+        times_ns: [op.call_ns, op.ret_ns],
+        process: show(history.processes[op.process as usize]),
+        key: show(op.key),
+        f: history.functions[usize::from(op.function)].to_string(),
+        values: [op.argument, op.response].map(show),
+        ..Op::default()
+    }));
+    if let Some((model, settings)) = model {
+        linearization::annotate(&mut trace, history, model, settings);
+    }
+    render::history_page(check, Some(&with_explanations(trace)))
+}

@@ -1,0 +1,100 @@
+//! Builds the explanatory note in the result of a transcript case.
+
+use checker::report::display_text;
+use workloads::suite::transcript::{Case, TranscriptResult};
+
+use super::Termination;
+use super::output::OutputBuffer;
+use crate::supervisor::ExitSummary;
+
+/// The state of a case after its program has terminated.
+pub(super) struct CaseOutcome<'a> {
+    pub(super) case: &'a Case,
+    pub(super) termination: &'a Termination,
+    pub(super) output: &'a OutputBuffer,
+    pub(super) stderr_tail: &'a [String],
+    pub(super) flush_hint: Option<&'static str>,
+}
+
+impl CaseOutcome<'_> {
+    /// Returns true if the termination alone fails the case: the program did not start, or it
+    /// crashed in a case that expects no output.
+    pub(super) fn is_fatal(&self) -> bool {
+        match self.termination {
+            Termination::StartFailed(_) => true,
+            Termination::Exited(status) => self.case.expected.is_empty() && status.is_failure(),
+            _ => false,
+        }
+    }
+
+    /// Combines the note in `result` with the cause of termination and any hints.
+    pub(super) fn format_note(&self, result: &TranscriptResult) -> String {
+        if let Termination::StartFailed(error) = self.termination {
+            let text = format!("could not be started: {}", display_text(&error.to_string()));
+            return match error.hint() {
+                Some(hint) => format!("{text} ({})", display_text(&hint)),
+                None => text,
+            };
+        }
+        let failed = !result.missing.is_empty();
+        let mut parts = vec![result.note.clone()];
+        match self.describe_crash() {
+            // Report the crash first, because it explains the missing output.
+            Some(crash) if failed => parts.insert(0, crash),
+            Some(crash) => parts.push(crash),
+            None => parts.extend(self.describe_stop(failed)),
+        }
+        parts.extend(self.buffering_hint(result));
+        parts.retain(|part| !part.is_empty());
+        parts.join("; ")
+    }
+
+    /// Describes the crash if the program exited with a failure status.
+    fn describe_crash(&self) -> Option<String> {
+        let Termination::Exited(status) = self.termination else {
+            return None;
+        };
+        let ExitSummary {
+            description: how,
+            error,
+        } = ExitSummary::new(*status, self.stderr_tail);
+        let ended = format!("the program exited with {}", display_text(&how));
+        let text = error.map_or(ended.clone(), |error| {
+            format!("{}; {ended}", display_text(&error))
+        });
+        status.is_failure().then_some(text)
+    }
+
+    /// Describes why the harness stopped the program, if that is relevant to the result.
+    fn describe_stop(&self, failed: bool) -> Option<String> {
+        match self.termination {
+            Termination::TimedOut if failed => {
+                Some(format!("timed out after {} ms", self.case.time_limit_ms()))
+            }
+            Termination::OutputLimitExceeded => Some(format!(
+                "stopped because it wrote more than {} lines",
+                self.output.lines.len()
+            )),
+            _ => None,
+        }
+    }
+
+    fn buffering_hint(&self, result: &TranscriptResult) -> Option<String> {
+        let flush_hint = self
+            .flush_hint
+            .map_or(String::new(), |h| format!(": {}", display_text(h)));
+        let silent = self.output.lines.is_empty() && !result.missing.is_empty();
+        let may_be_stuck = silent && *self.termination == Termination::TimedOut;
+        if may_be_stuck {
+            return Some(format!(
+                "the output may be stuck in a buffer, so flush after each line{flush_hint}"
+            ));
+        }
+        self.output.is_all_after_eof().then(|| {
+            format!(
+                "the responses arrived only after stdin was closed, which never happens in a \
+                 cluster. Read line by line and flush after each line{flush_hint}"
+            )
+        })
+    }
+}

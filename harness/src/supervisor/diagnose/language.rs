@@ -1,0 +1,218 @@
+//! Detects a program's language, and provides hints on how to flush stdout and write to stderr in
+//! it.
+//!
+//! A program that appears unresponsive has often only buffered its output.
+
+use crate::engine::Language;
+use crate::supervisor::program::Program;
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+const fn language(
+    names: &'static [&'static str],
+    flush_hint: &'static str,
+    stderr_hint: &'static str,
+) -> Language {
+    Language {
+        names,
+        flush_hint,
+        stderr_hint,
+    }
+}
+
+const LANGUAGES: [Language; 14] = [
+    language(
+        &["py", "python", "pypy"],
+        "print(..., flush=True), or start the program with python3 -u",
+        "print(..., file=sys.stderr)",
+    ),
+    language(
+        &[
+            "js", "mjs", "cjs", "ts", "node", "nodejs", "deno", "bun", "npx", "tsx",
+        ],
+        "console.log and process.stdout.write need no flush, but process.exit() may cut off what \
+         was written just before",
+        "console.error(...)",
+    ),
+    language(
+        &["go"],
+        "after writing to a bufio.Writer, call its Flush() (os.Stdout alone is not buffered)",
+        "fmt.Fprintln(os.Stderr, ...) or log.Println(...)",
+    ),
+    language(
+        &["rb", "ruby", "jruby"],
+        "$stdout.sync = true, once at the start of the program",
+        "warn(...)",
+    ),
+    language(
+        &["c", "gcc"],
+        "fflush(stdout) after each line, or setvbuf(stdout, NULL, _IOLBF, 0) at the start",
+        "fprintf(stderr, ...)",
+    ),
+    language(
+        &["cpp", "cc", "cxx"],
+        "end each line with std::endl, or call std::cout.flush()",
+        "std::cerr",
+    ),
+    language(
+        &["java", "jar", "kt", "kotlin", "scala", "clj"],
+        "System.out.flush() after each line",
+        "System.err.println(...)",
+    ),
+    language(
+        &["rs", "cargo"],
+        "std::io::stdout().flush() after each line (use std::io::Write)",
+        "eprintln!(...)",
+    ),
+    language(
+        &["pl", "perl"],
+        "$| = 1; once at the start of the program",
+        "print STDERR ...",
+    ),
+    language(
+        &["awk", "gawk", "mawk"],
+        "fflush() after each print",
+        "print ... > \"/dev/stderr\"",
+    ),
+    language(
+        &["sh", "bash", "dash", "zsh"],
+        "echo needs no flush, but filters do: fflush() in awk, sed -u, grep --line-buffered, jq \
+         --unbuffered",
+        "echo ... >&2",
+    ),
+    language(
+        &["lua", "luajit"],
+        "io.stdout:setvbuf(\"line\"), once at the start of the program",
+        "io.stderr:write(...)",
+    ),
+    language(
+        &["cs", "csx", "fsx", "dotnet"],
+        "Console.Out.Flush() after each line",
+        "Console.Error.WriteLine(...)",
+    ),
+    language(
+        &["ex", "exs", "erl", "hs", "ml", "php"],
+        "flush stdout after each line",
+        "the function that writes to stderr",
+    ),
+];
+
+/// Detects the language of `program` from its file extension, its shebang line, an interpreter
+/// name, or a file in `args`.
+fn detect_language(
+    program: &Path,
+    first_line: Option<&str>,
+    args: &[String],
+) -> Option<&'static Language> {
+    let by_file = extension(program).or_else(|| shebang_interpreter(first_line?));
+    let by_command = [interpreter_name(program)]
+        .into_iter()
+        .chain(args.iter().map(|arg| extension(Path::new(arg))));
+    [by_file]
+        .into_iter()
+        .chain(by_command)
+        .flatten()
+        .find_map(|name| {
+            let known = |language: &&Language| language.names.contains(&name.as_str());
+            LANGUAGES.iter().find(known)
+        })
+}
+
+impl Program {
+    /// Detects the language of this program. Returns `None` if neither its file nor its arguments
+    /// identify it.
+    #[must_use]
+    pub fn language(&self) -> Option<&'static Language> {
+        let mut head = [0; 128];
+        let read = File::open(&self.bin).and_then(|mut file| file.read(&mut head));
+        let head = String::from_utf8_lossy(&head[..read.unwrap_or(0)]);
+        detect_language(&self.bin, head.lines().next(), &self.args)
+    }
+}
+
+/// Returns the lowercase file extension, such as `py` for `node.py`.
+fn extension(path: &Path) -> Option<String> {
+    Some(path.extension()?.to_str()?.to_lowercase())
+}
+
+/// Returns the unversioned name of an installed interpreter, such as `python` for `python3.12` or
+/// `/usr/bin/python3`.
+///
+/// Only bare names and files in a `bin` or `shims` directory count. A file named `node` elsewhere
+/// is more likely a student's program than Node.js.
+fn interpreter_name(path: &Path) -> Option<String> {
+    let dir = path.parent().and_then(Path::file_name);
+    let is_installed =
+        path.components().count() == 1 || dir.is_some_and(|d| d == "bin" || d == "shims");
+    let name = path.file_name()?.to_str()?;
+    let version = |c: char| c.is_ascii_digit() || c == '.' || c == '-';
+    is_installed.then(|| name.trim_end_matches(version).to_lowercase())
+}
+
+/// Returns the interpreter name in a shebang line, such as `python` for
+/// `#!/usr/bin/env -S python3 -u`.
+fn shebang_interpreter(line: &str) -> Option<String> {
+    let mut words = line.strip_prefix("#!")?.split_ascii_whitespace();
+    let first = words.next()?;
+    let program = match first.ends_with("/env") {
+        true => words.find(|word| !word.starts_with('-') && !word.contains('='))?,
+        false => first,
+    };
+    interpreter_name(Path::new(program))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hint(program: &str, args: &[&str], first_line: Option<&str>) -> Option<&'static str> {
+        let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
+        detect_language(Path::new(program), first_line, &args).map(|language| language.flush_hint)
+    }
+
+    #[test]
+    fn flush_hint_matches_language() {
+        let table = [
+            ("./node.py", "flush=True"),
+            ("/usr/bin/python3.12", "python3 -u"),
+            ("node.js", "process.exit"),
+            ("main.go", "Flush()"),
+            ("a/b.rb", "$stdout.sync"),
+            ("node.c", "setvbuf"),
+            ("node.cpp", "std::endl"),
+            ("java", "System.out.flush"),
+            ("cargo", "stdout().flush()"),
+            ("node.pl", "$| = 1"),
+            ("gawk", "fflush()"),
+            ("run.sh", "fflush()"),
+        ];
+        for (program, expected) in table {
+            let found = hint(program, &[], None);
+            assert!(
+                found.is_some_and(|text| text.contains(expected)),
+                "{program}: {found:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn detects_language_from_arguments_and_shebang() {
+        assert_eq!(hint("go", &["run", "."], None), hint("x.go", &[], None));
+        assert_eq!(hint("./start", &["node.rb"], None), hint("x.rb", &[], None));
+        let python = hint("x.py", &[], None);
+        assert_eq!(
+            hint("./node", &[], Some("#!/usr/bin/env -S python3 -u")),
+            python
+        );
+        assert_eq!(hint("./node", &[], Some("#!/usr/bin/python3\r")), python);
+        assert_eq!(hint("./node", &[], Some("\u{7f}ELF")), None);
+        assert_eq!(hint("./node", &["--fast"], None), None);
+        assert_eq!(
+            hint("/home/me/node", &[], None),
+            None,
+            "not the Node.js interpreter"
+        );
+        assert_eq!(hint("/usr/bin/node", &[], None), hint("x.js", &[], None));
+    }
+}

@@ -1,0 +1,5 @@
+//! Explains why a program failed to start or crashed: preflight checks, stack traces and hints.
+
+mod language;
+mod preflight;
+pub(crate) mod stack_trace;

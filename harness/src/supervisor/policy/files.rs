@@ -1,0 +1,272 @@
+//! Selects the files that a sandboxed program can read: the system, runtimes with their packages,
+//! and its own folder.
+
+use std::collections::BTreeSet;
+use std::env;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use sandbox::{Access, View};
+
+use super::Settings;
+use super::variables::{go_caches, runtime_dirs};
+use crate::supervisor::{GoCacheAccess, Program, find_in_path, shebang_interpreters};
+
+/// Executables in `PATH` that are often symlinks into an installation elsewhere.
+const RUNTIMES: [&str; 7] = [
+    "go",
+    "java",
+    "node",
+    "python",
+    "python3",
+    "ruby",
+    "splitbrain",
+];
+/// Directories next to `bin` or `shims` that identify a runtime installation.
+const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
+/// Entries of a program's folder that are hidden because they may contain secrets or results.
+const PRIVATE_ENTRIES: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
+
+/// The paths that every program can read.
+static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
+    let mut view = View::with_system_defaults();
+    let path = super::env_var("PATH").unwrap_or_default();
+    for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
+        view.set_access(
+            Access::Read,
+            installation_root(&dir).into_iter().chain([&*dir]),
+        );
+    }
+    for runtime in RUNTIMES
+        .iter()
+        .filter_map(|name| find_in_path(name.as_ref(), "/".as_ref()))
+    {
+        add_interpreter(&mut view, &runtime);
+    }
+    view.set_access(Access::Read, runtime_dirs().filter(|dir| !is_shared(dir)));
+    view.set_access(Access::Read, env::current_exe());
+    view
+});
+
+/// Extension of the empty marker file next to the copy of a submission. Commands such as `replay`
+/// use the marker to find the root of the submission that contains a program.
+pub(crate) const SUBMISSION_MARKER_EXTENSION: &str = "handed-in";
+
+/// Builds the file system view of a program whose paths are absolute. The directories of its nodes
+/// are not included.
+pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
+    let mut view = BASE_VIEW.clone();
+    let cwd = env::current_dir().unwrap_or_default();
+    let hidden = settings
+        .hidden
+        .iter()
+        .map(PathBuf::as_path)
+        .chain(nodes_dir.parent());
+    view.set_access(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
+    add_program(&mut view, program);
+    match program.go_cache {
+        GoCacheAccess::Own => {}
+        GoCacheAccess::Reads => view.set_access(Access::Read, go_caches().map(|(_, dir)| dir)),
+        GoCacheAccess::Fills => view.set_access(Access::Write, go_caches().map(|(_, dir)| dir)),
+    }
+    view.set_access(
+        Access::Read,
+        program.dir.as_ref().map(|_| "/etc/resolv.conf"),
+    );
+    view.set_access(
+        Access::Hidden,
+        PRIVATE_ENTRIES
+            .map(|name| cwd.join(name))
+            .iter()
+            .filter(|path| should_hide(path)),
+    );
+    view.set_access(Access::Read, &settings.flags.sandbox_read);
+    view.set_access(
+        Access::Hidden,
+        state_dir()
+            .into_iter()
+            .chain([work_root(), nodes_dir.to_owned()]),
+    );
+    view
+}
+
+/// Exposes the paths on a program's command line. File names, symlinks and shebang lines in a
+/// submission are untrusted, so they expose only the submission itself.
+fn add_program(view: &mut View, program: &Program) {
+    if let Some(folder) = &program.folder {
+        add_folder(view, folder);
+    }
+    for arg in crate::supervisor::program_argv(program) {
+        let ancestors = Path::new(&arg).ancestors().filter(|dir| dir.is_absolute());
+        let is_submission = |dir: &&Path| {
+            program.folder.as_deref() == Some(*dir)
+                || dir
+                    .with_added_extension(SUBMISSION_MARKER_EXTENSION)
+                    .is_file()
+        };
+        if let Some(submission) = ancestors.filter(is_submission).last() {
+            add_folder(view, submission);
+            if is_shared(submission) {
+                add_folder(view, arg.as_ref());
+            }
+            continue;
+        }
+        // A Java class path can contain several paths and wildcards.
+        let parts = arg.split([':', '=']).chain([&*arg]);
+        let paths: BTreeSet<&Path> = parts
+            .map(|part| Path::new(part.trim_end_matches('*')))
+            .collect();
+        for path in paths.into_iter().filter(|path| path.is_absolute()) {
+            add_folder(view, path);
+            if let Some(real) = path.canonicalize().ok().filter(|real| real != path) {
+                add_folder(view, &real);
+            }
+            for interpreter in shebang_interpreters(path)
+                .into_iter()
+                .chain([path.to_owned()])
+            {
+                add_interpreter(view, &interpreter);
+            }
+        }
+    }
+}
+
+/// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
+/// parent is a shared directory, only files with the same extension are exposed.
+fn add_folder(view: &mut View, path: &Path) {
+    if !path.is_file() && (!path.is_dir() || is_shared(path)) {
+        return;
+    }
+    let folder = path.parent().filter(|_| path.is_file()).unwrap_or(path);
+    view.set_access(Access::Read, [path]);
+    if is_shared(folder) {
+        let siblings = folder
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path());
+        let is_module = |file: &PathBuf| {
+            file.extension()
+                .is_some_and(|extension| Some(extension) == path.extension())
+        };
+        view.set_access(
+            Access::Read,
+            siblings.filter(is_module).filter(|file| !file.is_symlink()),
+        );
+    } else {
+        view.set_access(Access::Read, [folder]);
+        view.set_access(
+            Access::Hidden,
+            PRIVATE_ENTRIES
+                .map(|name| folder.join(name))
+                .iter()
+                .filter(|path| should_hide(path)),
+        );
+    }
+    let packages = folder
+        .ancestors()
+        .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
+    view.set_access(Access::Read, packages.filter(|path| !path.is_symlink()));
+}
+
+/// Returns whether a private entry should be hidden. Symlinks and Python virtual environments,
+/// which may be named `.env`, are exempt.
+fn should_hide(path: &Path) -> bool {
+    !path.is_symlink() && !path.join("pyvenv.cfg").exists()
+}
+
+/// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
+/// one. The path may be untrusted, so nothing is exposed unless it looks like a known runtime.
+fn add_interpreter(view: &mut View, interpreter: &Path) {
+    let Ok(real) = interpreter.canonicalize() else {
+        return;
+    };
+    let name = real.file_name().unwrap_or_default().to_string_lossy();
+    let is_runtime =
+        RUNTIMES.contains(&name.trim_end_matches(|c: char| c == '.' || c.is_numeric()));
+    let Some(prefix) = real
+        .parent()
+        .and_then(installation_root)
+        .filter(|_| is_runtime)
+    else {
+        return;
+    };
+    view.set_access(Access::Read, [prefix, interpreter]);
+    if let Some(dir) = interpreter
+        .ancestors()
+        .nth(2)
+        .filter(|dir| dir.join("pyvenv.cfg").exists())
+    {
+        let parts = ["pyvenv.cfg", "lib", "lib64"].map(|part| dir.join(part));
+        view.set_access(
+            Access::Read,
+            parts.iter().filter(|part| is_within(part, dir)),
+        );
+    }
+}
+
+/// Returns the root of the installation that contains the directory `bin`, such as pyenv, nvm or a
+/// virtual environment.
+fn installation_root(bin: &Path) -> Option<&Path> {
+    let prefix = bin
+        .parent()
+        .filter(|_| bin.ends_with("bin") || bin.ends_with("shims"))?;
+    let is_marked = INSTALLATION_MARKERS
+        .iter()
+        .any(|marker| prefix.join(marker).is_dir());
+    (is_marked && !is_shared(prefix)).then_some(prefix)
+}
+
+/// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, or one of
+/// their ancestors.
+fn is_shared(dir: &Path) -> bool {
+    let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
+    let local = env::home_dir().map(|home| real(&home).join(".local"));
+    let dir = real(dir);
+    local
+        .into_iter()
+        .chain(["/tmp".into()])
+        .any(|shared| shared.starts_with(&dir))
+}
+
+/// Returns whether `path` is inside `dir` after resolving symlinks. Returns `true` if `path` does
+/// not exist.
+pub(crate) fn is_within(path: &Path, dir: &Path) -> bool {
+    let both = path
+        .canonicalize()
+        .and_then(|path| Ok((path, dir.canonicalize()?)));
+    both.map_or_else(|_| !path.exists(), |(path, dir)| path.starts_with(dir))
+}
+
+/// Returns the directory for Splitbrain's private per-user state, which is hidden from programs.
+pub(crate) fn state_dir() -> Option<PathBuf> {
+    xdg_dir("XDG_STATE_HOME", ".local/state")
+}
+
+/// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults
+/// to `home_fallback` inside the home directory.
+pub(super) fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
+    let from_env = env::var_os(variable)
+        .map(PathBuf::from)
+        .filter(|dir| dir.is_absolute());
+    Some(
+        from_env
+            .or_else(|| Some(env::home_dir()?.join(home_fallback)))?
+            .join("splitbrain"),
+    )
+}
+
+/// Returns the per-user directory that contains the working directories of all runs in virtual
+/// time, in numbered slots.
+pub(crate) fn work_root() -> PathBuf {
+    format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
+}
+
+/// Returns the path of a node's directory in a sandbox with namespaces. It is the same for all
+/// slots.
+pub(crate) fn mount_point(directory: &Path) -> PathBuf {
+    work_root()
+        .join("00")
+        .join(directory.file_name().unwrap_or_default())
+}

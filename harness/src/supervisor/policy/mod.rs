@@ -1,0 +1,248 @@
+//! Restricts the programs under test through a sandbox and a filtered environment.
+//!
+//! The settings are global to the process, so that every code path that starts a program applies
+//! them. See `docs/concepts/sandbox.md` for the rules.
+
+mod files;
+mod variables;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use clap::{Args, ValueEnum};
+use results::document::{SandboxInfo, SandboxLevel};
+use sandbox::{Access, Layers, Policy, Sandbox, View};
+use serde::{Deserialize, Serialize};
+
+use crate::supervisor::{Program, shell_quote};
+
+pub(crate) use files::{SUBMISSION_MARKER_EXTENSION, is_within, state_dir, work_root};
+pub(crate) use variables::{
+    STABLE_CWD_PATH, env_var, program_environment, recorded_environment, restore_environment,
+};
+
+/// Default of `--memory-limit`.
+const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
+
+/// Flags that configure the sandbox of the programs under test.
+#[derive(Debug, Args, Clone, Serialize, Deserialize)]
+pub(crate) struct SandboxFlags {
+    /// Isolate programs from each other and from the host.
+    #[arg(long, value_enum, default_value_t = SandboxMode::Auto, env = "SPLITBRAIN_SANDBOX")]
+    sandbox: SandboxMode,
+
+    /// Allow programs to read this path. Can be repeated.
+    #[arg(long, value_name = "DIR", value_parser = |path: &str| std::fs::metadata(path).map(|_| PathBuf::from(path)))]
+    sandbox_read: Vec<PathBuf>,
+
+    /// Pass this environment variable to the programs under test. Can be repeated.
+    #[arg(long, value_name = "NAME", value_parser = variables::parse_var_name)]
+    env: Vec<String>,
+
+    /// Memory limit for each sandboxed process, in MiB [default: 8192]
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(16..))]
+    memory_limit: Option<u32>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+enum SandboxMode {
+    /// Use every protection that this machine supports.
+    Auto,
+    /// Require a full sandbox.
+    On,
+    /// Run programs with your permissions.
+    Off,
+}
+
+struct Settings {
+    flags: SandboxFlags,
+    /// Directories that programs must not see: the command's results and the submissions of a
+    /// class.
+    hidden: Vec<PathBuf>,
+}
+
+static SETTINGS: OnceLock<Settings> = OnceLock::new();
+
+/// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
+fn active_layers() -> Option<Layers> {
+    (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
+}
+
+/// Returns the variable names given by `--env`.
+fn env_flag_names() -> &'static [String] {
+    SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
+}
+
+impl SandboxFlags {
+    /// Installs these flags as the settings of this process, with directories to hide from
+    /// programs.
+    ///
+    /// Programs are not sandboxed until this is called. Only the first call sets the settings.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `--sandbox on` is given but a full sandbox is unavailable, or if the memory of this
+    /// process cannot be hidden from programs.
+    pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), String> {
+        SETTINGS.get_or_init(|| Settings {
+            flags: self.clone(),
+            hidden: hidden.to_vec(),
+        });
+        let Some(gaps) = active_layers().map(Layers::gaps) else {
+            return Ok(());
+        };
+        if self.sandbox == SandboxMode::On && !gaps.is_empty() {
+            return Err(format!(
+                "--sandbox on: a full sandbox is not available on this machine (not isolated: \
+                 {}).\nRun `splitbrain doctor` for details, or use --sandbox auto to accept a \
+                 partial sandbox",
+                gaps.join(", ")
+            ));
+        }
+        crate::supervisor::os::set_non_dumpable().map_err(|error| error.to_string())
+    }
+}
+
+/// Returns the shell flags that reproduce the current sandbox settings, each with a leading space.
+pub(crate) fn to_flags() -> String {
+    let Some(Settings { flags, .. }) = SETTINGS.get() else {
+        return String::new();
+    };
+    let off = (flags.sandbox == SandboxMode::Off).then(|| " --sandbox off".to_owned());
+    let read = flags
+        .sandbox_read
+        .iter()
+        .map(|path| format!(" --sandbox-read {}", shell_quote(&path.to_string_lossy())));
+    let env = flags
+        .env
+        .iter()
+        .map(|name| format!(" --env {}", shell_quote(name)));
+    let memory = flags
+        .memory_limit
+        .map(|mib| format!(" --memory-limit {mib}"));
+    read.chain(env).chain(memory).chain(off).collect()
+}
+
+/// Describes the active sandbox, for verdict documents.
+pub(crate) fn current_confinement(has_network: bool) -> SandboxInfo {
+    describe_layers(active_layers().unwrap_or_default(), has_network)
+}
+
+/// Returns the sandbox level that `layers` provide, and the resources that they do not isolate.
+pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo {
+    let (level, mut gaps) = match layers.gaps() {
+        _ if layers == Layers::default() => (SandboxLevel::None, vec!["everything"]),
+        open if open.is_empty() => (SandboxLevel::Full, open),
+        open => (SandboxLevel::Partial, open),
+    };
+    if level != SandboxLevel::None {
+        gaps.extend(has_network.then_some("network"));
+        gaps.extend(["covert-channels", "resource-totals"]);
+    }
+    SandboxInfo {
+        sandbox: level,
+        sandbox_open: gaps.into_iter().map(str::to_owned).collect(),
+    }
+}
+
+/// Returns a hint if a program's error message suggests that the sandbox caused the error.
+pub(crate) fn error_hint(error: &str) -> Option<&'static str> {
+    const WRITE_ERRORS: [&str; 2] = ["read-only file system", "permission denied"];
+    const READ_ERRORS: [&str; 7] = [
+        "can't open file",
+        "classnotfound",
+        "no module named",
+        "cannot find module",
+        "cannot load such",
+        "shared object",
+        "no such file or directory: '/",
+    ];
+    let contains_any = |patterns: &[&str]| {
+        patterns
+            .iter()
+            .any(|pattern| error.to_lowercase().contains(pattern))
+    };
+    active_layers()?;
+    match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
+        (true, _) => Some("in the sandbox a program writes only to its working directory"),
+        (_, true) => Some("if it lies outside the program's folder: --sandbox-read DIR"),
+        _ => contains_any(&["address family not supported"])
+            .then_some("a network needs --sandbox off --time real"),
+    }
+}
+
+/// A factory for the sandboxes of the nodes of one program.
+pub(crate) struct SandboxFactory {
+    program: Program,
+    /// The file system view that all nodes share, or `None` if the sandbox is disabled.
+    view: Option<View>,
+    is_traced: bool,
+}
+
+impl SandboxFactory {
+    /// Creates a factory for a program whose paths are absolute. The log directory `nodes_dir` and
+    /// the run directory that contains it are hidden.
+    pub(crate) fn new(program: &Program, nodes_dir: &Path) -> Self {
+        Self {
+            view: active_layers()
+                .and(SETTINGS.get())
+                .map(|settings| files::build_view(program, nodes_dir, settings)),
+            program: program.clone(),
+            is_traced: false,
+        }
+    }
+
+    /// Configures the sandboxes for use under the tracer, and makes its `/proc` stubs in
+    /// `stubs_dir` readable.
+    pub(crate) fn with_tracer(mut self, stubs_dir: Option<PathBuf>) -> Self {
+        if let Some(view) = &mut self.view {
+            view.set_access(Access::Read, stubs_dir);
+        }
+        self.is_traced = true;
+        self
+    }
+
+    /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
+    /// disabled.
+    ///
+    /// Builds and cluster programs can also write to their source directory and use the network.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source directory is a symlink that leaves the program's folder, or if the
+    /// sandbox cannot be set up.
+    pub(crate) fn create(&self, node_dir: &Path) -> io::Result<Option<Sandbox>> {
+        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
+            return Ok(None);
+        };
+        let Program { dir, folder, .. } = &self.program;
+        if dir
+            .as_ref()
+            .zip(folder.as_ref())
+            .is_some_and(|(dir, folder)| !is_within(dir, folder))
+        {
+            return Err(io::Error::other("its directory is a link to elsewhere"));
+        }
+        let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
+        if self.is_traced && layers.namespaces {
+            directory = files::mount_point(node_dir);
+            view.mount(node_dir, &directory)?;
+        } else {
+            view.set_access(Access::Write, [node_dir, &directory]);
+        }
+        let policy = Policy {
+            view,
+            working_dir: directory,
+            has_network: dir.is_some(),
+            is_traced: self.is_traced,
+            max_memory_bytes: u64::from(
+                SETTINGS
+                    .get()
+                    .and_then(|settings| settings.flags.memory_limit)
+                    .unwrap_or(DEFAULT_MEMORY_LIMIT_MIB),
+            ) << 20,
+        };
+        Sandbox::new(&policy, layers).map(Some)
+    }
+}

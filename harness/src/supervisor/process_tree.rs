@@ -1,0 +1,169 @@
+//! The process tree of a node, whose processes are signalled, killed and reaped together.
+//!
+//! A process belongs to a node if any of the following holds:
+//!
+//! - It is in the session or process group of the node's first process (the leader).
+//! - It descends from the leader or from another member.
+//! - It is an orphan with the node's marker in its environment. The marker is unique across
+//!   supervisors and harness processes, so they never kill each other's nodes.
+//!
+//! On Linux the harness is a child subreaper, so it adopts and reaps orphans.
+//!
+//! # Limitations
+//!
+//! An orphan is not found if it left the session and was executed with a cleared environment. A
+//! daemon that exits before a sweep sees it remains a zombie until the harness exits, because the
+//! environment of a zombie cannot be read.
+//!
+//! If the harness is killed by SIGKILL, no cleanup runs. On Linux, leaders are killed along with it
+//! (see `child`). All other processes only see EOF on stdin.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the exit of a process that is not a child can only be detected by polling"
+)]
+
+use super::process_cache::ProcessTableCache;
+use super::process_table::ProcessTable;
+use crate::supervisor::os::ProcessInfo;
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill, killpg};
+use nix::sys::wait::{WaitPidFlag, waitpid};
+use nix::unistd::{Pid, getpid};
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// Maximum time to wait for a process that cannot be killed (stuck in the kernel).
+const SWEEP_TIMEOUT: Duration = Duration::from_secs(2);
+const SWEEP_INTERVAL: Duration = Duration::from_millis(2);
+
+/// The leader process of one incarnation and all its descendants.
+#[derive(Debug)]
+pub(super) struct ProcessTree {
+    leader: Pid,
+    /// The leader's exit was collected, so its process id may be reused.
+    leader_reaped: bool,
+    marker: String,
+    /// The pid and start time of each process that the harness killed. These remain members as
+    /// zombies, when their markers can no longer be read.
+    killed: BTreeSet<(Pid, u64)>,
+}
+
+impl ProcessTree {
+    /// Creates the tree rooted at `leader`. `marker` is the whole environment entry, `NAME=value`.
+    pub(super) fn new(leader: Pid, marker: String) -> Self {
+        Self {
+            leader,
+            leader_reaped: false,
+            marker,
+            killed: BTreeSet::new(),
+        }
+    }
+
+    /// Records that the leader's process id is no longer valid.
+    pub(super) fn mark_leader_reaped(&mut self) {
+        self.leader_reaped = true;
+    }
+
+    /// Returns the pids of the leader (unless it was reaped) and of every member in `table`.
+    pub(super) fn pids(&self, table: &ProcessTable) -> Vec<Pid> {
+        let leader = (!self.leader_reaped).then_some(self.leader);
+        let members = self.members(table).into_iter();
+        leader
+            .into_iter()
+            .chain(members.map(|member| member.pid))
+            .collect()
+    }
+
+    /// Returns the total CPU time of the leader and of every member in `table`.
+    pub(super) fn cpu_time(&self, table: &ProcessTable) -> Duration {
+        let is_leader = |child: &&ProcessInfo| child.pid == self.leader && !self.leader_reaped;
+        let leader = table.children(getpid()).iter().find(is_leader).copied();
+        let all = leader.into_iter().chain(self.members(table));
+        all.map(|process| process.cpu).sum()
+    }
+
+    /// Sends a signal to the leader's process group.
+    pub(super) fn signal_group(&self, signal: Signal) {
+        if !self.leader_reaped {
+            // `killpg` can fail if all processes are zombies, which need no signal.
+            let _ = killpg(self.leader, signal);
+        }
+    }
+
+    /// Kills the leader and every member in `table`, and reaps dead members that are children of
+    /// the harness. Returns true if no member other than the leader was found.
+    pub(super) fn sweep(&mut self, table: &ProcessTable) -> bool {
+        let members = self.members(table);
+        self.signal_group(Signal::SIGKILL);
+        for member in &members {
+            self.killed.insert((member.pid, member.start));
+            if member.state == 'Z' && member.parent == getpid() {
+                let _ = waitpid(member.pid, Some(WaitPidFlag::WNOHANG));
+            } else if member.still_exists() {
+                let _ = kill(member.pid, Signal::SIGKILL);
+            }
+        }
+        members.is_empty()
+    }
+
+    /// Sweeps until all processes are gone or `SWEEP_TIMEOUT` expires. This blocks the thread and
+    /// is meant for `Drop`, which cannot await.
+    pub(super) fn sweep_blocking(&mut self) {
+        let deadline = Instant::now() + SWEEP_TIMEOUT;
+        while !(self.sweep(&ProcessTable::read()) && self.is_leader_dead())
+            && Instant::now() < deadline
+        {
+            std::thread::sleep(SWEEP_INTERVAL);
+        }
+    }
+
+    fn is_leader_dead(&self) -> bool {
+        self.leader_reaped
+            || match kill(self.leader, None) {
+                Err(Errno::ESRCH) => true,
+                _ => ProcessInfo::read(self.leader).is_none_or(|leader| leader.state == 'Z'),
+            }
+    }
+
+    /// Returns all members except the leader. If the leader was reaped, `table` must have been read
+    /// after that.
+    fn members(&self, table: &ProcessTable) -> Vec<ProcessInfo> {
+        let has_leader_pid = |process: &ProcessInfo| process.pid == self.leader;
+        let leader_pid_reused = self.leader_reaped && table.possible_orphans().any(has_leader_pid);
+        let mut members = match self.leader_reaped {
+            true => Vec::new(),
+            false => table.descendants(self.leader),
+        };
+        for orphan in table.possible_orphans() {
+            if orphan.pid != self.leader && self.is_member(orphan, !leader_pid_reused) {
+                members.push(*orphan);
+                members.extend(table.descendants(orphan.pid));
+            }
+        }
+        // Outside Linux every process is a possible orphan, so a descendant can be found twice.
+        let mut seen = BTreeSet::new();
+        members.retain(|member| seen.insert(member.pid));
+        members
+    }
+
+    /// Returns true if a process other than the leader belongs to this tree, regardless of its
+    /// parent.
+    fn is_member(&self, process: &ProcessInfo, leader_id_is_ours: bool) -> bool {
+        self.killed.contains(&(process.pid, process.start))
+            || (leader_id_is_ours && [process.session, process.group].contains(&self.leader))
+            || process.has_marker(&self.marker)
+    }
+}
+
+/// Calls `sweep` with fresh process tables until it returns true or `SWEEP_TIMEOUT` expires. Does
+/// not block the runtime.
+pub(super) async fn sweep_until_gone(
+    tables: &ProcessTableCache,
+    mut sweep: impl FnMut(&ProcessTable) -> bool,
+) {
+    let deadline = Instant::now() + SWEEP_TIMEOUT;
+    while !sweep(&*tables.get_fresh().await) && Instant::now() < deadline {
+        tokio::time::sleep(SWEEP_INTERVAL).await;
+    }
+}

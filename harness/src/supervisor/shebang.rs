@@ -1,0 +1,34 @@
+//! Finds the interpreters that a script names in its shebang line.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use super::find_in_path;
+
+/// Returns the interpreter in a script's shebang line. For `env`, also returns the program it runs.
+pub(crate) fn shebang_interpreters(script: &Path) -> Vec<PathBuf> {
+    let Some(line) = read_shebang(script) else {
+        return Vec::new();
+    };
+    let mut words = line.split_ascii_whitespace();
+    let Some(interpreter) = words.next().map(PathBuf::from) else {
+        return Vec::new();
+    };
+    let is_env = interpreter.file_name().is_some_and(|name| name == "env");
+    // `env -S NAME=value program`: options and assignments come before the program.
+    let command = words.find(|word| !word.starts_with('-') && !word.contains('='));
+    let found = command
+        .filter(|_| is_env)
+        .and_then(|name| find_in_path(Path::new(name), Path::new("/")));
+    [Some(interpreter), found].into_iter().flatten().collect()
+}
+
+/// Returns the rest of the first line, if the file starts with `#!`.
+fn read_shebang(script: &Path) -> Option<String> {
+    let mut head = Vec::new();
+    let script = script.is_file().then(|| File::open(script))?;
+    script.ok()?.take(256).read_to_end(&mut head).ok()?;
+    let line = head.strip_prefix(b"#!")?.split(|b| *b == b'\n').next()?;
+    String::from_utf8(line.to_vec()).ok()
+}

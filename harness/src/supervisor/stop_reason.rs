@@ -1,0 +1,72 @@
+//! The reasons why a run can stop early.
+
+use std::fmt;
+use std::path::Path;
+use std::sync::Arc;
+
+use checker::report::display_text;
+
+use super::{ExitStatus, StartError};
+
+/// The reason why a run stopped early.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StopReason {
+    /// An external request, such as Ctrl-C.
+    Interrupt(Arc<str>),
+    /// A limit was reached.
+    Limit(String),
+    /// The harness or the host failed, so the run does not show whether the program is correct.
+    HostFailure(String),
+}
+
+/// A file system with less free space than this counts as full.
+const MIN_FREE_BYTES: u128 = 64 << 10;
+
+impl StopReason {
+    /// Returns a `Limit` reason if the process `name` was killed for exceeding its CPU time limit.
+    #[must_use]
+    pub fn from_exit_status(name: &str, status: ExitStatus) -> Option<Self> {
+        let is_limit = matches!(status, ExitStatus::CpuLimitExceeded(_));
+        is_limit.then(|| Self::Limit(format!("{name} ended with {status}")))
+    }
+
+    /// Returns a `HostFailure` reason if the host, and not the program, caused this start error.
+    #[must_use]
+    pub fn from_start_error(error: &StartError) -> Option<Self> {
+        let advice = "Check `ulimit -a` and the free memory, then run it again";
+        matches!(error, StartError::HostFailure { .. })
+            .then(|| Self::HostFailure(format!("{error}. {advice}")))
+    }
+
+    /// Returns a `HostFailure` reason if the file system that contains `dir` is out of space or
+    /// inodes.
+    #[must_use]
+    pub fn detect_full_disk(dir: &Path) -> Option<Self> {
+        let disk = nix::sys::statvfs::statvfs(dir).ok()?;
+        let free_bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
+        // Some file systems report no sizes or no inode counts.
+        let is_full = disk.blocks() > 0 && free_bytes < MIN_FREE_BYTES
+            || disk.files() > 0 && disk.files_available() == 0;
+        is_full.then(|| Self::HostFailure(format!("the disk that holds {} is full", dir.display())))
+    }
+
+    /// Returns true for an external request, which also cancels all subsequent runs.
+    #[must_use]
+    pub fn is_interrupt(&self) -> bool {
+        matches!(self, Self::Interrupt(_))
+    }
+
+    /// Returns the text that is recorded in the history.
+    pub(crate) fn as_str(&self) -> &str {
+        match self {
+            Self::Interrupt(text) => text,
+            Self::Limit(text) | Self::HostFailure(text) => text,
+        }
+    }
+}
+
+impl fmt::Display for StopReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&display_text(self.as_str()))
+    }
+}

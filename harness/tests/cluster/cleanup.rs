@@ -1,0 +1,171 @@
+//! Tests that a cluster leaves no processes or listening ports behind, regardless of how it stops.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Child;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::Value;
+
+use crate::fixture::{ClusterFixture, has_procfs};
+
+/// A server that forks a child and a daemon, both of which inherit its listening socket. The daemon
+/// leaves the session and the working directory. If `END` is `crash`, the server exits once a
+/// client sends data.
+const SERVER: &str = r#"
+import os, socket, threading
+ports = [v for k, v in os.environ.items() if k == "PORT" or k.endswith("_PORT")]
+open("ports.txt", "w").write(" ".join(ports))
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+if os.fork() == 0:
+    threading.Event().wait()
+if os.fork() == 0:
+    os.setsid()
+    os.chdir("/")
+    if os.fork() == 0:
+        threading.Event().wait()
+    os._exit(0)
+connections = []
+while True:
+    connections.append(server.accept()[0])
+    connections[-1].recv(1)
+    if connections[-1].recv(1) and os.environ["END"] == "crash":
+        os._exit(3)
+"#;
+
+/// A client that leaves a child process and an open connection behind.
+const CLIENT: &str = r#"
+import os, socket, sys, threading
+port = int(os.environ["PEER_SERVER_PORT"])
+connection = socket.create_connection(("127.0.0.1", port))
+connection.sendall(b"hello")
+if os.fork() == 0:
+    threading.Event().wait()
+open("ports.txt", "w").write(str(port))
+if os.environ["END"] == "crash":
+    connection.recv(1)
+if os.environ["END"] == "wait":
+    threading.Event().wait()
+sys.exit(1 if os.environ["END"] == "wrong" else 0)
+"#;
+
+/// A cluster whose programs try to leave processes and sockets behind.
+struct LeakyCluster {
+    scene: ClusterFixture,
+    marker: String,
+}
+
+impl LeakyCluster {
+    fn new(end: &str, name: &str) -> Self {
+        let marker = format!("{name}-{}", std::process::id());
+        let env = format!("env = {{ END = '{end}', MARK = '{marker}' }}\n");
+        let scenario = format!(
+            "[scenario]\nname = '{name}'\n\
+             [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\n{env}\
+             [[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\nneeds = ['server']\n\
+             {env}timeout_s = 20\n\
+             [[check]]\nname = 'ends'\nprocess = 'client'\nexit = 0\nwithin_s = 0\n"
+        );
+        let mut scene = ClusterFixture::from_scenario(name, &scenario);
+        scene.write("server/main.py", SERVER);
+        scene.write("client/main.py", CLIENT);
+        Self { scene, marker }
+    }
+
+    /// Waits for the run to finish, asserts that nothing is left behind, and returns the verdict.
+    fn wait_and_assert_clean(&self, run: Child) -> Value {
+        let verdict = self.scene.wait(run);
+        assert_eq!(self.processes(), [0; 0], "processes are left");
+        let written = ["server/ports.txt", "client/ports.txt"].map(|file| self.scene.read(file));
+        let ports: BTreeSet<u16> = written
+            .iter()
+            .flat_map(|ports| ports.split(' '))
+            .map(|port| port.parse().expect("a port"))
+            .collect();
+        assert_eq!(ports.len(), 2, "{ports:?}");
+        let left = ports.intersection(&listening_ports()).count();
+        assert_eq!(left, 0, "one of {ports:?} still has a listener");
+        verdict
+    }
+
+    fn run(&self) -> Value {
+        self.wait_and_assert_clean(self.scene.start())
+    }
+
+    /// Returns the pids of this run's processes, found by their environment marker.
+    fn processes(&self) -> Vec<i32> {
+        let marker = format!("MARK={}", self.marker);
+        let entries = fs::read_dir("/proc").expect("processes").flatten();
+        let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        let is_marked = |pid: &i32| {
+            let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
+            environment
+                .split(|byte| *byte == 0)
+                .any(|entry| entry == marker.as_bytes())
+        };
+        numbers.filter(is_marked).collect()
+    }
+}
+
+/// Returns all TCP ports on this machine that are in the `LISTEN` state.
+fn listening_ports() -> BTreeSet<u16> {
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
+    let tables: Vec<String> = tables.into_iter().flatten().collect();
+    let lines = tables.iter().flat_map(|table| table.lines());
+    let ports = lines.filter_map(|line| {
+        let fields: Vec<&str> = line.split_ascii_whitespace().collect();
+        let port = fields.get(1)?.split_once(':')?.1;
+        (fields[3] == "0A").then(|| u16::from_str_radix(port, 16).ok())?
+    });
+    ports.collect()
+}
+
+#[test]
+fn cleans_up_after_passing_run() {
+    if !has_procfs() {
+        return;
+    }
+    let verdict = LeakyCluster::new("right", "left-right").run();
+    assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+}
+
+#[test]
+fn cleans_up_after_failing_run() {
+    if !has_procfs() {
+        return;
+    }
+    let verdict = LeakyCluster::new("wrong", "left-wrong").run();
+    assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
+}
+
+#[test]
+fn cleans_up_after_crash() {
+    if !has_procfs() {
+        return;
+    }
+    let verdict = LeakyCluster::new("crash", "left-crash").run();
+    let crash = &verdict["checks"][1]["anomalies"][0];
+    assert_eq!(crash["type"], "exited-early", "{verdict:#}");
+}
+
+#[test]
+fn cleans_up_after_signal() {
+    if !has_procfs() {
+        return;
+    }
+    for signal in [Signal::SIGINT, Signal::SIGTERM] {
+        let cluster = LeakyCluster::new("wait", &format!("left-{signal}"));
+        let run = cluster.scene.start();
+        while !cluster.scene.has_written("client/ports.txt") {
+            std::thread::yield_now();
+        }
+        // Two programs and three descendants, plus any intermediate processes.
+        assert!(cluster.processes().len() >= 5);
+        let pid = i32::try_from(run.id()).expect("a number");
+        kill(Pid::from_raw(pid), signal).expect("a signal");
+        let verdict = cluster.wait_and_assert_clean(run);
+        assert_eq!(verdict["interrupted"], true, "{verdict:#}");
+        assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
+    }
+}

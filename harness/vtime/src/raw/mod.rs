@@ -1,7 +1,0 @@
-//! Thin, checked system call wrappers that contain no policy. All `unsafe` code is here or in
-//! `arch`.
-
-pub(crate) mod descriptors;
-pub(crate) mod launch;
-pub(crate) mod trace;
-pub(crate) mod watch;

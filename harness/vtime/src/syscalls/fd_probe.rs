@@ -1,0 +1,160 @@
+//! Probes a tracee's file descriptors, through duplicates in the tracer or, where `pidfd_getfd` is
+//! not permitted, through injected system calls.
+
+use std::os::fd::OwnedFd;
+use std::rc::Rc;
+
+use libc::c_short;
+
+use super::{Syscall, injected_io};
+use crate::arch::legacy;
+use crate::sys::fd;
+use crate::tracer::World;
+use crate::tracer::state::WatchedFd;
+
+/// A probe for the state of one of the tracee's descriptors.
+#[derive(Debug)]
+pub(super) struct FdProbe {
+    fd: i32,
+    method: ProbeMethod,
+}
+
+#[derive(Debug)]
+enum ProbeMethod {
+    /// Uses a duplicate of the descriptor in the tracer. `None` if it could not be duplicated.
+    Duplicate(Option<Rc<OwnedFd>>),
+    /// Injects system calls into the tracee.
+    Inject,
+}
+
+impl FdProbe {
+    /// Creates a probe for the caller's descriptor `fd`. A blocked call keeps the open file that it
+    /// started with, even if the descriptor has since been closed or reused.
+    pub(super) fn new(world: &World, call: &Syscall, fd: i32) -> Self {
+        let method = if world.can_poll_directly(call.thread) {
+            ProbeMethod::Duplicate(Self::duplicate_fd(world, call, fd))
+        } else {
+            ProbeMethod::Inject
+        };
+        Self { fd, method }
+    }
+
+    fn duplicate_fd(world: &World, call: &Syscall, fd: i32) -> Option<Rc<OwnedFd>> {
+        let watched = &world.thread(call.thread).watched_fds;
+        if let Some(held) = watched.iter().find(|held| call.is_retry && held.fd == fd) {
+            return Some(Rc::clone(&held.descriptor));
+        }
+        let pidfd = world.thread_process(call.thread).pidfd.as_ref()?;
+        world
+            .check_resources(fd::pidfd_getfd(pidfd, fd))
+            .map(Rc::new)
+    }
+
+    /// Polls for the `wanted` events. Returns `POLLNVAL` if the descriptor does not exist.
+    pub(super) fn poll(&self, world: &mut World, call: &Syscall, wanted: c_short) -> c_short {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => fd::poll(descriptor, wanted),
+            ProbeMethod::Duplicate(None) => libc::POLLNVAL,
+            ProbeMethod::Inject => injected_io::poll_fd(world, call, self.fd, wanted),
+        }
+    }
+
+    /// Returns whether I/O returns immediately, because the descriptor is non-blocking or invalid.
+    pub(super) fn is_nonblocking(&self, world: &mut World, call: &Syscall) -> bool {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => fd::is_nonblocking(descriptor),
+            ProbeMethod::Duplicate(None) => true,
+            ProbeMethod::Inject => injected_io::is_nonblocking(world, call, self.fd),
+        }
+    }
+
+    /// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
+    pub(super) fn socket_type(&self, world: &mut World, call: &Syscall) -> i32 {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => fd::socket_type(descriptor),
+            ProbeMethod::Duplicate(None) => 0,
+            ProbeMethod::Inject => injected_io::socket_type(world, call, self.fd),
+        }
+    }
+
+    /// Fetches up to `max_events` ready events from an epoll descriptor without blocking. Returns
+    /// the raw `epoll_event` array and the number of events. Fails with `EBADF` if the tracer has
+    /// no duplicate of the descriptor.
+    pub(super) fn epoll_wait(&self, max_events: usize) -> std::io::Result<(Vec<u8>, usize)> {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => fd::epoll_wait(descriptor, max_events),
+            _ => Err(std::io::Error::from_raw_os_error(libc::EBADF)),
+        }
+    }
+
+    /// Converts the probe into a watch for `events`. Returns `None` if the tracer has no duplicate.
+    pub(super) fn into_watch(self, events: c_short) -> Option<WatchedFd> {
+        Some(WatchedFd {
+            fd: self.fd,
+            events,
+            descriptor: self.into_descriptor()?,
+        })
+    }
+
+    /// Returns the tracer's duplicate of the descriptor, if any.
+    pub(super) fn into_descriptor(self) -> Option<Rc<OwnedFd>> {
+        match self.method {
+            ProbeMethod::Duplicate(descriptor) => descriptor,
+            ProbeMethod::Inject => None,
+        }
+    }
+}
+
+/// Charges virtual time when a process repeatedly looks up the same path, so that polling for a
+/// file advances the clock.
+pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
+    let is_lookup = match call.number {
+        legacy::SYS_open => call.int_arg(1) & libc::O_ACCMODE == libc::O_RDONLY,
+        libc::SYS_openat => call.int_arg(2) & libc::O_ACCMODE == libc::O_RDONLY,
+        legacy::SYS_stat
+        | legacy::SYS_lstat
+        | libc::SYS_newfstatat
+        | libc::SYS_statx
+        | legacy::SYS_access
+        | libc::SYS_faccessat
+        | libc::SYS_faccessat2 => true,
+        _ => false,
+    };
+    // With an empty path, the call refers to a descriptor.
+    let path = call
+        .path
+        .as_ref()
+        .filter(|path| is_lookup && !path.is_empty());
+    if let Some(path) = path
+        && world
+            .thread_process_mut(call.thread)
+            .poll_backoff
+            .record_lookup(path)
+    {
+        world.charge_empty_poll(call.thread);
+    }
+}
+
+/// Returns the target of a descriptor's `/proc` link: a path, or a name such as `pipe:[123]`.
+pub(super) fn fd_target(call: &Syscall, fd: i32) -> Vec<u8> {
+    use std::os::unix::ffi::OsStringExt;
+    let link = std::fs::read_link(format!("/proc/{}/fd/{fd}", call.memory.0));
+    link.map(|path| path.into_os_string().into_vec())
+        .unwrap_or_default()
+}
+
+/// Returns whether a descriptor that has a path refers to a FIFO.
+pub(super) fn is_fifo(call: &Syscall, fd: i32) -> bool {
+    use std::os::unix::fs::FileTypeExt;
+    let metadata = std::fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0));
+    metadata.is_ok_and(|file| file.file_type().is_fifo())
+}
+
+/// Returns the `eventfd-id` of a descriptor, or `None` if it is not an eventfd.
+pub(crate) fn eventfd_id(process: i32, fd: i32) -> Option<String> {
+    let info = std::fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}")).ok()?;
+    let id = info
+        .lines()
+        .find_map(|line| line.strip_prefix("eventfd-id:"))?;
+    Some(id.trim().to_owned())
+}

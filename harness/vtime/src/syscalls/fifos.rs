@@ -1,0 +1,123 @@
+//! Emulates opening a FIFO, which blocks until the other end is opened.
+//!
+//! If both opens blocked in the kernel, the tracer would interrupt each before the other began.
+//! Instead, the reader opens its end with `O_NONBLOCK` and is suspended until there is a writer.
+//! The writer retries until there is a reader.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileTypeExt;
+use std::path::Path;
+
+use libc::{O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, POLLHUP, POLLIN};
+
+use super::multiplex::WaitProgress;
+use super::{Syscall, SyscallAction, injected_io};
+use crate::image::page;
+use crate::tracer::World;
+use crate::tracer::state::{ThreadId, WaitReason};
+
+/// Directories that are assumed to contain no FIFOs that could block.
+const SYSTEM_DIRS: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
+
+/// The prefix that refers to the tracee's working directory.
+const CWD_PREFIX: &str = "/proc/self/cwd";
+
+/// Returns whether the call is a blocking open of a FIFO.
+pub(super) fn is_blocking_open(call: &Syscall, path: &[u8]) -> bool {
+    let path = Path::new(OsStr::from_bytes(path));
+    let (is_in_cwd, path) = match path.strip_prefix(CWD_PREFIX) {
+        Ok(path) => (true, path),
+        Err(_) => (false, path),
+    };
+    let flags = flags(call);
+    if flags & (O_NONBLOCK | libc::O_PATH) != 0
+        || flags & O_ACCMODE == O_RDWR
+        || SYSTEM_DIRS.iter().any(|dir| path.starts_with(dir))
+    {
+        return false;
+    }
+    let tid = call.memory.0;
+    let base = match call.int_arg(0) {
+        fd if !is_in_cwd && call.number == libc::SYS_openat && fd != libc::AT_FDCWD => {
+            format!("/proc/{tid}/fd/{fd}")
+        }
+        _ => format!("/proc/{tid}/cwd"),
+    };
+    let metadata = std::fs::metadata(match path.strip_prefix("/") {
+        Ok(path) => Path::new(&format!("/proc/{tid}/root")).join(path),
+        Err(_) => Path::new(&base).join(path),
+    });
+    metadata.is_ok_and(|file| file.file_type().is_fifo())
+}
+
+/// Opens a FIFO, or blocks the thread until the other end is open.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    match try_open(world, call) {
+        Some(result) => SyscallAction::Return(result),
+        None => SyscallAction::Block(WaitReason::Retry, None),
+    }
+}
+
+/// Retries the open for a blocked thread.
+pub(super) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
+    let call = Syscall::from_thread(world, id, true);
+    match try_open(world, &call) {
+        Some(result) => WaitProgress::Complete(result),
+        None => WaitProgress::Pending,
+    }
+}
+
+/// Tries to open the FIFO. Returns the result of the call, or `None` until the other end is open.
+fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
+    let fd = match world.thread_mut(call.thread).pending_fifo_fd.take() {
+        Some(fd) => fd,
+        None => {
+            let index = flags_index(call);
+            let mut args = call.args;
+            args[index] |= O_NONBLOCK as u64;
+            // If the thread has exited, the result does not matter.
+            let result = world.inject(call.thread, call.number, args).unwrap_or(0);
+            if result == -i64::from(libc::ENXIO) {
+                return None;
+            }
+            match i32::try_from(result) {
+                Ok(fd) if fd >= 0 => fd,
+                _ => return Some(result),
+            }
+        }
+    };
+    if flags(call) & O_ACCMODE == O_RDONLY && !has_writer(world, call, fd) {
+        world.thread_mut(call.thread).pending_fifo_fd = Some(fd);
+        return None;
+    }
+    let original_flags = flags(call) as u64;
+    let fd = fd as u64;
+    let args = [fd, libc::F_SETFL as u64, original_flags, 0, 0, 0];
+    // Clear `O_NONBLOCK`. A failure means that another thread has closed the descriptor.
+    let _result = world.inject(call.thread, libc::SYS_fcntl, args);
+    Some(fd.cast_signed())
+}
+
+/// Returns whether the FIFO has, or has had, a writer.
+fn has_writer(world: &mut World, call: &Syscall, fd: i32) -> bool {
+    if injected_io::poll_fd(world, call, fd, POLLIN) & (POLLIN | POLLHUP) != 0 {
+        return true;
+    }
+    // `read` returns EOF if there is no writer, and fails with `EAGAIN` if there is one.
+    let args = [fd as u64, page::SCRATCH, 1, 0, 0, 0];
+    let read = world.inject(call.thread, libc::SYS_read, args);
+    read == Some(-i64::from(libc::EAGAIN))
+}
+
+fn flags_index(call: &Syscall) -> usize {
+    if call.number == libc::SYS_openat {
+        2
+    } else {
+        1
+    }
+}
+
+fn flags(call: &Syscall) -> i32 {
+    call.int_arg(flags_index(call))
+}

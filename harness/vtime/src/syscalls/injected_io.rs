@@ -1,0 +1,140 @@
+//! Probes file descriptors by injecting system calls into the tracee. See `world/inject.rs`.
+
+use libc::{POLLIN, c_short};
+
+use super::Syscall;
+use crate::arch::legacy;
+use crate::image::page;
+use crate::memory::TraceeMemory;
+use crate::tracer::World;
+use crate::tracer::state::ThreadId;
+
+// Addresses of argument buffers in the tracee's scratch memory.
+const POLLFD: u64 = page::SCRATCH;
+const ZERO_TIMEOUT: u64 = page::SCRATCH + 64;
+
+/// The maximum number of descriptors that one call polls.
+pub(super) const MAX_POLL_FDS: usize = 65_536;
+
+/// Injects the tracee's `poll`, `select` or `epoll_wait` call with a zero timeout. Returns the
+/// number of ready descriptors, or an errno.
+pub(super) fn poll_nonblocking(world: &mut World, call: &Syscall) -> Result<i64, i32> {
+    let mut args = call.args;
+    call.memory.write(ZERO_TIMEOUT, &[0; 16]);
+    match call.number {
+        legacy::SYS_poll => args[2] = 0,
+        libc::SYS_ppoll => args[2] = ZERO_TIMEOUT,
+        legacy::SYS_select | libc::SYS_pselect6 => args[4] = ZERO_TIMEOUT,
+        libc::SYS_epoll_pwait2 => args[3] = ZERO_TIMEOUT,
+        _ => args[3] = 0,
+    }
+    // Drop the signal mask argument. Signals are handled separately.
+    match call.number {
+        libc::SYS_ppoll => args[3] = 0,
+        libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => args[4] = 0,
+        libc::SYS_pselect6 => args[5] = 0,
+        _ => {}
+    }
+    let sets = read_fd_sets(call);
+    let result = world.inject(call.thread, call.number, args).unwrap_or(0);
+    if result == 0 {
+        // The kernel has cleared the `select` sets. Restore them for the next attempt.
+        for (address, bytes) in sets {
+            call.memory.write(address, &bytes);
+        }
+    }
+    match i32::try_from(result) {
+        Ok(error) if error < 0 => Err(-error),
+        _ => Ok(result),
+    }
+}
+
+/// Returns the address and contents of each descriptor set passed to `select` or `pselect6`.
+fn read_fd_sets(call: &Syscall) -> Vec<(u64, Vec<u8>)> {
+    if !matches!(call.number, legacy::SYS_select | libc::SYS_pselect6) {
+        return Vec::new();
+    }
+    let bytes = fd_set_size(call);
+    let sets = call.args[1..4].iter().filter(|at| **at != 0);
+    sets.filter_map(|at| Some((*at, call.memory.read_vec(*at, bytes)?)))
+        .collect()
+}
+
+/// Returns the size in bytes of each descriptor set passed to `select`.
+pub(super) fn fd_set_size(call: &Syscall) -> usize {
+    (call.args[0] as usize).min(MAX_POLL_FDS).div_ceil(64) * 8
+}
+
+/// Polls a descriptor for the `wanted` events and returns `revents`.
+pub(super) fn poll_fd(world: &mut World, call: &Syscall, fd: i32, wanted: c_short) -> c_short {
+    // A `struct pollfd`, followed by a zero timeout.
+    let mut entry = [0; 8 + 16];
+    entry[..4].copy_from_slice(&fd.to_le_bytes());
+    entry[4..6].copy_from_slice(&wanted.to_le_bytes());
+    call.memory.write(POLLFD, &entry);
+    match world.inject(
+        call.thread,
+        libc::SYS_ppoll,
+        [POLLFD, 1, POLLFD + 8, 0, 0, 0],
+    ) {
+        Some(0) => 0,
+        Some(_) => {
+            let pollfd = call.memory.read_array::<8>(POLLFD).unwrap_or_default();
+            c_short::from_le_bytes([pollfd[6], pollfd[7]])
+        }
+        None => POLLIN,
+    }
+}
+
+/// Returns whether I/O on a descriptor returns immediately, because it is non-blocking or invalid.
+pub(super) fn is_nonblocking(world: &mut World, call: &Syscall, fd: i32) -> bool {
+    let args = [
+        u64::from(fd.cast_unsigned()),
+        libc::F_GETFL as u64,
+        0,
+        0,
+        0,
+        0,
+    ];
+    let flags = world
+        .inject(call.thread, libc::SYS_fcntl, args)
+        .unwrap_or(-1);
+    flags < 0 || flags & i64::from(libc::O_NONBLOCK) != 0
+}
+
+/// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
+pub(super) fn socket_type(world: &mut World, call: &Syscall, fd: i32) -> i32 {
+    const LENGTH: u64 = POLLFD + 8;
+    call.memory
+        .write(POLLFD, &[0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0]);
+    let (level, option) = (libc::SOL_SOCKET as u64, libc::SO_TYPE as u64);
+    let args = [
+        u64::from(fd.cast_unsigned()),
+        level,
+        option,
+        POLLFD,
+        LENGTH,
+        0,
+    ];
+    // On failure, the buffer still contains 0.
+    let _error = world.inject(call.thread, libc::SYS_getsockopt, args);
+    call.memory.read_u32(POLLFD).map_or(0, u32::cast_signed)
+}
+
+/// Resets an eventfd counter to 0.
+pub(super) fn drain_eventfd(world: &mut World, call: &Syscall, fd: i32) {
+    if poll_fd(world, call, fd, POLLIN) & POLLIN != 0 {
+        let args = [u64::from(fd.cast_unsigned()), POLLFD, 8, 0, 0, 0];
+        // The previous value is not needed.
+        let _count = world.inject(call.thread, libc::SYS_read, args);
+    }
+}
+
+/// Adds `count` to an eventfd counter by injecting a `write` into a blocked thread.
+pub(crate) fn add_to_eventfd(world: &mut World, thread: ThreadId, fd: i32, count: u64) {
+    let tid = world.thread(thread).tid;
+    TraceeMemory(tid).write(POLLFD, &count.to_le_bytes());
+    let args = [u64::from(fd.cast_unsigned()), POLLFD, 8, 0, 0, 0];
+    // Ignore failure: a full counter stays full.
+    let _written = world.inject(thread, libc::SYS_write, args);
+}

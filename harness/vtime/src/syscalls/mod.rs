@@ -1,0 +1,201 @@
+//! Handlers for trapped system calls, with one module per family.
+//!
+//! A system call is handled on entry, while the tracee is stopped. The handler emulates the call,
+//! passes it to the kernel, or blocks the thread. The kernel never decides which thread wakes.
+
+mod clocks;
+pub(crate) mod fd_probe;
+mod fifos;
+mod files;
+mod futexes;
+mod host;
+pub(crate) mod injected_io;
+pub(crate) mod metadata;
+pub(crate) mod multiplex;
+pub(crate) mod nonblocking;
+mod pids;
+mod process_groups;
+mod reads;
+mod shm;
+mod signals;
+mod sleeps;
+mod timers;
+pub(crate) mod wait;
+mod writes;
+
+use crate::arch::legacy;
+use crate::command::TimeNs;
+use crate::memory::TraceeMemory;
+use crate::tracer::World;
+use crate::tracer::state::{Fixups, ThreadId, WaitReason};
+
+/// The action to take for a trapped system call.
+#[derive(Debug)]
+pub(crate) enum SyscallAction {
+    /// Skip the call and return this value. A negative value is a negated errno.
+    Return(i64),
+    /// Let the kernel execute the call.
+    PassThrough,
+    /// Let the kernel execute the call, then fix up its arguments or results on exit.
+    PassWithFixups(Fixups),
+    /// Block the thread, with an optional deadline.
+    Block(WaitReason, Option<TimeNs>),
+    /// Return 0 and yield to other threads.
+    Yield,
+    /// The thread exits.
+    ExitThread,
+    /// The whole process exits.
+    ExitProcess,
+}
+
+/// Returns an action that fails the call with `errno`.
+pub(crate) fn fail_with(errno: i32) -> SyscallAction {
+    SyscallAction::Return(-i64::from(errno))
+}
+
+/// A system call that a tracee is entering.
+#[derive(Debug, Clone)]
+pub(crate) struct Syscall {
+    pub(crate) thread: ThreadId,
+    pub(crate) number: i64,
+    pub(crate) args: [u64; 6],
+    pub(crate) memory: TraceeMemory,
+    /// Whether the thread has already blocked in this call.
+    pub(crate) is_retry: bool,
+    /// The call's first path argument, if any.
+    pub(crate) path: Option<Vec<u8>>,
+}
+
+impl Syscall {
+    fn from_thread(world: &World, id: ThreadId, is_retry: bool) -> Self {
+        let thread = world.thread(id);
+        let (number, memory) = (thread.registers.syscall_number(), TraceeMemory(thread.tid));
+        let args = std::array::from_fn(|index| thread.registers.arg(index));
+        let path_index = shm::path_arg_indices(number).first().copied();
+        Self {
+            thread: id,
+            number,
+            args,
+            memory,
+            is_retry,
+            path: path_index.and_then(|index| memory.read_c_string(args[index])),
+        }
+    }
+
+    /// Returns argument `index` as a C `int`.
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "the kernel uses only the low 32 bits"
+    )]
+    pub(crate) fn int_arg(&self, index: usize) -> i32 {
+        self.args[index] as i32
+    }
+}
+
+/// Dispatches the system call that a thread is entering to its handler.
+pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> SyscallAction {
+    let call = Syscall::from_thread(world, id, is_retry);
+    fd_probe::charge_repeated_lookup(world, &call);
+    if let Some(redirected) = shm::redirect(world, &call) {
+        return metadata::pass_and_amend(&call, redirected);
+    }
+    match call.number {
+        libc::SYS_clock_gettime
+        | libc::SYS_gettimeofday
+        | legacy::SYS_time
+        | libc::SYS_clock_getres
+        | libc::SYS_times
+        | libc::SYS_getrusage => clocks::handle(world, &call),
+        libc::SYS_nanosleep | libc::SYS_clock_nanosleep | libc::SYS_sched_yield => {
+            sleeps::handle(world, &call)
+        }
+        libc::SYS_futex => futexes::handle(world, &call),
+        legacy::SYS_poll
+        | libc::SYS_ppoll
+        | legacy::SYS_select
+        | libc::SYS_pselect6
+        | legacy::SYS_epoll_wait
+        | libc::SYS_epoll_pwait
+        | libc::SYS_epoll_pwait2 => multiplex::handle(world, &call),
+        libc::SYS_read
+        | libc::SYS_readv
+        | libc::SYS_recvfrom
+        | libc::SYS_recvmsg
+        | libc::SYS_accept
+        | libc::SYS_accept4 => reads::handle(world, &call),
+        libc::SYS_write => writes::handle(world, &call),
+        libc::SYS_openat | legacy::SYS_open | legacy::SYS_readlink | libc::SYS_readlinkat => {
+            files::handle(world, &call)
+        }
+        libc::SYS_exit => SyscallAction::ExitThread,
+        libc::SYS_exit_group => SyscallAction::ExitProcess,
+        libc::SYS_wait4 | libc::SYS_waitid => wait::handle(world, &call),
+        libc::SYS_kill
+        | libc::SYS_tkill
+        | libc::SYS_tgkill
+        | libc::SYS_rt_sigqueueinfo
+        | libc::SYS_rt_tgsigqueueinfo
+        | libc::SYS_pidfd_send_signal
+        | legacy::SYS_signalfd
+        | libc::SYS_signalfd4
+        | libc::SYS_rt_sigaction
+        | libc::SYS_rt_sigsuspend
+        | libc::SYS_rt_sigtimedwait
+        | legacy::SYS_pause => signals::handle(world, &call),
+        libc::SYS_timerfd_create
+        | libc::SYS_timerfd_settime
+        | libc::SYS_timerfd_gettime
+        | libc::SYS_timer_create
+        | libc::SYS_timer_settime
+        | libc::SYS_timer_gettime
+        | libc::SYS_timer_getoverrun
+        | libc::SYS_timer_delete
+        | libc::SYS_setitimer
+        | libc::SYS_getitimer
+        | legacy::SYS_alarm => timers::handle(world, &call),
+        libc::SYS_getrandom
+        | libc::SYS_sysinfo
+        | libc::SYS_getcpu
+        | libc::SYS_sched_getaffinity
+        | libc::SYS_sched_setaffinity
+        | libc::SYS_socket => host::handle(world, &call),
+        _ => dispatch_misc(world, &call),
+    }
+}
+
+/// Dispatches system calls for files, locks, System V and POSIX IPC, and process IDs.
+fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
+    match call.number {
+        legacy::SYS_stat
+        | libc::SYS_fstat
+        | legacy::SYS_lstat
+        | libc::SYS_newfstatat
+        | libc::SYS_statx
+        | libc::SYS_statfs
+        | libc::SYS_fstatfs => metadata::handle(world, call),
+        libc::SYS_flock
+        | libc::SYS_fcntl
+        | libc::SYS_msgrcv
+        | libc::SYS_msgsnd
+        | libc::SYS_mq_timedsend
+        | libc::SYS_mq_timedreceive
+        | libc::SYS_semop
+        | libc::SYS_semtimedop => nonblocking::handle(world, call),
+        legacy::SYS_access
+        | libc::SYS_faccessat
+        | libc::SYS_faccessat2
+        | legacy::SYS_link
+        | libc::SYS_linkat
+        | legacy::SYS_unlink
+        | libc::SYS_unlinkat
+        | legacy::SYS_rename
+        | libc::SYS_renameat
+        | libc::SYS_renameat2 => SyscallAction::PassThrough,
+        legacy::SYS_getpgrp
+        | libc::SYS_getpgid
+        | libc::SYS_setpgid
+        | libc::SYS_getsid
+        | libc::SYS_setsid => process_groups::handle(world, call),
+        _ => pids::handle(world, call),
+    }
+}

@@ -1,0 +1,258 @@
+//! I/O multiplexing: `poll`, `select` and `epoll`.
+
+use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
+
+use super::fd_probe::FdProbe;
+use super::injected_io::{MAX_POLL_FDS, fd_set_size};
+use super::{Syscall, SyscallAction, fail_with, injected_io, reads};
+use crate::arch::legacy;
+use crate::command::TimeNs;
+use crate::sys::trace::pending_signals;
+use crate::tracer::World;
+use crate::tracer::state::{ThreadId, WaitReason, WatchedFd};
+
+const POLLFD_BYTES: usize = 8;
+const MAX_EPOLL_EVENTS: usize = 1024;
+
+/// Handles `poll`, `select`, `epoll_wait` and their variants. Blocks the thread if no descriptor is
+/// ready and the timeout is not zero.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    if let Some(blocked) = world.temporary_signal_mask(call.thread)
+        && pending_signals(call.memory.0) & !blocked != 0
+    {
+        // An unblocked signal is pending, so the kernel runs its handler and returns at once.
+        return SyscallAction::PassThrough;
+    }
+    let mut watched = Vec::new();
+    match poll_nonblocking(world, call, &mut watched) {
+        Err(errno) => fail_with(errno),
+        Ok(0) => {
+            // If any descriptor could not be duplicated, watch none. Only retrying the call can
+            // then detect readiness.
+            world.thread_mut(call.thread).watched_fds = watched
+                .into_iter()
+                .collect::<Option<_>>()
+                .unwrap_or_default();
+            wait(world, call)
+        }
+        Ok(count) => {
+            world.thread_process_mut(call.thread).poll_backoff.reset();
+            SyscallAction::Return(count)
+        }
+    }
+}
+
+/// The outcome of rechecking a blocked system call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WaitProgress {
+    /// The call is still blocked.
+    Pending,
+    /// The call completes with this return value.
+    Complete(i64),
+    /// Handle the call again once the thread is scheduled. Another thread may take the data first.
+    Retry,
+}
+
+/// Checks whether a thread's wait for I/O can complete, and writes any ready events to the tracee.
+pub(crate) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
+    let call = Syscall::from_thread(world, id, true);
+    let result = match call.number {
+        legacy::SYS_poll
+        | libc::SYS_ppoll
+        | legacy::SYS_select
+        | libc::SYS_pselect6
+        | legacy::SYS_epoll_wait
+        | libc::SYS_epoll_pwait
+        | libc::SYS_epoll_pwait2 => poll_nonblocking(world, &call, &mut Vec::new()),
+        _ if reads::is_ready(world, &call) => return WaitProgress::Retry,
+        _ => Ok(0),
+    };
+    match result {
+        Ok(0) => WaitProgress::Pending,
+        Ok(count) => WaitProgress::Complete(count),
+        Err(errno) => WaitProgress::Complete(-i64::from(errno)),
+    }
+}
+
+/// Clears the `select` descriptor sets after a timeout, to report that nothing is ready.
+pub(crate) fn clear_fd_sets(world: &World, id: ThreadId) {
+    let call = Syscall::from_thread(world, id, true);
+    match call.number {
+        legacy::SYS_select | libc::SYS_pselect6 => {
+            let bytes = fd_set_size(&call);
+            for at in call.args[1..4].iter().filter(|at| **at != 0) {
+                call.memory.write(*at, &vec![0; bytes]);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Writes the remaining time to the timeout argument of `select`, `pselect6` or `ppoll`, as the
+/// kernel does.
+pub(crate) fn write_remaining_timeout(world: &World, id: ThreadId) {
+    let call = Syscall::from_thread(world, id, true);
+    let Some(deadline_ns) = world.thread(id).deadline_ns else {
+        return;
+    };
+    let remaining_ns = deadline_ns.saturating_sub(world.thread_process(id).local_ns);
+    match call.number {
+        legacy::SYS_select => call.memory.write_timeval(call.args[4], remaining_ns),
+        libc::SYS_pselect6 => call.memory.write_timespec(call.args[4], remaining_ns),
+        libc::SYS_ppoll => call.memory.write_timespec(call.args[2], remaining_ns),
+        _ => true,
+    };
+}
+
+/// Polls without blocking and writes the results to the tracee. Returns the number of ready
+/// descriptors, or an errno. Adds the descriptors to `watched` in case the call has to block.
+fn poll_nonblocking(
+    world: &mut World,
+    call: &Syscall,
+    watched: &mut WatchList,
+) -> Result<i64, i32> {
+    if !world.can_poll_directly(call.thread) {
+        return injected_io::poll_nonblocking(world, call);
+    }
+    match call.number {
+        legacy::SYS_poll | libc::SYS_ppoll => poll(world, call, watched),
+        legacy::SYS_select | libc::SYS_pselect6 => select(world, call, watched),
+        _ => epoll(world, call, watched),
+    }
+}
+
+/// The descriptors to watch, with `None` for each one that cannot be watched.
+type WatchList = Vec<Option<WatchedFd>>;
+
+fn poll(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
+    let count = call.args[1] as usize;
+    if count > MAX_POLL_FDS {
+        return Err(libc::EINVAL);
+    }
+    let mut entries = call
+        .memory
+        .read_vec(call.args[0], count * POLLFD_BYTES)
+        .ok_or(libc::EFAULT)?;
+    let (mut ready, mut is_changed) = (0, false);
+    for entry in entries.chunks_exact_mut(POLLFD_BYTES) {
+        let fd = i32::from_le_bytes([entry[0], entry[1], entry[2], entry[3]]);
+        let wanted = i16::from_le_bytes([entry[4], entry[5]]);
+        let revents = if fd < 0 {
+            0
+        } else {
+            let probe = FdProbe::new(world, call, fd);
+            let revents = probe.poll(world, call, wanted);
+            watched.push(probe.into_watch(wanted));
+            revents
+        };
+        is_changed |= entry[6..] != revents.to_le_bytes();
+        entry[6..].copy_from_slice(&revents.to_le_bytes());
+        ready += i64::from(revents != 0);
+    }
+    if is_changed && (ready > 0 || !call.is_retry) {
+        call.memory.write(call.args[0], &entries);
+    }
+    Ok(ready)
+}
+
+fn select(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
+    let count = (call.args[0] as usize).min(MAX_POLL_FDS);
+    let kinds = [
+        (POLLIN, POLLIN | POLLHUP | POLLERR),
+        (POLLOUT, POLLOUT | POLLERR),
+        (POLLPRI, POLLPRI),
+    ];
+    let mut results = Vec::new();
+    let mut ready = 0;
+    for (at, (wanted, ready_mask)) in call.args[1..4].iter().zip(kinds) {
+        if *at == 0 {
+            continue;
+        }
+        let requested = call
+            .memory
+            .read_vec(*at, fd_set_size(call))
+            .ok_or(libc::EFAULT)?;
+        let mut ready_set = vec![0u8; requested.len()];
+        for fd in (0..count).filter(|fd| requested[fd / 8] >> (fd % 8) & 1 == 1) {
+            let probe = FdProbe::new(world, call, fd as i32);
+            let events = probe.poll(world, call, wanted);
+            watched.push(probe.into_watch(wanted));
+            if events & POLLNVAL != 0 {
+                return Err(libc::EBADF);
+            }
+            if events & ready_mask != 0 {
+                ready_set[fd / 8] |= 1 << (fd % 8);
+                ready += 1;
+            }
+        }
+        results.push((*at, ready_set));
+    }
+    if ready > 0 {
+        for (at, ready_set) in results {
+            call.memory.write(at, &ready_set);
+        }
+    }
+    Ok(ready)
+}
+
+fn epoll(world: &World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
+    let max_events = call.int_arg(2);
+    if max_events <= 0 {
+        return Err(libc::EINVAL);
+    }
+    let max_events = (max_events as usize).min(MAX_EPOLL_EVENTS);
+    let probe = FdProbe::new(world, call, call.int_arg(0));
+    let (bytes, count) = probe
+        .epoll_wait(max_events)
+        .map_err(|e| e.raw_os_error().unwrap_or(libc::EINVAL))?;
+    watched.push(probe.into_watch(POLLIN));
+    if call.memory.write(call.args[1], &bytes) {
+        Ok(count as i64)
+    } else {
+        Err(libc::EFAULT)
+    }
+}
+
+/// Handles a call with no ready descriptors: blocks the thread unless the timeout is zero.
+fn wait(world: &mut World, call: &Syscall) -> SyscallAction {
+    let id = call.thread;
+    if call.is_retry {
+        let deadline_ns = world.thread(id).deadline_ns;
+        return SyscallAction::Block(WaitReason::Io, deadline_ns);
+    }
+    match timeout(call) {
+        Err(()) => fail_with(libc::EINVAL),
+        Ok(Some(0)) => {
+            if let legacy::SYS_select | libc::SYS_pselect6 = call.number {
+                clear_fd_sets(world, id);
+            }
+            world.charge_empty_poll(id);
+            SyscallAction::Return(0)
+        }
+        Ok(timeout_ns) => {
+            world.thread_process_mut(id).poll_backoff.reset();
+            let deadline_ns = timeout_ns.map(|ns| world.relative_deadline_ns(id, ns));
+            SyscallAction::Block(WaitReason::Io, deadline_ns)
+        }
+    }
+}
+
+/// Returns the call's timeout in nanoseconds, or `None` if it waits indefinitely.
+fn timeout(call: &Syscall) -> Result<Option<TimeNs>, ()> {
+    let timespec = |at: u64| match at {
+        0 => Ok(None),
+        at => call.memory.read_timespec_ns(at).map(Some).ok_or(()),
+    };
+    let milliseconds = |ms: i32| Ok(u64::try_from(ms).ok().map(|ms| ms * 1_000_000));
+    match call.number {
+        legacy::SYS_poll => milliseconds(call.int_arg(2)),
+        libc::SYS_ppoll => timespec(call.args[2]),
+        legacy::SYS_select => match call.args[4] {
+            0 => Ok(None),
+            at => call.memory.read_timeval_ns(at).map(Some).ok_or(()),
+        },
+        libc::SYS_pselect6 => timespec(call.args[4]),
+        libc::SYS_epoll_pwait2 => timespec(call.args[3]),
+        _ => milliseconds(call.int_arg(3)),
+    }
+}

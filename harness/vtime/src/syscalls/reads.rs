@@ -1,0 +1,91 @@
+//! Read, receive and accept calls, which are passed to the kernel once they would not block.
+
+use libc::{POLLIN, POLLOUT};
+
+use super::fd_probe::FdProbe;
+use super::{Syscall, SyscallAction, fail_with, fd_probe};
+use crate::tracer::World;
+use crate::tracer::state::{Fixups, SiginfoLocation, WaitReason};
+
+/// A node's stdin is known to be a pipe, so its file type needs no lookup.
+const STDIN: i32 = 0;
+
+/// Maximum number of random bytes returned by one read.
+const MAX_RANDOM_BYTES: usize = 1 << 16;
+
+/// Handles a read, receive or accept call. Blocks the thread until the descriptor is readable,
+/// unless the call is non-blocking.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let fd = call.int_arg(0);
+    if fd != STDIN {
+        let target = fd_probe::fd_target(call, fd);
+        if matches!(&target[..], b"/dev/urandom" | b"/dev/random") && call.number == libc::SYS_read
+        {
+            return read_random(world, call);
+        }
+        // Regular files never block for long, but FIFOs do.
+        if target.first() == Some(&b'/') && !fd_probe::is_fifo(call, fd) {
+            return SyscallAction::PassThrough;
+        }
+    }
+    let probe = FdProbe::new(world, call, fd);
+    if probe.poll(world, call, POLLIN) != 0 {
+        world.thread_process_mut(call.thread).poll_backoff.reset();
+        return pass_to_kernel(world, call);
+    }
+    if has_dontwait_flag(call) || probe.is_nonblocking(world, call) {
+        world.charge_empty_poll(call.thread);
+        return SyscallAction::PassThrough;
+    }
+    world.thread_mut(call.thread).watched_fds = probe.into_watch(POLLIN).into_iter().collect();
+    SyscallAction::Block(WaitReason::Io, None)
+}
+
+/// Passes a call on a ready descriptor to the kernel. For a signalfd read, the sender's PID in the
+/// result is virtualized afterwards.
+fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
+    let process = world.thread_process(call.thread);
+    if call.number == libc::SYS_read
+        && process.needs_injected_polls
+        && fd_probe::fd_target(call, call.int_arg(0)) == b"anon_inode:[signalfd]"
+    {
+        return SyscallAction::PassWithFixups(Fixups {
+            sender: Some(SiginfoLocation::Signalfd(call.args[1])),
+            ..Fixups::default()
+        });
+    }
+    SyscallAction::PassThrough
+}
+
+/// Returns whether the descriptor is writable (for `write`) or readable (for other calls).
+pub(super) fn is_ready(world: &mut World, call: &Syscall) -> bool {
+    let wanted = if call.number == libc::SYS_write {
+        POLLOUT
+    } else {
+        POLLIN
+    };
+    FdProbe::new(world, call, call.int_arg(0)).poll(world, call, wanted) != 0
+}
+
+fn has_dontwait_flag(call: &Syscall) -> bool {
+    let flags = match call.number {
+        libc::SYS_recvfrom => call.int_arg(3),
+        libc::SYS_recvmsg => call.int_arg(2),
+        _ => 0,
+    };
+    flags & libc::MSG_DONTWAIT != 0
+}
+
+fn read_random(world: &mut World, call: &Syscall) -> SyscallAction {
+    let length = (call.args[2] as usize).min(MAX_RANDOM_BYTES);
+    let mut bytes = vec![0; length];
+    world
+        .thread_process_mut(call.thread)
+        .entropy
+        .fill(&mut bytes);
+    if call.memory.write(call.args[1], &bytes) {
+        SyscallAction::Return(length as i64)
+    } else {
+        fail_with(libc::EFAULT)
+    }
+}

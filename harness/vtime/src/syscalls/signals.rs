@@ -1,0 +1,205 @@
+//! System calls that send signals, wait for signals and set signal dispositions.
+
+use super::{Syscall, SyscallAction, fail_with, process_groups, wait};
+use crate::arch::legacy;
+use crate::model::signals::SignalAction;
+use crate::sys::trace::{pending_signals, signal_mask};
+use crate::tracer::World;
+use crate::tracer::state::{Fixups, ProcessId, SiginfoLocation, WaitReason};
+
+const DEFAULT: u64 = libc::SIG_DFL as u64;
+const IGNORE: u64 = libc::SIG_IGN as u64;
+
+/// Handles a signal-related system call.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    match call.number {
+        libc::SYS_kill => kill(world, call),
+        libc::SYS_tkill => signal_thread(world, call, 0),
+        libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => signal_thread(world, call, 1),
+        libc::SYS_rt_sigqueueinfo => match find_live_process(world, call, call.int_arg(0)) {
+            Some(to) => signal_process(world, call, to),
+            None => fail_with(libc::ESRCH),
+        },
+        libc::SYS_pidfd_send_signal => pidfd_send_signal(world, call),
+        libc::SYS_rt_sigaction => {
+            record_sigaction(world, call);
+            SyscallAction::PassThrough
+        }
+        libc::SYS_rt_sigtimedwait => sigtimedwait(world, call),
+        legacy::SYS_signalfd | libc::SYS_signalfd4 => {
+            // Polling a signalfd reports the signals of the polling process, so a duplicate in the
+            // tracer would never be ready. Probe through injected calls instead.
+            world.thread_process_mut(call.thread).needs_injected_polls = true;
+            SyscallAction::PassThrough
+        }
+        // `pause` and `rt_sigsuspend`. The kernel returns at once if a signal is deliverable.
+        _ => suspend(world, call),
+    }
+}
+
+fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
+    let (pid, caller_id) = (call.int_arg(0), world.thread(call.thread).process);
+    let caller = &world.processes[&caller_id];
+    let is_target = |id: &ProcessId| {
+        let process = &world.processes[id];
+        process.node == caller.node
+            && match pid {
+                1.. => world.virtual_pid(*id) == pid,
+                0 => process.group == caller.group,
+                -1 => *id != caller_id,
+                _ => process.group == pid.wrapping_neg(),
+            }
+    };
+    let mut targets: Vec<ProcessId> = world.processes.keys().copied().filter(is_target).collect();
+    // Signal the sender last, because it may kill itself.
+    targets.sort_by_key(|id| *id == caller_id);
+    let mut answer = fail_with(libc::ESRCH);
+    for to in targets {
+        // Signalling a zombie succeeds. Killing the node's first process also kills the sender.
+        answer = match world.is_alive(to) && world.is_alive(caller_id) {
+            true => signal_process(world, call, to),
+            false => SyscallAction::Return(0),
+        };
+    }
+    answer
+}
+
+/// Returns the live process with the virtual PID `pid`.
+fn find_live_process(world: &World, call: &Syscall, pid: i32) -> Option<ProcessId> {
+    process_groups::find_process(world, call, pid).filter(|id| world.is_alive(*id))
+}
+
+/// Signals a process by injecting the call into the calling thread, so that the receiver sees the
+/// correct sender.
+fn signal_process(world: &mut World, call: &Syscall, to: ProcessId) -> SyscallAction {
+    let caller = world.thread(call.thread).process;
+    let signal = call.int_arg(1);
+    if signal == libc::SIGKILL && to == caller {
+        world.signal_process(to, signal);
+        return SyscallAction::Return(0);
+    }
+    let receiver = world.choose_signal_receiver(to, signal);
+    let real = world.ids.to_namespace_id(world.processes[&to].tid) as u64;
+    let [_, number, info, ..] = call.args;
+    let (tid, is_queued) = (
+        receiver.map(|id| world.ids.to_namespace_id(world.thread(id).tid) as u64),
+        call.number == libc::SYS_rt_sigqueueinfo,
+    );
+    let (syscall, args) = match tid {
+        Some(tid) if is_queued => (libc::SYS_rt_tgsigqueueinfo, [real, tid, number, info, 0, 0]),
+        Some(tid) => (libc::SYS_tgkill, [real, tid, number, 0, 0, 0]),
+        None => (call.number, [real, number, info, 0, 0, 0]),
+    };
+    let result = world.inject(call.thread, syscall, args);
+    if result == Some(0) && signal != 0 {
+        world.on_signal_sent(to, receiver, signal);
+    }
+    SyscallAction::Return(result.unwrap_or(0))
+}
+
+/// Handles a call that signals one thread. Argument `index` holds the virtual thread ID.
+fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallAction {
+    let Some(to) = world
+        .ids
+        .resolve_in_node(world.node_index(call.thread), call.int_arg(index))
+        .and_then(|real| world.find_thread_by_tid(real))
+    else {
+        return fail_with(libc::ESRCH);
+    };
+    let mut args = call.args;
+    args[index] = world.ids.to_namespace_id(world.thread(to).tid) as u64;
+    if index == 1 {
+        args[0] = world.ids.to_namespace_id(world.thread_process(to).tid) as u64;
+    }
+    let signal = call.int_arg(index + 1);
+    if signal == libc::SIGKILL {
+        world.signal_process(world.thread(to).process, signal);
+        return SyscallAction::Return(0);
+    }
+    let result = world.inject(call.thread, call.number, args);
+    if result == Some(0) && signal != 0 {
+        world.on_thread_signaled(to, signal);
+    }
+    SyscallAction::Return(result.unwrap_or(0))
+}
+
+/// Handles `pidfd_send_signal`, resolving the pidfd so that the tracer can track the signal.
+fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
+    let real = wait::pidfd_to_pid(call, call.int_arg(0));
+    let virtual_pid = real.and_then(|real| world.ids.to_virtual(real));
+    let Some(to) = virtual_pid.and_then(|pid| find_live_process(world, call, pid)) else {
+        return SyscallAction::PassThrough;
+    };
+    let signal = call.int_arg(1);
+    if signal == libc::SIGKILL {
+        world.signal_process(to, signal);
+        return SyscallAction::Return(0);
+    }
+    let result = world.inject(call.thread, call.number, call.args);
+    if result == Some(0) && signal != 0 {
+        world.on_process_signaled(to, signal);
+    }
+    SyscallAction::Return(result.unwrap_or(0))
+}
+
+fn record_sigaction(world: &mut World, call: &Syscall) {
+    let [_, new, ..] = call.args;
+    if new == 0 {
+        return;
+    }
+    let (Some(handler), Some(flags)) = (call.memory.read_u64(new), call.memory.read_u64(new + 8))
+    else {
+        return;
+    };
+    let action = match handler {
+        DEFAULT => SignalAction::Default,
+        IGNORE => SignalAction::Ignore,
+        _ => SignalAction::Handler {
+            restart: flags & libc::SA_RESTART as u64 != 0,
+        },
+    };
+    let signal = call.int_arg(0);
+    if (1..=64).contains(&signal) {
+        world
+            .thread_process_mut(call.thread)
+            .signal_actions
+            .set(signal, action);
+    }
+}
+
+fn sigtimedwait(world: &World, call: &Syscall) -> SyscallAction {
+    let wanted = call.memory.read_u64(call.args[0]).unwrap_or(0);
+    let blocked = signal_mask(call.memory.0);
+    if pending_signals(call.memory.0) & (wanted | !blocked) != 0 {
+        let info = call.args[1];
+        return SyscallAction::PassWithFixups(Fixups {
+            sender: (info != 0).then_some(SiginfoLocation::Siginfo(info)),
+            ..Fixups::default()
+        });
+    }
+    if call.is_retry {
+        return SyscallAction::Block(WaitReason::Signal, world.thread(call.thread).deadline_ns);
+    }
+    if call.args[2] == 0 {
+        return SyscallAction::Block(WaitReason::Signal, None);
+    }
+    match call.memory.read_timespec_ns(call.args[2]) {
+        Some(0) => fail_with(libc::EAGAIN),
+        Some(ns) => SyscallAction::Block(
+            WaitReason::Signal,
+            Some(world.relative_deadline_ns(call.thread, ns)),
+        ),
+        None => fail_with(libc::EINVAL),
+    }
+}
+
+fn suspend(world: &World, call: &Syscall) -> SyscallAction {
+    let mask = world
+        .temporary_signal_mask(call.thread)
+        .unwrap_or_else(|| signal_mask(call.memory.0));
+    if pending_signals(call.memory.0) & !mask != 0 {
+        SyscallAction::PassThrough
+    } else {
+        SyscallAction::Block(WaitReason::Signal, None)
+    }
+}

@@ -1,0 +1,53 @@
+//! Handles `nanosleep`, `clock_nanosleep` and `sched_yield`.
+
+use super::{Syscall, SyscallAction, fail_with};
+use crate::command::TimeNs;
+use crate::tracer::World;
+use crate::tracer::state::{ThreadId, WaitReason};
+
+/// Blocks the thread until its virtual deadline, or yields.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let id = call.thread;
+    match call.number {
+        libc::SYS_nanosleep => match call.memory.read_timespec_ns(call.args[0]) {
+            Some(ns) => {
+                let deadline_ns = world.relative_deadline_ns(id, ns);
+                sleep_until(world, id, deadline_ns)
+            }
+            None => fail_with(libc::EINVAL),
+        },
+        libc::SYS_clock_nanosleep => {
+            let Some(ns) = call.memory.read_timespec_ns(call.args[2]) else {
+                return fail_with(libc::EINVAL);
+            };
+            let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
+            let deadline_ns = if is_absolute {
+                world.absolute_deadline_ns(id, call.int_arg(0), ns)
+            } else {
+                world.relative_deadline_ns(id, ns)
+            };
+            sleep_until(world, id, deadline_ns)
+        }
+        _ => yield_now(world, id),
+    }
+}
+
+/// Sleeps until `deadline_ns`, or just yields if the deadline has already been reached.
+fn sleep_until(world: &mut World, id: ThreadId, deadline_ns: TimeNs) -> SyscallAction {
+    if deadline_ns <= world.thread_process(id).local_ns {
+        yield_now(world, id)
+    } else {
+        SyscallAction::Block(WaitReason::Sleep, Some(deadline_ns))
+    }
+}
+
+/// Yields and charges virtual time, so that threads that only yield still advance the clock.
+fn yield_now(world: &mut World, id: ThreadId) -> SyscallAction {
+    world.charge_empty_poll(id);
+    world.thread_process_mut(id).has_yielded = true;
+    if world.has_ready_sibling(id) {
+        SyscallAction::Yield
+    } else {
+        SyscallAction::Return(0)
+    }
+}

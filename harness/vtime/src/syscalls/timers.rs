@@ -1,0 +1,289 @@
+//! Timers that notify through a file descriptor or a signal.
+
+use super::fd_probe::FdProbe;
+use super::{Syscall, SyscallAction, fail_with, fd_probe, injected_io};
+use crate::arch::legacy;
+use crate::command::TimeNs;
+use crate::model::timers::Timer;
+use crate::sys::fd::eventfd_add;
+use crate::sys::trace::set_registers;
+use crate::tracer::World;
+use crate::tracer::state::{PosixTimer, TimerFd, TimerKey};
+
+/// Values of `sigevent.sigev_notify`.
+const NOTIFY_NONE: i32 = 1;
+const NOTIFY_THREAD_ID: i32 = 4;
+
+/// Emulates timerfds, POSIX timers, `setitimer`, `getitimer` and `alarm`.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    match call.number {
+        libc::SYS_timerfd_create => timerfd_create(world, call),
+        libc::SYS_timerfd_settime => timerfd_settime(world, call),
+        libc::SYS_timerfd_gettime => {
+            let key = TimerKey::TimerFd(world.thread(call.thread).process, call.int_arg(0));
+            write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
+        }
+        libc::SYS_setitimer | libc::SYS_getitimer => handle_itimer(world, call),
+        legacy::SYS_alarm => alarm(world, call),
+        libc::SYS_timer_create => timer_create(world, call),
+        _ => handle_posix_timer(world, call),
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum TimeFormat {
+    Timespec,
+    Timeval,
+}
+
+/// Creates an eventfd in place of a timerfd. Both are counters that are readable when nonzero.
+fn timerfd_create(world: &World, call: &Syscall) -> SyscallAction {
+    let mut registers = world.thread(call.thread).registers;
+    registers.set_syscall_number(libc::SYS_eventfd2);
+    registers.set_arg(0, 0);
+    set_registers(call.memory.0, &registers);
+    let mut amend = crate::tracer::state::Fixups::default();
+    amend.args[0] = Some(call.args[0]);
+    SyscallAction::PassWithFixups(amend)
+}
+
+fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
+    const TFD_TIMER_ABSTIME: i32 = 1;
+    let (fd, id) = (call.int_arg(0), call.thread);
+    let process = world.thread(id).process;
+    let key = TimerKey::TimerFd(process, fd);
+    if call.args[3] != 0 {
+        write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
+    }
+    let (Some(interval_ns), Some(value_ns)) = (
+        call.memory.read_timespec_ns(call.args[2]),
+        call.memory.read_timespec_ns(call.args[2] + 16),
+    ) else {
+        return fail_with(libc::EINVAL);
+    };
+    let identity = fd_probe::eventfd_id(call.memory.0, fd);
+    let descriptor = if world.can_poll_directly(call.thread) {
+        let Some(descriptor) = FdProbe::new(world, call, fd).into_descriptor() else {
+            return fail_with(libc::EBADF);
+        };
+        eventfd_add(&descriptor, 0, true);
+        Some(descriptor)
+    } else {
+        injected_io::drain_eventfd(world, call, fd);
+        None
+    };
+    let timer = TimerFd {
+        descriptor,
+        eventfd_id: identity,
+    };
+    world.process_mut(process).timer_fds.insert(fd, timer);
+    // The clock ID is not stored. Infer it: wall-clock timestamps far exceed monotonic ones.
+    let is_wall = value_ns > crate::model::clock::WALL_CLOCK_START_NS / 2;
+    let clock = if is_wall {
+        libc::CLOCK_REALTIME
+    } else {
+        libc::CLOCK_MONOTONIC
+    };
+    let absolute = (call.int_arg(1) & TFD_TIMER_ABSTIME != 0).then_some(clock);
+    set_timer(
+        world,
+        call,
+        key,
+        TimerSpec {
+            value_ns,
+            interval_ns,
+            absolute,
+        },
+    );
+    SyscallAction::Return(0)
+}
+
+/// A timer setting, measured by the node's clocks.
+#[derive(Debug, Clone, Copy)]
+struct TimerSpec {
+    /// Relative or absolute expiration time. Zero disarms the timer.
+    value_ns: u64,
+    interval_ns: u64,
+    /// The clock ID, if `value_ns` is an absolute time.
+    absolute: Option<i32>,
+}
+
+fn set_timer(world: &mut World, call: &Syscall, key: TimerKey, spec: TimerSpec) {
+    let id = call.thread;
+    if spec.value_ns == 0 {
+        world.timers.clear(key);
+        return;
+    }
+    let next_ns: TimeNs = match spec.absolute {
+        Some(clock) => world.absolute_deadline_ns(id, clock, spec.value_ns),
+        None => world.relative_deadline_ns(id, spec.value_ns),
+    };
+    let interval_ns = world.node_clock(id).to_world_duration_ns(spec.interval_ns);
+    world.timers.set(
+        key,
+        Timer {
+            next_ns,
+            interval_ns,
+        },
+    );
+}
+
+/// Writes the timer's interval and remaining time to `address` in the tracee's memory.
+fn write_timer(
+    world: &World,
+    call: &Syscall,
+    key: TimerKey,
+    address: u64,
+    format: TimeFormat,
+) -> SyscallAction {
+    let timer = world.timers.get(key);
+    let now_ns = world.thread_process(call.thread).local_ns;
+    let interval_ns = timer.as_ref().map_or(0, |t| t.interval_ns);
+    // An armed timer never reports zero remaining time, which would mean that it is disarmed.
+    let remaining_ns = timer.map_or(0, |t| t.next_ns.saturating_sub(now_ns).max(1_000));
+    let written = match format {
+        TimeFormat::Timespec => {
+            call.memory.write_timespec(address, interval_ns)
+                && call.memory.write_timespec(address + 16, remaining_ns)
+        }
+        TimeFormat::Timeval => {
+            call.memory.write_timeval(address, interval_ns)
+                && call.memory.write_timeval(address + 16, remaining_ns)
+        }
+    };
+    if written {
+        SyscallAction::Return(0)
+    } else {
+        fail_with(libc::EFAULT)
+    }
+}
+
+fn handle_itimer(world: &mut World, call: &Syscall) -> SyscallAction {
+    if call.int_arg(0) != libc::ITIMER_REAL {
+        let node = world.node_index(call.thread);
+        let message = "set a CPU-time timer, which virtual time does not support";
+        world.diagnostics.record_note(Some(node), message);
+        return SyscallAction::Return(0);
+    }
+    let key = TimerKey::Alarm(world.thread(call.thread).process);
+    if call.number == libc::SYS_getitimer {
+        return write_timer(world, call, key, call.args[1], TimeFormat::Timeval);
+    }
+    if call.args[2] != 0 {
+        write_timer(world, call, key, call.args[2], TimeFormat::Timeval);
+    }
+    let (Some(interval_ns), Some(value_ns)) = (
+        call.memory.read_timeval_ns(call.args[1]),
+        call.memory.read_timeval_ns(call.args[1] + 16),
+    ) else {
+        return fail_with(libc::EINVAL);
+    };
+    set_timer(
+        world,
+        call,
+        key,
+        TimerSpec {
+            value_ns,
+            interval_ns,
+            absolute: None,
+        },
+    );
+    SyscallAction::Return(0)
+}
+
+fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
+    const SECOND_NS: u64 = 1_000_000_000;
+    let key = TimerKey::Alarm(world.thread(call.thread).process);
+    let now_ns = world.thread_process(call.thread).local_ns;
+    let remaining_ns = world
+        .timers
+        .get(key)
+        .map_or(0, |t| t.next_ns.saturating_sub(now_ns));
+    let seconds = u64::from(call.int_arg(0).cast_unsigned());
+    set_timer(
+        world,
+        call,
+        key,
+        TimerSpec {
+            value_ns: seconds * SECOND_NS,
+            interval_ns: 0,
+            absolute: None,
+        },
+    );
+    SyscallAction::Return(remaining_ns.div_ceil(SECOND_NS) as i64)
+}
+
+fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
+    let [_, event, id_address, ..] = call.args;
+    let process = world.thread_process_mut(call.thread);
+    let timer = process.next_timer_id;
+    process.next_timer_id += 1;
+    let mut config = PosixTimer {
+        clock: call.int_arg(0),
+        signal: libc::SIGALRM,
+        value: u64::from(timer.cast_unsigned()),
+        thread: None,
+        overruns: 0,
+    };
+    if event != 0 {
+        let Some(event) = call.memory.read_array::<20>(event) else {
+            return fail_with(libc::EFAULT);
+        };
+        let int = |at: usize| {
+            i32::from_le_bytes([event[at], event[at + 1], event[at + 2], event[at + 3]])
+        };
+        config.value = u64::from_le_bytes(std::array::from_fn(|i| event[i]));
+        config.signal = if int(12) == NOTIFY_NONE { 0 } else { int(8) };
+        config.thread = (int(12) == NOTIFY_THREAD_ID).then_some(int(16));
+    }
+    process.posix_timers.insert(timer, config);
+    if call.memory.write(id_address, &timer.to_le_bytes()) {
+        SyscallAction::Return(0)
+    } else {
+        fail_with(libc::EFAULT)
+    }
+}
+
+fn handle_posix_timer(world: &mut World, call: &Syscall) -> SyscallAction {
+    let timer = call.int_arg(0);
+    let process = world.thread(call.thread).process;
+    let Some(config) = world.processes[&process].posix_timers.get(&timer).copied() else {
+        return fail_with(libc::EINVAL);
+    };
+    let key = TimerKey::Posix(process, timer);
+    match call.number {
+        libc::SYS_timer_gettime => {
+            write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
+        }
+        libc::SYS_timer_getoverrun => SyscallAction::Return(i64::from(config.overruns)),
+        libc::SYS_timer_delete => {
+            world.timers.clear(key);
+            world.process_mut(process).posix_timers.remove(&timer);
+            SyscallAction::Return(0)
+        }
+        _ => {
+            if call.args[3] != 0 {
+                write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
+            }
+            let (Some(interval_ns), Some(value_ns)) = (
+                call.memory.read_timespec_ns(call.args[2]),
+                call.memory.read_timespec_ns(call.args[2] + 16),
+            ) else {
+                return fail_with(libc::EINVAL);
+            };
+            let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
+            let absolute = is_absolute.then_some(config.clock);
+            set_timer(
+                world,
+                call,
+                key,
+                TimerSpec {
+                    value_ns,
+                    interval_ns,
+                    absolute,
+                },
+            );
+            SyscallAction::Return(0)
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Handles `wait4` and `waitid`, which wait for child processes to exit.
+
+use super::{Syscall, SyscallAction, clocks, fail_with};
+use crate::tracer::World;
+use crate::tracer::state::{Fixups, ProcessId, ThreadId, WaitReason};
+
+/// The offset of `si_pid` in `siginfo_t`.
+const SI_PID_OFFSET: u64 = 16;
+
+/// Reaps a matching child that has exited. Otherwise blocks the thread, unless `WNOHANG` is set or
+/// no child matches.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some(selector) = ChildSelector::from_syscall(world, call) else {
+        return SyscallAction::PassThrough;
+    };
+    let parent = world.thread(call.thread).process;
+    if let Some(child) = find_exited_child(world, parent, selector) {
+        return reap(world, call, child);
+    }
+    let has_no_children = matching_children(world, parent, selector).next().is_none();
+    let options = if call.number == libc::SYS_wait4 {
+        call.int_arg(2)
+    } else {
+        call.int_arg(3)
+    };
+    if has_no_children {
+        fail_with(libc::ECHILD)
+    } else if options & libc::WNOHANG != 0 {
+        world.charge_empty_poll(call.thread);
+        if call.number == libc::SYS_waitid && call.args[2] != 0 {
+            call.memory.write(call.args[2], &[0; 24]);
+        }
+        SyscallAction::Return(0)
+    } else {
+        SyscallAction::Block(WaitReason::Child, None)
+    }
+}
+
+/// The children that a wait call selects.
+#[derive(Debug, Clone, Copy)]
+enum ChildSelector {
+    Any,
+    /// The child with this virtual PID.
+    Pid(i32),
+    /// Any child in this process group.
+    Group(i32),
+}
+
+impl ChildSelector {
+    fn from_syscall(world: &World, call: &Syscall) -> Option<Self> {
+        let group = |id| match id {
+            0 => Self::Group(world.thread_process(call.thread).group),
+            id => Self::Group(id),
+        };
+        if call.number == libc::SYS_wait4 {
+            return Some(match call.int_arg(0) {
+                id if id > 0 => Self::Pid(id),
+                -1 => Self::Any,
+                id => group(id.wrapping_neg()),
+            });
+        }
+        match call.int_arg(0).cast_unsigned() {
+            libc::P_ALL => Some(Self::Any),
+            libc::P_PGID => Some(group(call.int_arg(1))),
+            libc::P_PID => Some(Self::Pid(call.int_arg(1))),
+            libc::P_PIDFD => {
+                let real = pidfd_to_pid(call, call.int_arg(1))?;
+                Some(Self::Pid(world.ids.to_virtual(real)?))
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns the real PID of the process that a pidfd refers to.
+pub(super) fn pidfd_to_pid(call: &Syscall, fd: i32) -> Option<i32> {
+    let info = std::fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", call.memory.0)).ok()?;
+    let id = info.lines().find_map(|line| line.strip_prefix("Pid:"))?;
+    id.trim().parse().ok().filter(|id| *id > 0)
+}
+
+/// Returns whether the thread's wait for a child can complete.
+pub(crate) fn is_ready(world: &World, id: ThreadId) -> bool {
+    let call = Syscall::from_thread(world, id, true);
+    let parent = world.thread(id).process;
+    ChildSelector::from_syscall(world, &call).is_none_or(|selector| {
+        matching_children(world, parent, selector).next().is_none()
+            || find_exited_child(world, parent, selector).is_some()
+    })
+}
+
+fn find_exited_child(
+    world: &World,
+    parent: ProcessId,
+    selector: ChildSelector,
+) -> Option<ProcessId> {
+    matching_children(world, parent, selector).find(|id| !world.is_alive(*id))
+}
+
+/// Returns the children that a wait applies to, zombies included.
+fn matching_children(
+    world: &World,
+    parent: ProcessId,
+    selector: ChildSelector,
+) -> impl Iterator<Item = ProcessId> {
+    let all = world.processes.iter();
+    all.filter(move |(_, p)| p.parent == Some(parent))
+        .filter(move |(id, p)| match selector {
+            ChildSelector::Any => true,
+            ChildSelector::Pid(pid) => world.virtual_pid(**id) == pid,
+            ChildSelector::Group(group) => p.group == group,
+        })
+        .map(|(id, _)| *id)
+}
+
+/// Passes the call to the kernel with the child's real PID, to collect its exit status.
+fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
+    let real_pid = world.processes[&child].tid;
+    let virtual_pid = world.ids.to_virtual(real_pid).unwrap_or(real_pid);
+    let mut registers = world.thread(call.thread).registers;
+    let mut fixups = Fixups::default();
+    let pid_index = usize::from(call.number == libc::SYS_waitid);
+    fixups.args[pid_index] = Some(call.args[pid_index]);
+    registers.set_arg(pid_index, world.ids.to_namespace_id(real_pid) as u64);
+    if call.number == libc::SYS_waitid {
+        fixups.args[0] = Some(call.args[0]);
+        registers.set_arg(0, u64::from(libc::P_PID));
+        let info = call.args[2];
+        fixups.memory = (info != 0).then_some((info + SI_PID_OFFSET, virtual_pid));
+    } else {
+        fixups.result = Some(i64::from(virtual_pid));
+    }
+    // Real resource usage is nondeterministic, so report virtual CPU time instead.
+    let rusage_index = if pid_index == 0 { 3 } else { 4 };
+    fixups.args[rusage_index] = Some(call.args[rusage_index]);
+    registers.set_arg(rusage_index, 0);
+    let cpu_ns = world.processes[&child].cpu_ns;
+    if call.args[rusage_index] != 0 {
+        clocks::write_rusage(call, call.args[rusage_index], cpu_ns);
+    }
+    crate::sys::trace::set_registers(call.memory.0, &registers);
+    let is_nowait = call.number == libc::SYS_waitid && call.int_arg(3) & libc::WNOWAIT != 0;
+    if !is_nowait {
+        world.remove_process(child);
+    }
+    SyscallAction::PassWithFixups(fixups)
+}

@@ -1,0 +1,249 @@
+//! Runs a thread for one time slice and handles its ptrace stops.
+
+use super::World;
+use super::stalls::StallSamples;
+use super::state::{Fixups, ResumeAction, ThreadId, ThreadState, WaitReason};
+use crate::arch::tracer_traps;
+use crate::command::TimeNs;
+use crate::memory::TraceeMemory;
+use crate::model::scheduler::MAX_CONSECUTIVE_SYSCALLS;
+use crate::sys::trace;
+use crate::sys::trace::{Stop, WaitResult};
+use crate::syscalls;
+use crate::syscalls::SyscallAction;
+
+/// Virtual time charged per system call when a thread is descheduled without blocking, so that a
+/// loop of system calls advances the clock.
+const SYSCALL_COST_NS: TimeNs = 200;
+
+impl World {
+    /// Runs a thread until it blocks, yields or exits.
+    pub(super) fn run_thread(&mut self, id: ThreadId) {
+        self.stats.time_slices += 1;
+        self.mark_active(id);
+        let thread = self.thread_mut(id);
+        thread.state = ThreadState::Running;
+        match std::mem::replace(&mut thread.resume, ResumeAction::Continue) {
+            ResumeAction::RetrySyscall => self.handle_syscall(id, true),
+            ResumeAction::Continue => self.resume_thread(id),
+        }
+        self.stall_samples = StallSamples::default();
+        self.handle_stops(id);
+    }
+
+    /// Handles stops until the thread is no longer running or `return_at_tick` is reached.
+    pub(super) fn handle_stops(&mut self, id: ThreadId) {
+        let mut samples = std::mem::take(&mut self.stall_samples);
+        while self.is_running(id) {
+            tracer_traps::enable();
+            match trace::wait(self.thread(id).tid) {
+                WaitResult::Stop(stop) => {
+                    self.on_stop(id, stop);
+                    samples = StallSamples::default();
+                }
+                WaitResult::Interrupted => {
+                    self.on_tick(id, &mut samples);
+                    if self.ticks >= self.return_at_tick && self.is_running(id) {
+                        self.interrupted = Some(id);
+                        self.stall_samples = samples;
+                        return;
+                    }
+                }
+                WaitResult::Gone => self.on_thread_gone(id),
+            }
+        }
+    }
+
+    /// Dispatches a ptrace stop of the running thread.
+    pub(super) fn on_stop(&mut self, id: ThreadId, stop: Stop) {
+        if !matches!(stop, Stop::Exited(_)) {
+            self.read_clock_page(id);
+        }
+        match stop {
+            Stop::Seccomp => self.on_syscall_entry(id),
+            Stop::Syscall => self.on_syscall_exit(id),
+            Stop::Clone {
+                child,
+                is_vfork: waits,
+            } => self.on_clone(id, child, waits),
+            Stop::Exec => self.on_exec(id),
+            Stop::VforkDone => self.resume_thread(id),
+            Stop::Signal(signal) => self.on_signal_stop(id, signal),
+            Stop::Exited(exit) => self.on_thread_killed(id, exit),
+        }
+    }
+
+    fn on_syscall_entry(&mut self, id: ThreadId) {
+        self.stats.traps += 1;
+        let Some(registers) = trace::get_registers(self.thread(id).tid) else {
+            // The thread was killed while stopped. The next wait reports its exit.
+            return;
+        };
+        let thread = self.thread_mut(id);
+        thread.registers = registers;
+        thread.at_syscall_entry = true;
+        thread.bytes_written = 0;
+        if std::mem::take(&mut thread.pass_next_syscall) {
+            self.pass_to_kernel(id);
+        } else {
+            self.maybe_patch_call_site(id);
+            self.handle_syscall(id, false);
+        }
+    }
+
+    /// Handles the thread's current system call. `is_retry` is set if the thread has already
+    /// blocked in this call.
+    fn handle_syscall(&mut self, id: ThreadId, is_retry: bool) {
+        let action = syscalls::dispatch(self, id, is_retry);
+        // The call may have killed the thread by signaling it or its node's main process.
+        if !self.is_running(id) {
+            return;
+        }
+        if is_retry && !matches!(action, SyscallAction::Block(..)) {
+            self.thread_mut(id).watched_fds.clear();
+        }
+        match action {
+            SyscallAction::Return(woken @ 0..) if self.should_yield_after_wake(id) => {
+                self.set_result(id, woken);
+                self.make_ready(id, ResumeAction::Continue);
+            }
+            SyscallAction::Return(value) => {
+                self.set_result(id, value);
+                self.resume_or_yield(id);
+            }
+            SyscallAction::PassThrough => self.pass_to_kernel(id),
+            SyscallAction::PassWithFixups(amend) => {
+                self.thread_mut(id).fixups = amend;
+                self.pass_to_kernel(id);
+            }
+            SyscallAction::Block(wait, deadline_ns) => {
+                self.thread_mut(id).is_busy &= wait == WaitReason::Futex;
+                self.park(id, wait, deadline_ns);
+                if is_retry {
+                    self.apply_pending_signals(id);
+                }
+            }
+            SyscallAction::Yield => {
+                self.set_result(id, 0);
+                if self.is_ahead(id) {
+                    self.wait_for_global_clock(id);
+                } else {
+                    self.make_ready(id, ResumeAction::Continue);
+                }
+            }
+            SyscallAction::ExitThread => self.exit_thread(id),
+            SyscallAction::ExitProcess => self.exit_process(id, 0),
+        }
+    }
+
+    /// Returns whether a futex call by a busy thread ends its time slice. This applies even if no
+    /// thread was woken, because a waiter may be runnable and not yet asleep.
+    ///
+    /// This models Linux's wake-up preemption. Without it, a thread that releases and reacquires a
+    /// lock such as Python's GIL in a busy loop holds the lock at the end of every time slice and
+    /// starves the waiters.
+    fn should_yield_after_wake(&self, id: ThreadId) -> bool {
+        let thread = self.thread(id);
+        thread.is_busy && thread.registers.syscall_number() == libc::SYS_futex && !self.is_ahead(id)
+    }
+
+    /// Sets the return value of the intercepted system call and makes the kernel skip the call.
+    pub(crate) fn set_result(&mut self, id: ThreadId, value: i64) {
+        let thread = self.thread_mut(id);
+        thread.registers.skip_syscall(value);
+        trace::set_registers(thread.tid, &thread.registers);
+    }
+
+    /// Lets the kernel execute the system call. Any context switch is deferred until the call
+    /// returns, because another thread could invalidate the checks that were just made for it.
+    pub(super) fn pass_to_kernel(&mut self, id: ThreadId) {
+        let thread = self.thread_mut(id);
+        let has_fixups = thread.fixups != Fixups::default();
+        if !thread.at_syscall_entry {
+            thread.pass_next_syscall = true;
+            self.resume_thread(id);
+        } else if has_fixups || self.is_ahead(id) || self.scheduler.record_syscall().is_some() {
+            self.resume_until_syscall_exit(id);
+        } else {
+            self.resume_thread(id);
+        }
+    }
+
+    fn charge_syscalls(&mut self, id: ThreadId, calls: u32) {
+        self.charge_time(id, u64::from(calls) * SYSCALL_COST_NS);
+        // This slice may have unblocked another thread. Check now, as the run queue may never
+        // empty.
+        self.needs_wakeup_check |= calls >= MAX_CONSECUTIVE_SYSCALLS;
+        self.thread_mut(id).is_busy |= calls >= MAX_CONSECUTIVE_SYSCALLS;
+    }
+
+    fn resume_or_yield(&mut self, id: ThreadId) {
+        let preemption = self.scheduler.record_syscall();
+        if self.is_ahead(id) {
+            self.wait_for_global_clock(id);
+        } else if let Some(calls) = preemption {
+            self.charge_syscalls(id, calls);
+            self.make_ready(id, ResumeAction::Continue);
+        } else {
+            self.resume_thread(id);
+        }
+    }
+
+    fn wait_for_global_clock(&mut self, id: ThreadId) {
+        let local_ns = self.thread_process(id).local_ns;
+        self.thread_mut(id).is_busy = true;
+        self.park(id, WaitReason::GlobalClock, Some(local_ns));
+    }
+
+    /// Updates the clock page and resumes the thread, delivering its pending signal, if any.
+    pub(super) fn resume_thread(&mut self, id: ThreadId) {
+        self.write_clock_page(id);
+        let thread = self.thread_mut(id);
+        let signal = std::mem::take(&mut thread.pending_signal);
+        trace::cont(thread.tid, signal);
+    }
+
+    fn resume_until_syscall_exit(&mut self, id: ThreadId) {
+        self.write_clock_page(id);
+        trace::cont_to_syscall(self.thread(id).tid, 0);
+    }
+
+    /// Handles the syscall-exit stop of a call that was passed to the kernel.
+    fn on_syscall_exit(&mut self, id: ThreadId) {
+        self.apply_fixups(id);
+        self.resume_or_yield(id);
+    }
+
+    /// Applies the thread's pending fixups to the arguments and results of a completed system call.
+    pub(super) fn apply_fixups(&mut self, id: ThreadId) {
+        let thread = self.thread_mut(id);
+        let fixups = std::mem::take(&mut thread.fixups);
+        let Some(mut registers) = trace::get_registers(thread.tid) else {
+            return;
+        };
+        for (index, value) in fixups.args.iter().enumerate() {
+            if let Some(value) = value {
+                registers.restore_arg(index, *value);
+            }
+        }
+        if let Some(result) = fixups.result
+            && registers.return_value() > 0
+        {
+            registers.set_return_value(result);
+        }
+        trace::set_registers(thread.tid, &registers);
+        if let Some((at, value)) = fixups.memory
+            && registers.return_value() >= 0
+        {
+            TraceeMemory(thread.tid).write(at, &value.to_le_bytes());
+        }
+        if let Some(sender) = fixups.sender
+            && let Ok(result @ 1..) = u64::try_from(registers.return_value())
+        {
+            self.virtualize_stored_siginfo(id, sender, result);
+        }
+        if fixups.metadata && registers.return_value() == 0 {
+            syscalls::metadata::rewrite_result(self, id);
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! Detects executables that read random numbers directly from the CPU.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
+
+use crate::sys::trace::Tid;
+
+/// The mangled name of C++'s `std::random_device`, which prefers the CPU's generator in libstdc++.
+/// In a symbol, the length of a member name follows. The trailing space keeps this constant from
+/// matching itself, because Splitbrain's reference nodes run from this binary.
+const RANDOM_DEVICE_SYMBOL: &[u8] = b"St13random_device ";
+
+/// Size limit for scanning. Larger files are assumed to be interpreters that do not use
+/// `std::random_device`.
+const MAX_SCAN_BYTES: u64 = 32 << 20;
+
+/// Cached scan results, keyed by the executable's device, inode number and modification time.
+#[derive(Debug, Default)]
+pub(super) struct ExecutableCache(BTreeMap<(u64, u64, i64), bool>);
+
+impl ExecutableCache {
+    /// Returns whether the executable of this process uses `std::random_device`.
+    pub(super) fn uses_random_device(&mut self, tid: Tid) -> bool {
+        let path = format!("/proc/{tid}/exe");
+        let Ok(metadata) = fs::metadata(&path) else {
+            return false;
+        };
+        if metadata.len() > MAX_SCAN_BYTES {
+            return false;
+        }
+        let key = (metadata.dev(), metadata.ino(), metadata.mtime());
+        *self.0.entry(key).or_insert_with(|| {
+            let mut bytes = Vec::new();
+            let read = File::open(&path).and_then(|mut file| file.read_to_end(&mut bytes));
+            read.is_ok() && contains_random_device(&bytes)
+        })
+    }
+}
+
+fn contains_random_device(bytes: &[u8]) -> bool {
+    let (first, rest) = (
+        RANDOM_DEVICE_SYMBOL[0],
+        &RANDOM_DEVICE_SYMBOL[1..RANDOM_DEVICE_SYMBOL.len() - 1],
+    );
+    let mut remaining = bytes;
+    while let Some(at) = remaining.iter().position(|byte| *byte == first) {
+        remaining = &remaining[at + 1..];
+        let after = remaining.strip_prefix(rest).and_then(<[u8]>::first);
+        if after.is_some_and(u8::is_ascii_digit) {
+            return true;
+        }
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn detects_random_device_member_symbols() {
+        assert!(contains_random_device(b"x _ZNSt13random_device7_M_initE y"));
+        assert!(contains_random_device(
+            b"SSt13random_device14_M_init_pretr1"
+        ));
+        assert!(!contains_random_device(b"St13random_devic"));
+        assert!(
+            !contains_random_device(RANDOM_DEVICE_SYMBOL),
+            "the constant must not match itself"
+        );
+    }
+}

@@ -1,0 +1,71 @@
+//! Injects system calls into a waiting tracee whose file descriptors the tracer cannot poll
+//! directly.
+//!
+//! Containers forbid `pidfd_getfd` by default. A tracee that is stopped in a system call can run
+//! another one first: the tracer rewrites its registers, runs it until that call returns, and
+//! rewinds it to just before the original call.
+
+use super::World;
+use super::state::ThreadId;
+use crate::filter;
+use crate::sys::trace;
+use crate::sys::trace::{Stop, Tid, WaitResult};
+
+impl World {
+    /// Runs a non-blocking system call in a thread that is stopped in another one, and returns the
+    /// result. The original call restarts when the thread resumes. Returns `None` if the thread has
+    /// exited.
+    pub(crate) fn inject(&mut self, id: ThreadId, number: i64, args: [u64; 6]) -> Option<i64> {
+        let thread = self.thread(id);
+        let (tid, saved, at_call) = (thread.tid, thread.registers, thread.at_syscall_entry);
+        let mut registers = saved;
+        if at_call {
+            registers.set_syscall_number(number);
+        } else {
+            registers.restart_syscall(number);
+        }
+        for (index, value) in args.into_iter().enumerate() {
+            registers.set_arg(index, value);
+        }
+        trace::set_registers(tid, &registers);
+        if !at_call {
+            self.run_to_syscall_entry(id, number)?;
+        }
+        trace::cont_to_syscall(tid, 0);
+        self.wait_for_stop(id, Stop::Syscall, trace::cont_to_syscall)?;
+        let result = trace::get_registers(tid)?.return_value();
+        let mut restored = saved;
+        restored.restart_syscall(saved.syscall_number());
+        trace::set_registers(tid, &restored);
+        self.thread_mut(id).at_syscall_entry = false;
+        Some(result)
+    }
+
+    /// Runs a rewound thread from the system call instruction to the call's entry or seccomp stop.
+    fn run_to_syscall_entry(&mut self, id: ThreadId, number: i64) -> Option<()> {
+        let tid = self.thread(id).tid;
+        if filter::is_trapped(number) {
+            trace::cont(tid, 0);
+            self.wait_for_stop(id, Stop::Seccomp, trace::cont)
+        } else {
+            trace::cont_to_syscall(tid, 0);
+            self.wait_for_stop(id, Stop::Syscall, trace::cont_to_syscall)
+        }
+    }
+
+    /// Waits for the `wanted` stop. A signal that arrives first is saved for later delivery.
+    fn wait_for_stop(&mut self, id: ThreadId, wanted: Stop, resume: fn(Tid, i32)) -> Option<()> {
+        let tid = self.thread(id).tid;
+        loop {
+            match trace::wait(tid) {
+                WaitResult::Interrupted => {}
+                WaitResult::Stop(stop) if stop == wanted => return Some(()),
+                WaitResult::Stop(Stop::Signal(signal)) => {
+                    self.thread_mut(id).pending_signal = signal;
+                    resume(tid, 0);
+                }
+                WaitResult::Stop(_) | WaitResult::Gone => return None,
+            }
+        }
+    }
+}

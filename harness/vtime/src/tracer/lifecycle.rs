@@ -1,0 +1,359 @@
+//! Handles clone, exec and exit.
+//!
+//! Exiting threads are reaped immediately and in a fixed order, because the order in which the
+//! kernel reports them varies between runs.
+
+use super::World;
+use super::state::{Fixups, ProcessId, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
+use crate::arch::CHILD_TID_ARG;
+use crate::command::ExitStatus;
+use crate::image::page::PageState;
+use crate::memory::TraceeMemory;
+use crate::model::futex::FutexKey;
+use crate::model::signals::SignalAction;
+use crate::sys::trace;
+use crate::sys::trace::{Stop, Tid, WaitResult};
+use crate::sys::watchdog::thread_stat;
+
+const CLONE_PARENT_SETTID: u64 = libc::CLONE_PARENT_SETTID as u64;
+const CLONE_CHILD_SETTID: u64 = libc::CLONE_CHILD_SETTID as u64;
+const CLONE_CHILD_CLEARTID: u64 = libc::CLONE_CHILD_CLEARTID as u64;
+const CLONE_THREAD: u64 = libc::CLONE_THREAD as u64;
+
+impl World {
+    /// Handles the stop after the running thread has created a thread or process.
+    pub(super) fn on_clone(&mut self, parent: ThreadId, child: Tid, is_vfork: bool) {
+        let tid = self.thread(parent).tid;
+        wait_for_first_stop(child);
+        let Some(registers) = trace::get_registers(tid) else {
+            return;
+        };
+        self.thread_mut(parent).registers = registers;
+        let is_clone = registers.syscall_number() == libc::SYS_clone;
+        let flags = if is_clone { registers.arg(0) } else { 0 };
+        let parent_process = self.thread(parent).process;
+        let process = if flags & CLONE_THREAD != 0 {
+            parent_process
+        } else {
+            let node = self.node_index(parent);
+            self.add_process(node, child, Some(parent_process))
+        };
+        let virtual_id = match self.add_thread(child, process) {
+            Some(id) => {
+                if flags & CLONE_CHILD_CLEARTID != 0 {
+                    self.thread_mut(id).clear_child_tid = registers.arg(CHILD_TID_ARG);
+                }
+                self.make_ready(id, ResumeAction::Continue);
+                self.ids.to_virtual(child).unwrap_or(child)
+            }
+            None => child,
+        };
+        if flags & CLONE_PARENT_SETTID != 0 {
+            TraceeMemory(tid).write(registers.arg(2), &virtual_id.to_le_bytes());
+        }
+        if flags & CLONE_CHILD_SETTID != 0 {
+            TraceeMemory(child).write(registers.arg(CHILD_TID_ARG), &virtual_id.to_le_bytes());
+        }
+        self.thread_mut(parent).fixups = Fixups {
+            result: Some(i64::from(virtual_id)),
+            ..Fixups::default()
+        };
+        if is_vfork {
+            self.park(parent, WaitReason::Vfork(process), None);
+        } else {
+            trace::cont_to_syscall(tid, 0);
+        }
+    }
+
+    /// Resumes the parent of a `vfork` child that has called `execve` or exited.
+    fn resume_vfork_parent(&mut self, child: ProcessId) {
+        let parked =
+            |t: &super::state::Thread| t.state == ThreadState::Parked(WaitReason::Vfork(child));
+        let Some(id) = self
+            .threads
+            .iter()
+            .find(|(_, t)| parked(t))
+            .map(|(id, _)| *id)
+        else {
+            return;
+        };
+        let tid = self.thread(id).tid;
+        loop {
+            trace::cont_to_syscall(tid, 0);
+            match wait_uninterrupted(tid) {
+                WaitResult::Stop(Stop::VforkDone) => {}
+                WaitResult::Stop(Stop::Syscall) => break,
+                _ => return,
+            }
+        }
+        // The child has written its own time to the clock page that it shared with the parent.
+        let process = self.thread_process_mut(id);
+        process.page = process.page.map(|_| PageState::default());
+        self.apply_fixups(id);
+        self.make_ready(id, ResumeAction::Continue);
+    }
+
+    /// Reaps the sibling threads killed by the running thread's `execve`, which blocks until they
+    /// are reaped. Skips the thread group leader, whose exit the kernel does not report.
+    pub(super) fn reap_threads_killed_by_exec(&mut self, id: ThreadId) {
+        let leader = self.thread_process(id).tid;
+        for other in self.siblings(id) {
+            let tid = self.thread(other).tid;
+            if tid != leader && thread_stat(tid).is_some_and(|d| d.state == 'Z') {
+                wait_for_exit(tid);
+                self.remove_thread(other);
+            }
+        }
+    }
+
+    /// Handles the running thread's exec stop. The other threads of its process are gone.
+    pub(super) fn on_exec(&mut self, id: ThreadId) {
+        let process = self.thread(id).process;
+        let others: Vec<ThreadId> = self.siblings(id);
+        for other in others {
+            wait_for_exit(self.thread(other).tid);
+            self.remove_thread(other);
+        }
+        self.futexes.remove_process(process);
+        self.timers
+            .retain(|key| !matches!(key, TimerKey::Posix(p, _) if *p == process));
+        let process_state = self.process_mut(process);
+        process_state.signal_actions.on_exec();
+        process_state.posix_timers.clear();
+        self.thread_mut(id).clear_child_tid = 0;
+        self.resume_vfork_parent(process);
+        self.prepare_after_exec(id);
+        self.resume_thread(id);
+    }
+
+    /// Handles the disappearance of the running thread's ID. Either the thread called `execve` and
+    /// took over the ID of the thread group leader, or its process is treated as killed.
+    pub(super) fn on_thread_gone(&mut self, id: ThreadId) {
+        let leader = self.thread_process(id).tid;
+        let tid = self.thread(id).tid;
+        if tid == leader || wait_uninterrupted(leader) != WaitResult::Stop(Stop::Exec) {
+            let process = self.thread(id).process;
+            self.remove_thread(id);
+            self.on_process_exit(process, ExitStatus::Signal(libc::SIGKILL));
+            return;
+        }
+        let old: Vec<ThreadId> = self
+            .siblings(id)
+            .into_iter()
+            .filter(|o| self.thread(*o).tid == leader)
+            .collect();
+        for old in old {
+            self.remove_thread(old);
+        }
+        self.ids.release(tid);
+        self.thread_mut(id).tid = leader;
+        self.on_exec(id);
+    }
+
+    /// Handles the `exit` system call of the running thread.
+    pub(super) fn exit_thread(&mut self, id: ThreadId) {
+        let is_leader = self.thread(id).tid == self.thread_process(id).tid;
+        let is_last_thread = self.siblings(id).is_empty();
+        if is_last_thread {
+            self.exit_process(id, 0);
+            return;
+        }
+        self.resume_thread(id);
+        if is_leader {
+            // The kernel reports the leader's exit only after all other threads have exited.
+            let tid = self.thread(id).tid;
+            while thread_stat(tid).is_some_and(|d| d.state != 'Z') {
+                std::thread::yield_now();
+            }
+            self.thread_mut(id).state = ThreadState::Zombie;
+            self.wake_joiners(id);
+        } else if let WaitResult::Stop(Stop::Exited(exit)) = wait_for_exit(self.thread(id).tid) {
+            self.on_thread_exit(id, exit);
+        }
+    }
+
+    /// Terminates and reaps the thread's process, for `exit_group` (`signal` is 0) or a fatal
+    /// signal. A negative `signal` means that the process has already been killed.
+    pub(super) fn exit_process(&mut self, id: ThreadId, signal: i32) {
+        if signal >= 0 {
+            self.thread_mut(id).pending_signal = signal;
+            self.resume_thread(id);
+        }
+        let process = self.thread(id).process;
+        self.reap(process);
+    }
+
+    /// Handles a thread that terminated without calling `exit`, because its process was killed.
+    pub(super) fn on_thread_killed(&mut self, id: ThreadId, exit: ExitStatus) {
+        let process = self.thread(id).process;
+        let is_leader = self.thread(id).tid == self.thread_process(id).tid;
+        self.remove_thread(id);
+        if is_leader {
+            self.on_process_exit(process, exit);
+        } else {
+            self.reap(process);
+        }
+    }
+
+    fn on_thread_exit(&mut self, id: ThreadId, _exit: ExitStatus) {
+        self.wake_joiners(id);
+        self.remove_thread(id);
+    }
+
+    /// Wakes a futex waiter that is joining the thread. The kernel has already zeroed the
+    /// `CLONE_CHILD_CLEARTID` word.
+    fn wake_joiners(&mut self, id: ThreadId) {
+        let thread = self.thread(id);
+        let (process, address) = (thread.process, thread.clear_child_tid);
+        if address != 0 {
+            for woken in self
+                .futexes
+                .wake(FutexKey::Private { process, address }, 1, u32::MAX)
+            {
+                self.complete_wait(woken, 0);
+            }
+        }
+    }
+
+    /// Reaps all threads of an exiting process, the thread group leader last.
+    fn reap(&mut self, process: ProcessId) {
+        let leader = self.processes[&process].tid;
+        let mut exit = ExitStatus::Signal(libc::SIGKILL);
+        let (last, rest): (Vec<ThreadId>, Vec<ThreadId>) = self.processes[&process]
+            .threads
+            .iter()
+            .partition(|id| self.threads[id].tid == leader);
+        for id in rest {
+            wait_for_exit(self.thread(id).tid);
+            self.remove_thread(id);
+        }
+        if let WaitResult::Stop(Stop::Exited(status)) = wait_for_exit(leader) {
+            exit = status;
+        }
+        last.into_iter().for_each(|id| self.remove_thread(id));
+        self.on_process_exit(process, exit);
+    }
+
+    fn on_process_exit(&mut self, id: ProcessId, exit: ExitStatus) {
+        self.resume_vfork_parent(id);
+        self.futexes.remove_process(id);
+        self.timers.retain(|key| match key {
+            TimerKey::TimerFd(p, _) | TimerKey::Alarm(p) | TimerKey::Posix(p, _) => *p != id,
+            TimerKey::Thread(_) => true,
+        });
+        let process = self.process_mut(id);
+        process.exit_status = Some(exit);
+        (process.pidfd, process.page) = (None, None);
+        process.timer_fds.clear();
+        let (node, parent) = (process.node, process.parent);
+        for orphan in self.processes.values_mut().filter(|p| p.parent == Some(id)) {
+            orphan.parent = None;
+        }
+        self.nodes[node].may_wake = true;
+        self.nodes[node].may_have_events = true;
+        match parent {
+            // The kernel notified the parent when the tracer reaped the process.
+            Some(parent) if self.is_alive(parent) => {
+                self.on_process_signaled(parent, libc::SIGCHLD);
+                if self.processes[&parent].signal_actions.get(libc::SIGCHLD) == SignalAction::Ignore
+                {
+                    self.remove_process(id);
+                }
+            }
+            _ => self.remove_process(id),
+        }
+        if self.nodes[node].main == Some(id) {
+            self.drain_output(node);
+            self.kill_process_tree(node);
+            self.nodes[node].exit_status = Some(exit);
+            self.nodes[node].main = None;
+        }
+    }
+
+    /// Kills and reaps all processes of a node.
+    pub(super) fn kill_process_tree(&mut self, node: usize) {
+        self.nodes[node].main = None;
+        loop {
+            let alive = |p: &&ProcessId| {
+                let process = &self.processes[*p];
+                process.node == node && process.exit_status.is_none()
+            };
+            let Some(id) = self.processes.keys().find(alive).copied() else {
+                break;
+            };
+            trace::kill(self.processes[&id].tid, libc::SIGKILL);
+            self.reap(id);
+        }
+        let remaining: Vec<ProcessId> = self
+            .processes
+            .iter()
+            .filter(|(_, p)| p.node == node)
+            .map(|(id, _)| *id)
+            .collect();
+        remaining.into_iter().for_each(|id| self.remove_process(id));
+        self.nodes[node].init = None;
+    }
+
+    /// Returns whether the process exists and has not exited.
+    pub(crate) fn is_alive(&self, id: ProcessId) -> bool {
+        self.processes
+            .get(&id)
+            .is_some_and(|p| p.exit_status.is_none())
+    }
+
+    /// Removes a process that will no longer be waited for, and releases its ID.
+    pub(crate) fn remove_process(&mut self, id: ProcessId) {
+        if let Some(process) = self.processes.remove(&id) {
+            self.ids.release(process.tid);
+        }
+    }
+
+    fn remove_thread(&mut self, id: ThreadId) {
+        let Some(thread) = self.threads.remove(&id) else {
+            return;
+        };
+        self.timers.clear(TimerKey::Thread(id));
+        self.futexes.cancel(id);
+        self.scheduler.remove(id);
+        let process = self.process_mut(thread.process);
+        process.threads.remove(&id);
+        // The leader's ID stays in use until the parent has waited for the process.
+        if thread.tid != process.tid {
+            self.ids.release(thread.tid);
+        }
+    }
+
+    fn siblings(&self, id: ThreadId) -> Vec<ThreadId> {
+        self.thread_process(id)
+            .threads
+            .iter()
+            .copied()
+            .filter(|other| *other != id)
+            .collect()
+    }
+}
+
+fn wait_uninterrupted(tid: Tid) -> WaitResult {
+    loop {
+        let result = trace::wait(tid);
+        if result != WaitResult::Interrupted {
+            return result;
+        }
+    }
+}
+
+/// Waits for the stop that a new tracee enters automatically before its first instruction.
+fn wait_for_first_stop(tid: Tid) {
+    let _stop = wait_uninterrupted(tid);
+}
+
+/// Waits for an exiting thread to terminate, resuming it from any stops along the way.
+fn wait_for_exit(tid: Tid) -> WaitResult {
+    loop {
+        match wait_uninterrupted(tid) {
+            WaitResult::Stop(Stop::Exited(exit)) => return WaitResult::Stop(Stop::Exited(exit)),
+            WaitResult::Stop(_) => trace::cont(tid, 0),
+            other => return other,
+        }
+    }
+}

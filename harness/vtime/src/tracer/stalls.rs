@@ -1,0 +1,267 @@
+//! Handles threads that spin or that block in the kernel in a way that is not modeled.
+//!
+//! Spinning is detected by CPU time rather than wall-clock time, so that a loaded machine is not
+//! mistaken for a spinning program.
+
+use std::fmt;
+use std::rc::Rc;
+
+use syscalls::Sysno;
+
+use super::state::{ResumeAction, ThreadId, WaitReason};
+use super::{World, state};
+use crate::command::TimeNs;
+use crate::memory::TraceeMemory;
+use crate::sys::fd::pidfd_getfd;
+use crate::sys::trace;
+use crate::sys::trace::{Stop, WaitResult};
+use crate::sys::watchdog::{TICK_MS, ThreadStat, thread_stat};
+
+/// Interval, in ticks, between checks on a thread that runs without stopping.
+const CHECK_INTERVAL_TICKS: u32 = 5;
+
+/// CPU time, in ticks, that a thread may use without a stop before it is preempted. The lower
+/// `REPEAT_SPIN_TICKS` applies once the thread is known to spin.
+const SPIN_TICKS: u64 = 30;
+const REPEAT_SPIN_TICKS: u64 = 2;
+
+/// Virtual time that a spinning thread is charged for a time slice. It is constant, so that times
+/// are reproducible, and at most the CPU time of the slice, so that a computation that meets a
+/// deadline in real time also meets it here.
+const SPIN_COST_NS: TimeNs = REPEAT_SPIN_TICKS * TICK_MS * 1_000_000;
+
+/// Initial delay before a blocked call is retried. The delay doubles up to [`MAX_RETRY_DELAY_NS`].
+const INITIAL_RETRY_DELAY_NS: TimeNs = 1_000_000;
+const MAX_RETRY_DELAY_NS: TimeNs = 1_000_000_000;
+
+/// Samples of the running thread's state, taken since its last stop.
+#[derive(Debug, Default)]
+pub(super) struct StallSamples {
+    ticks: u32,
+    first: Option<ThreadStat>,
+    last: Option<ThreadStat>,
+}
+
+impl World {
+    /// Handles a watchdog tick that arrived while waiting for the running thread to stop.
+    pub(super) fn on_tick(&mut self, id: ThreadId, samples: &mut StallSamples) {
+        self.ticks += 1;
+        samples.ticks += 1;
+        // The thread may be blocked on a full stdout or stderr pipe.
+        let node = self.node_index(id);
+        self.drain_output(node);
+        self.reap_threads_killed_by_exec(id);
+        let Some(sample) = thread_stat(self.thread(id).tid) else {
+            return;
+        };
+        let first = *samples.first.get_or_insert(sample);
+        let previous = samples.last.replace(sample);
+        if sample.state == 'S' && previous == Some(sample) && self.try_park_on_full_buffer(id) {
+            return;
+        }
+        let was_blocked = self.thread(id).last_attempt_slice.is_some();
+        let has_spun = self.thread(id).preempted_at_ticks.is_some();
+        if !was_blocked && !has_spun && !samples.ticks.is_multiple_of(CHECK_INTERVAL_TICKS) {
+            return;
+        }
+        match sample.state {
+            'Z' | 'X' => self.exit_process(id, -1),
+            // A disk wait (state D) ends on its own, and the tracee cannot observe its duration.
+            'S' if previous == Some(sample) => self.on_blocked_in_kernel(id),
+            'R' => {
+                let limit = if has_spun {
+                    REPEAT_SPIN_TICKS
+                } else {
+                    SPIN_TICKS
+                };
+                if sample.cpu_ticks - first.cpu_ticks >= limit {
+                    self.preempt(id, first.cpu_ticks, sample.cpu_ticks);
+                    *samples = StallSamples::default();
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Interrupts a CPU-bound thread and, unless it can resume deterministically, charges it
+    /// virtual time. The arguments are the first and last samples of its CPU time in this time
+    /// slice.
+    fn preempt(&mut self, id: ThreadId, first_ticks: u64, last_ticks: u64) {
+        let node = self.node_index(id);
+        let start_ns = self.thread_process(id).local_ns;
+        let previous_ticks = self.thread(id).preempted_at_ticks;
+        // The slice began up to one tick before the first sample.
+        let start_ticks = first_ticks
+            .saturating_sub(1)
+            .max(previous_ticks.unwrap_or(0));
+        let ticks = last_ticks.saturating_sub(start_ticks);
+        if !self.interrupt_thread(id) {
+            return;
+        }
+        // A thread that reads the clock may be busy-waiting for a deadline. It sees time pass, so
+        // this does not count as an endless loop.
+        let has_read_clock = self.thread_process(id).local_ns != start_ns;
+        if !has_read_clock {
+            self.nodes[node].compute_ticks += ticks;
+        }
+        let thread = self.thread_mut(id);
+        thread.preempted_at_ticks = previous_ticks.and(Some(last_ticks));
+        thread.slices_with_clock_reads += u32::from(has_read_clock);
+        // A single read may have come before the computation.
+        let needs_time =
+            thread.slices_with_clock_reads > 1 || !self.nodes[node].stdout_buffer.is_empty();
+        if self.nodes[node].is_awaited && !needs_time && self.is_self_contained(node) {
+            // Nothing else runs and no time passes, so the run stays deterministic.
+            return self.resume_thread(id);
+        }
+        let reason = "ran for a long time without a system call, and was preempted at a point that \
+                    varies between runs";
+        self.diagnostics.record_nondeterminism(Some(node), reason);
+        self.charge_time(id, SPIN_COST_NS);
+        let thread = self.thread_mut(id);
+        thread.preempted_at_ticks = Some(last_ticks);
+        thread.last_attempt_slice = None;
+        let deadline_ns = self.thread_process(id).local_ns;
+        self.park(id, WaitReason::Kernel, Some(deadline_ns));
+    }
+
+    /// Parks a thread that is blocked writing to a full pipe or socket. Whether such a write blocks
+    /// depends only on earlier reads and writes, so it is deterministic. Returns `false` if the
+    /// thread is blocked for another reason.
+    fn try_park_on_full_buffer(&mut self, id: ThreadId) -> bool {
+        let tid = self.thread(id).tid;
+        let Some(blocked) =
+            BlockedSyscall::read(tid).filter(BlockedSyscall::is_pipe_or_socket_write)
+        else {
+            return false;
+        };
+        if !self.interrupt_thread(id) {
+            return true;
+        }
+        let Some(registers) = trace::get_registers(tid) else {
+            return true;
+        };
+        if !registers.was_interrupted(TraceeMemory(tid)) {
+            let node = self.node_index(id);
+            let reason = format!("made a partial write in {blocked} because the buffer was full");
+            self.diagnostics.record_nondeterminism(Some(node), reason);
+            self.make_ready(id, ResumeAction::Continue);
+            return true;
+        }
+        let pidfd = self.thread_process(id).pidfd.as_ref();
+        let pidfd = pidfd.filter(|_| self.capabilities.has_pidfd_getfd);
+        match pidfd.and_then(|pidfd| pidfd_getfd(pidfd, blocked.fd).ok()) {
+            Some(descriptor) => {
+                self.park(id, WaitReason::BufferSpace, None);
+                self.thread_mut(id).watched_fds = vec![state::WatchedFd {
+                    fd: blocked.fd,
+                    events: libc::POLLOUT,
+                    descriptor: Rc::new(descriptor),
+                }];
+            }
+            None => self.schedule_retry(id),
+        }
+        true
+    }
+
+    fn on_blocked_in_kernel(&mut self, id: ThreadId) {
+        let node = self.node_index(id);
+        let call = BlockedSyscall::read(self.thread(id).tid);
+        let call = call.map_or_else(|| "the kernel".to_owned(), |call| call.to_string());
+        let reason = format!("blocked in {call}, which virtual time does not simulate");
+        self.diagnostics.record_nondeterminism(Some(node), reason);
+        if self.interrupt_thread(id) {
+            self.schedule_retry(id);
+        }
+    }
+
+    fn schedule_retry(&mut self, id: ThreadId) {
+        let tries = self.thread(id).interrupt_count.min(20);
+        let delay_ns = (INITIAL_RETRY_DELAY_NS << tries).min(MAX_RETRY_DELAY_NS);
+        let deadline_ns = self.thread_process(id).local_ns + delay_ns;
+        self.thread_mut(id).last_attempt_slice = Some(self.stats.time_slices);
+        self.park(id, WaitReason::Kernel, Some(deadline_ns));
+    }
+
+    /// Retries a blocked call, or postpones it again if no thread has run since the last attempt.
+    pub(super) fn retry_blocked_call(&mut self, id: ThreadId) {
+        if self.thread(id).last_attempt_slice == Some(self.stats.time_slices) {
+            self.schedule_retry(id);
+        } else {
+            self.make_ready(id, ResumeAction::Continue);
+        }
+    }
+
+    /// Interrupts the running thread with `SIGSTOP`. Returns `false` if it exited or stopped for
+    /// another reason first, in which case that event has been handled.
+    fn interrupt_thread(&mut self, id: ThreadId) -> bool {
+        let tid = self.thread(id).tid;
+        let process = self.thread_process(id).tid;
+        let thread = self.thread_mut(id);
+        thread.interrupt_count += 1;
+        thread.pending_sigstops += 1;
+        trace::tgkill(process, tid, libc::SIGSTOP);
+        loop {
+            match trace::wait(tid) {
+                WaitResult::Interrupted => {}
+                WaitResult::Stop(Stop::Signal(libc::SIGSTOP)) => {
+                    self.read_clock_page(id);
+                    let thread = self.thread_mut(id);
+                    thread.pending_sigstops -= 1;
+                    thread.resume = ResumeAction::Continue;
+                    return true;
+                }
+                WaitResult::Stop(stop) => {
+                    self.on_stop(id, stop);
+                    return false;
+                }
+                WaitResult::Gone => {
+                    self.on_thread_gone(id);
+                    return false;
+                }
+            }
+        }
+    }
+}
+
+/// The system call in which a thread is blocked, as reported by `/proc/{tid}/syscall`.
+struct BlockedSyscall {
+    call: Sysno,
+    fd: i32,
+    /// Target of `/proc/{tid}/fd/{fd}`, or `None` if the first argument is not an open descriptor.
+    file: Option<String>,
+}
+
+impl BlockedSyscall {
+    fn read(tid: i32) -> Option<Self> {
+        let text = std::fs::read_to_string(format!("/proc/{tid}/syscall")).ok()?;
+        let mut words = text.split_ascii_whitespace();
+        let call = Sysno::new(words.next()?.parse().ok()?)?;
+        let fd = u64::from_str_radix(words.next()?.trim_start_matches("0x"), 16).ok()? as i32;
+        let file = std::fs::read_link(format!("/proc/{tid}/fd/{fd}")).ok();
+        let file = file.map(|path| path.to_string_lossy().into_owned());
+        Some(Self { call, fd, file })
+    }
+
+    fn is_pipe_or_socket_write(&self) -> bool {
+        let is_pipe_or_socket =
+            |file: &str| file.starts_with("pipe:") || file.starts_with("socket:");
+        matches!(
+            self.call,
+            Sysno::write | Sysno::writev | Sysno::sendto | Sysno::sendmsg
+        ) && self.file.as_deref().is_some_and(is_pipe_or_socket)
+    }
+}
+
+impl fmt::Display for BlockedSyscall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.file {
+            // Omit the inode number in `pipe:[123]`, which varies between runs.
+            Some(file) => {
+                let file = file.split(":[").next().unwrap_or(file);
+                write!(f, "{}({file})", self.call.name())
+            }
+            None => f.write_str(self.call.name()),
+        }
+    }
+}

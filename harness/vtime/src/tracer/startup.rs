@@ -1,0 +1,438 @@
+//! Program startup: creates the process and prepares its memory before the first instruction.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::CString;
+use std::os::unix::ffi::OsStrExt;
+
+use super::World;
+use super::state::{
+    PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState, WaitReason,
+};
+use crate::arch::page::{ADDRESS, encode_vdso_redirect};
+use crate::arch::{self, HIDDEN_HWCAPS, Registers, tracer_traps};
+use crate::command::{Command, Error};
+use crate::filter;
+use crate::image::vdso::Vdso;
+use crate::image::{page, stack};
+use crate::memory::TraceeMemory;
+use crate::model::entropy::Entropy;
+use crate::model::poll_backoff::PollBackoff;
+use crate::model::runtimes;
+use crate::model::signals::SignalActions;
+use crate::model::stagger::{START_GAP_NS, start_jitter_ns};
+use crate::sys::fd::{pidfd_open, pipe, set_nonblocking};
+use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
+use crate::sys::trace;
+use crate::sys::trace::{Stop, Tid, WaitResult};
+
+/// The type of an auxiliary vector entry that programs skip.
+const AT_IGNORE: u64 = 1;
+
+impl World {
+    /// Spawns the node's first process and leaves it stopped before its first instruction.
+    pub(super) fn launch(&mut self, node: usize, command: &Command) -> Result<(), Error> {
+        let setup_error = |what: &str, error: &std::io::Error| Error::Setup {
+            reason: format!("{what}: {error}"),
+        };
+        let pipe_error = |error| setup_error("pipe", &error);
+        let (in_read, in_write) = pipe().map_err(pipe_error)?;
+        let (out_read, out_write) = pipe().map_err(pipe_error)?;
+        let (err_read, err_write) = pipe().map_err(pipe_error)?;
+        let directory = CString::new(command.directory.as_os_str().as_bytes())
+            .map_err(|error| setup_error("working directory", &error.into()))?;
+        tracer_traps::disable();
+        let tracee = launch(&LaunchConfig {
+            program: &command.program,
+            args: &command.args,
+            env: &command.env,
+            directory: &directory,
+            stdin: &in_read,
+            stdout: &out_write,
+            stderr: &err_write,
+            filter: &filter::build_program(),
+            sandbox: command.sandbox.as_ref(),
+        })
+        .map_err(|error| start_error(error, command))?;
+        self.nodes[node].init = tracee.init;
+        self.nodes[node].is_confined = command
+            .sandbox
+            .as_ref()
+            .is_some_and(sandbox::Sandbox::confines_files);
+        let canonical = command.directory.canonicalize();
+        self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
+        let mount_point = command
+            .sandbox
+            .as_ref()
+            .and_then(sandbox::Sandbox::mount_point);
+        self.nodes[node].mount_point = mount_point.map(ToOwned::to_owned);
+        self.capabilities.can_disable_aslr &= tracee.aslr_disabled;
+        self.capabilities.can_trap_tsc &= tracee.traps_tsc;
+        if !tracee.aslr_disabled {
+            self.diagnostics.record_nondeterminism(
+                None,
+                "memory addresses vary between runs because ASLR cannot be disabled (a \
+                 container's seccomp profile may block the personality system call)",
+            );
+        }
+        if !tracee.traps_tsc {
+            self.diagnostics.record_nondeterminism(
+                None,
+                "reads of the CPU's timestamp counter cannot be intercepted",
+            );
+        }
+        let pipes = (in_write, out_read, err_read);
+        self.register_main_process(node, tracee.tid, pipes)
+            .map_err(pipe_error)
+    }
+
+    fn register_main_process(
+        &mut self,
+        node: usize,
+        tid: Tid,
+        pipes: (
+            std::os::fd::OwnedFd,
+            std::os::fd::OwnedFd,
+            std::os::fd::OwnedFd,
+        ),
+    ) -> std::io::Result<()> {
+        let node_state = &mut self.nodes[node];
+        node_state.start_count += 1;
+        node_state.process_count = 0;
+        node_state.compute_ticks = 0;
+        node_state.stdin = Some(set_nonblocking(pipes.0)?);
+        node_state.stdout = Some(set_nonblocking(pipes.1)?);
+        node_state.stderr = Some(set_nonblocking(pipes.2)?);
+        node_state.stdin_closing = false;
+        node_state.exit_status = None;
+        let process = self.add_process(node, tid, None);
+        self.nodes[node].main = Some(process);
+        if let Some(thread) = self.add_thread(tid, process) {
+            self.start_session(process);
+            self.prepare_after_exec(thread);
+            self.schedule_start(node, thread);
+        }
+        Ok(())
+    }
+
+    /// Schedules the first instruction of a node.
+    fn schedule_start(&mut self, node: usize, thread: ThreadId) {
+        if !self.settings.stagger_nodes {
+            return self.make_ready(thread, ResumeAction::Continue);
+        }
+        let jitter_ns = start_jitter_ns(self.settings.seed, node, self.nodes[node].start_count);
+        let at_ns = self.now_ns.max(self.next_start_ns) + jitter_ns;
+        self.next_start_ns = at_ns + START_GAP_NS;
+        self.park(thread, WaitReason::GlobalClock, Some(at_ns));
+    }
+
+    /// Registers a new process, which inherits its parent's settings.
+    pub(super) fn add_process(
+        &mut self,
+        node: usize,
+        tid: Tid,
+        parent: Option<ProcessId>,
+    ) -> ProcessId {
+        let node_state = &mut self.nodes[node];
+        let entropy = Entropy::new(
+            self.settings.seed,
+            node,
+            node_state.start_count,
+            node_state.process_count,
+        );
+        node_state.process_count += 1;
+        let id = self.allocate_id();
+        let parent_process = parent.and_then(|p| self.processes.get(&p));
+        let process = Process {
+            node,
+            tid,
+            parent,
+            threads: BTreeSet::new(),
+            // For a node's first process, `register_main_process` sets the group and session.
+            group: parent_process.map_or(0, |p| p.group),
+            session: parent_process.map_or(0, |p| p.session),
+            pidfd: self.check_resources(pidfd_open(tid)),
+            needs_injected_polls: parent_process.is_some_and(|p| p.needs_injected_polls),
+            local_ns: parent_process.map_or(self.now_ns, |p| p.local_ns),
+            cpu_ns: 0,
+            page: parent_process.and_then(|p| p.page),
+            page_clock_offsets: parent_process.map_or([0; 12], |p| p.page_clock_offsets),
+            sites: parent_process.map_or_else(PatchState::default, |p| p.sites.clone()),
+            entropy,
+            signal_actions: parent_process
+                .map_or_else(SignalActions::default, |p| p.signal_actions.clone()),
+            poll_backoff: PollBackoff::default(),
+            has_yielded: parent_process.is_some_and(|p| p.has_yielded),
+            timer_fds: BTreeMap::new(),
+            posix_timers: BTreeMap::new(),
+            next_timer_id: 0,
+            exit_status: None,
+        };
+        self.processes.insert(id, process);
+        id
+    }
+
+    /// Registers a new, stopped thread. Returns `None` if its registers cannot be read.
+    pub(super) fn add_thread(&mut self, tid: Tid, process: ProcessId) -> Option<ThreadId> {
+        let registers: Registers = trace::get_registers(tid)?;
+        let node = self.processes[&process].node;
+        let virtual_id = self.ids.allocate(node);
+        self.ids.bind(virtual_id, tid);
+        let namespace_id = self.nodes[node]
+            .init
+            .as_ref()
+            .and_then(|_| trace::namespace_tid(tid));
+        self.ids
+            .set_namespace_id(tid, node, namespace_id.unwrap_or(tid));
+        self.stats.threads += 1;
+        let id = self.allocate_id();
+        self.threads.insert(
+            id,
+            Thread {
+                tid,
+                process,
+                state: ThreadState::Running,
+                resume: ResumeAction::Continue,
+                registers,
+                at_syscall_entry: false,
+                pass_next_syscall: false,
+                bytes_written: 0,
+                deadline_ns: None,
+                watched_fds: Vec::new(),
+                pending_fifo_fd: None,
+                fixups: super::state::Fixups::default(),
+                clear_child_tid: 0,
+                pending_signal: 0,
+                process_directed_signals: 0,
+                pending_sigstops: 0,
+                interrupt_count: 0,
+                preempted_at_ticks: None,
+                slices_with_clock_reads: 0,
+                is_busy: false,
+                last_attempt_slice: None,
+            },
+        );
+        self.process_mut(process).threads.insert(id);
+        Some(id)
+    }
+
+    /// Prepares a tracee that is in its exec stop: seeds the `AT_RANDOM` bytes, hides
+    /// nondeterministic CPU features and redirects the vDSO to the tracer's clock page.
+    pub(super) fn prepare_after_exec(&mut self, id: ThreadId) {
+        let tid = self.thread(id).tid;
+        let process = self.thread_process_mut(id);
+        (process.page, process.sites) = (None, PatchState::default());
+        // System calls can be injected only after `execve` has returned.
+        if !step_to_syscall_stop(tid) {
+            return;
+        }
+        let Some(mut registers) = trace::get_registers(tid) else {
+            return;
+        };
+        let memory = TraceeMemory(tid);
+        add_runtime_arguments(memory, &mut registers);
+        self.thread_mut(id).registers = registers;
+        let Some(auxv) = stack::read_auxv(registers.stack_pointer(), |at| memory.read_u64(at))
+        else {
+            self.diagnostics.record_nondeterminism(
+                Some(self.node_index(id)),
+                "the initial stack of the process could not be read",
+            );
+            return;
+        };
+        if let Some(at) = auxv.random_address {
+            let mut bytes = [0; 16];
+            self.thread_process_mut(id).entropy.fill(&mut bytes);
+            memory.write(at, &bytes);
+        }
+        mask_hwcaps(memory, &auxv);
+        let image = auxv
+            .vdso_address
+            .and_then(|at| Some((at, read_vdso(memory, at)?)));
+        if let Some((at, vdso)) = &image
+            && let Some(syscall) = vdso.syscall_offset()
+        {
+            let injector = SyscallInjector {
+                tid,
+                registers,
+                syscall_address: at + syscall,
+            };
+            self.hide_cpu_features(id, &injector);
+            if self.install_clock_page(id, &injector, *at, vdso) {
+                return;
+            }
+        }
+        // Without the clock page, hide the vDSO so that clock reads cannot bypass the tracer.
+        if let Some(at) = auxv.vdso_entry_address {
+            memory.write(at, &AT_IGNORE.to_le_bytes());
+        }
+    }
+
+    fn hide_cpu_features(&mut self, id: ThreadId, injector: &SyscallInjector) {
+        if !arch::hide_cpu_entropy(|number, args| injector.syscall(number, args)) {
+            self.capabilities.can_hide_hardware_rng = false;
+            self.diagnostics.record_note(
+                None,
+                "RDRAND cannot be disabled on this CPU, so programs that use it are not \
+                 deterministic",
+            );
+            let tid = self.thread(id).tid;
+            if self.executables.uses_random_device(tid) {
+                let node = self.node_index(id);
+                let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot be \
+                     disabled on this CPU";
+                self.diagnostics.record_nondeterminism(Some(node), reason);
+            }
+        }
+    }
+
+    fn install_clock_page(
+        &mut self,
+        id: ThreadId,
+        injector: &SyscallInjector,
+        vdso_address: u64,
+        vdso: &Vdso,
+    ) -> bool {
+        const READ_WRITE_EXECUTE: u64 = 7;
+        const PRIVATE_FIXED_ANONYMOUS: u64 = 0x32;
+        let args = [
+            ADDRESS,
+            4096,
+            READ_WRITE_EXECUTE,
+            PRIVATE_FIXED_ANONYMOUS,
+            u64::MAX,
+            0,
+        ];
+        if injector.syscall(libc::SYS_mmap, args) != Some(ADDRESS.cast_signed()) {
+            return false;
+        }
+        let clock_offsets = self.page_clock_offsets(id);
+        let state = self.page_state(id);
+        let page = page::build(state, &clock_offsets);
+        if !trace::write_code(injector.tid, ADDRESS, &page[..]) {
+            return false;
+        }
+        for (function, offset) in vdso.functions() {
+            trace::poke(
+                injector.tid,
+                vdso_address + offset,
+                &encode_vdso_redirect(page::entry_point(function)),
+            );
+        }
+        let process = self.thread_process_mut(id);
+        process.page = Some(state);
+        process.page_clock_offsets = clock_offsets;
+        true
+    }
+}
+
+/// Clears the hardware capability bits of CPU features that would make a run nondeterministic.
+fn mask_hwcaps(memory: TraceeMemory, auxv: &stack::Auxv) {
+    for (at, hidden) in auxv.hwcap_addresses.into_iter().zip(HIDDEN_HWCAPS) {
+        if let Some(at) = at.filter(|_| hidden != 0)
+            && let Some(features) = memory.read_u64(at)
+        {
+            memory.write(at, &(features & !hidden).to_le_bytes());
+        }
+    }
+}
+
+/// Inserts the tracer's extra arguments for a language runtime before the program's own.
+fn add_runtime_arguments(memory: TraceeMemory, registers: &mut Registers) {
+    let program = std::fs::read_link(format!("/proc/{}/exe", memory.0));
+    let added = runtimes::extra_arguments(&program.unwrap_or_default());
+    if added.is_empty() {
+        return;
+    }
+    let stack = stack::insert_arguments(registers.stack_pointer(), added, |at| memory.read_u64(at));
+    if let Some((stack_pointer, bytes)) = stack
+        && memory.write(stack_pointer, &bytes)
+    {
+        registers.set_stack_pointer(stack_pointer);
+        trace::set_registers(memory.0, registers);
+    }
+}
+
+/// Injects system calls into a tracee that is stopped outside of a system call.
+struct SyscallInjector {
+    tid: Tid,
+    registers: Registers,
+    /// Address of a system call instruction in the tracee.
+    syscall_address: u64,
+}
+
+impl SyscallInjector {
+    fn syscall(&self, number: i64, args: [u64; 6]) -> Option<i64> {
+        let mut registers = self.registers;
+        registers.prepare_syscall(self.syscall_address, number);
+        for (index, value) in args.into_iter().enumerate() {
+            registers.set_arg(index, value);
+        }
+        trace::set_registers(self.tid, &registers);
+        let result = (step_to_syscall_stop(self.tid) && step_to_syscall_stop(self.tid))
+            .then(|| trace::get_registers(self.tid))
+            .flatten()
+            .map(|r| r.return_value());
+        trace::set_registers(self.tid, &self.registers);
+        result
+    }
+}
+
+/// Runs the tracee to the next system call entry or exit. Returns `false` on any other outcome.
+fn step_to_syscall_stop(tid: Tid) -> bool {
+    trace::cont_to_syscall(tid, 0);
+    loop {
+        match trace::wait(tid) {
+            WaitResult::Interrupted => {}
+            WaitResult::Stop(stop) => return stop == Stop::Syscall,
+            WaitResult::Gone => return false,
+        }
+    }
+}
+
+fn read_vdso(memory: TraceeMemory, at: u64) -> Option<Vdso> {
+    let bytes = memory
+        .read_vec(at, 8192)
+        .or_else(|| memory.read_vec(at, 4096))?;
+    Vdso::parse(&bytes)
+}
+
+fn emulation_error(error: &std::io::Error) -> Error {
+    Error::Unavailable {
+        reason: format!(
+            "cannot read the registers of traced programs, which happens under emulators such as \
+             Rosetta or QEMU ({error})"
+        ),
+        hint: "use --time real, or install the splitbrain build for this machine's native \
+             architecture. In Docker, omit --platform"
+            .to_owned(),
+    }
+}
+
+fn start_error(launch_error: LaunchError, command: &Command) -> Error {
+    let error = std::io::Error::from_raw_os_error(launch_error.errno);
+    let reason = match launch_error.step {
+        LaunchStep::Exec => {
+            return Error::Start {
+                errno: launch_error.errno,
+                reason: format!("{}: {error}", command.program.to_string_lossy()),
+            };
+        }
+        LaunchStep::Stdio => format!("dup2: {error}"),
+        LaunchStep::Chdir => format!("{}: {error}", command.directory.display()),
+        LaunchStep::Sandbox => format!("sandbox: {error}"),
+        LaunchStep::Fork => format!("fork: {error}"),
+        // QEMU does not implement `ptrace`. Rosetta does, but cannot read registers.
+        LaunchStep::Trace if launch_error.errno == libc::ENOSYS => return emulation_error(&error),
+        LaunchStep::Registers => return emulation_error(&error),
+        LaunchStep::Trace | LaunchStep::Filter => {
+            return Error::Unavailable {
+                reason: format!("ptrace is not permitted ({error})"),
+                hint: "use --time real, or allow ptrace. In Docker, add --security-opt \
+                     seccomp=unconfined. On the host, set /proc/sys/kernel/yama/ptrace_scope to 0 \
+                     or 1"
+                    .to_owned(),
+            };
+        }
+    };
+    Error::Setup { reason }
+}

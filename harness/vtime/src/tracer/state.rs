@@ -1,0 +1,281 @@
+//! The tracer's state for each node, process and thread.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs::File;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use bytes::BytesMut;
+
+use crate::arch::Registers;
+use crate::command::{ExitStatus, TimeNs};
+use crate::image::page::PageState;
+use crate::model::clock::NodeClock;
+use crate::model::entropy::Entropy;
+use crate::model::files::FileTable;
+use crate::model::poll_backoff::PollBackoff;
+use crate::model::signals::SignalActions;
+use crate::sys::trace::Tid;
+
+/// Identifier of a thread within a `World`. Never reused.
+pub(crate) type ThreadId = u32;
+/// Identifier of a process within a `World`. Never reused.
+pub(crate) type ProcessId = u32;
+
+/// A traced thread.
+pub(crate) struct Thread {
+    pub(crate) tid: Tid,
+    pub(crate) process: ProcessId,
+    pub(crate) state: ThreadState,
+    /// Action to take when the thread is next scheduled.
+    pub(crate) resume: ResumeAction,
+    /// Registers saved on entry to the most recent intercepted system call.
+    pub(crate) registers: Registers,
+    /// Whether the thread is stopped at entry to that call, rather than before the instruction.
+    pub(crate) at_syscall_entry: bool,
+    /// Whether to pass the next intercepted system call straight to the kernel.
+    pub(crate) pass_next_syscall: bool,
+    /// Bytes written so far, if the current system call is a large write.
+    pub(crate) bytes_written: u64,
+    /// Deadline of the current wait, in virtual time.
+    pub(crate) deadline_ns: Option<TimeNs>,
+    /// File descriptors that can end the wait. If empty, the call itself must be rechecked.
+    pub(crate) watched_fds: Vec<WatchedFd>,
+    /// The thread's end of a FIFO, held while `open` waits for the other end to be opened.
+    pub(crate) pending_fifo_fd: Option<i32>,
+    /// Fixups to apply when the current system call returns.
+    pub(crate) fixups: Fixups,
+    /// The `clear_child_tid` address, which is zeroed and woken as a futex on thread exit.
+    pub(crate) clear_child_tid: u64,
+    /// Signal to deliver when the thread resumes, or 0 for none.
+    pub(crate) pending_signal: i32,
+    /// Mask of process-directed signals that this thread was chosen to receive.
+    pub(crate) process_directed_signals: u64,
+    /// Number of `SIGSTOP` signals sent by the tracer that are still pending.
+    pub(crate) pending_sigstops: u32,
+    /// Number of times the tracer has interrupted the thread. Determines the retry backoff.
+    pub(crate) interrupt_count: u32,
+    /// CPU time of the thread's process when the thread was last preempted, in ticks of 10 ms.
+    pub(crate) preempted_at_ticks: Option<u64>,
+    /// Number of CPU-bound time slices in which the thread read a clock.
+    pub(crate) slices_with_clock_reads: u32,
+    /// Whether the thread has used up a time slice since it last blocked, ignoring futex waits.
+    pub(crate) is_busy: bool,
+    /// The global time slice count when the thread was last parked to retry a blocked call.
+    pub(crate) last_attempt_slice: Option<u64>,
+}
+
+/// A file descriptor that a parked thread is waiting on.
+pub(crate) struct WatchedFd {
+    /// The descriptor's number in the tracee.
+    pub(crate) fd: i32,
+    /// The `poll` events that end the wait.
+    pub(crate) events: i16,
+    /// The tracer's duplicate, which keeps the file open as the kernel would during the call.
+    pub(crate) descriptor: Rc<OwnedFd>,
+}
+
+/// Scheduling state of a thread.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ThreadState {
+    /// Currently running.
+    Running,
+    /// Runnable and waiting to be scheduled.
+    Ready,
+    /// Blocked for the given reason.
+    Parked(WaitReason),
+    /// Exited, but remains a zombie until the other threads of its process exit.
+    Zombie,
+}
+
+/// The reason that a thread is parked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WaitReason {
+    /// Waiting for a futex wake.
+    Futex,
+    /// Sleeping until a deadline.
+    Sleep,
+    /// Waiting for a file descriptor to become ready.
+    Io,
+    /// Waiting for buffer space in a pipe or socket, after a write blocked in the kernel.
+    BufferSpace,
+    /// Waiting for a resource such as a lock or a message. The call is retried.
+    Retry,
+    /// Waiting for a child to exit.
+    Child,
+    /// Waiting for a signal.
+    Signal,
+    /// Waiting for the global clock to catch up with the process's local time.
+    GlobalClock,
+    /// Waiting for the given `vfork` child to exec or exit.
+    Vfork(ProcessId),
+    /// Waiting to resume after being preempted or blocking in a call that is not modeled.
+    Kernel,
+}
+
+/// The action to take when a thread is next scheduled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ResumeAction {
+    /// Continue from the current stop.
+    Continue,
+    /// Handle the system call that the thread blocked in again.
+    RetrySyscall,
+}
+
+/// Fixups to apply when a system call returns.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Fixups {
+    /// Original values of the arguments that the tracer replaced.
+    pub(crate) args: [Option<u64>; 6],
+    /// Replacement for a positive return value.
+    pub(crate) result: Option<i64>,
+    /// Address and value of an `int` to write to tracee memory if the call succeeds.
+    pub(crate) memory: Option<(u64, i32)>,
+    /// Location of signal information whose sender ID must be virtualized.
+    pub(crate) sender: Option<SiginfoLocation>,
+    /// Whether the call returns file metadata that must be virtualized.
+    pub(crate) metadata: bool,
+}
+
+/// Address in tracee memory of a structure that identifies a signal's sender.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SiginfoLocation {
+    /// A `siginfo_t`.
+    Siginfo(u64),
+    /// A buffer of `signalfd_siginfo` records read from a signalfd.
+    Signalfd(u64),
+}
+
+/// A traced process.
+pub(crate) struct Process {
+    pub(crate) node: usize,
+    /// Real thread ID of the thread group leader.
+    pub(crate) tid: Tid,
+    pub(crate) parent: Option<ProcessId>,
+    pub(crate) threads: BTreeSet<ThreadId>,
+    /// Virtual process group ID. The `session` ID is also virtual.
+    pub(crate) group: i32,
+    pub(crate) session: i32,
+    /// A pidfd for duplicating the process's file descriptors, or `None` if unavailable.
+    pub(crate) pidfd: Option<OwnedFd>,
+    /// Whether polling must happen in the tracee, because it or an ancestor created a signalfd.
+    pub(crate) needs_injected_polls: bool,
+    /// Local virtual time, which runs ahead of the global clock as the process does work.
+    pub(crate) local_ns: TimeNs,
+    pub(crate) cpu_ns: TimeNs,
+    /// Last known contents of the clock page, or `None` if the process has no clock page.
+    pub(crate) page: Option<PageState>,
+    /// Last known clock offsets in the clock page, indexed by clock ID.
+    pub(crate) page_clock_offsets: [u64; 12],
+    pub(crate) sites: PatchState,
+    pub(crate) entropy: Entropy,
+    pub(crate) signal_actions: SignalActions,
+    pub(crate) poll_backoff: PollBackoff,
+    /// Whether the process has ever yielded, and so may yield again without a ptrace stop.
+    pub(crate) has_yielded: bool,
+    /// The process's timerfds, by file descriptor number.
+    pub(crate) timer_fds: BTreeMap<i32, TimerFd>,
+    /// POSIX timers, by timer ID.
+    pub(crate) posix_timers: BTreeMap<i32, PosixTimer>,
+    pub(crate) next_timer_id: i32,
+    /// Exit status, kept from the time the process exits until its parent reaps it.
+    pub(crate) exit_status: Option<ExitStatus>,
+}
+
+/// State of system call site patching for one process.
+#[derive(Clone, Default)]
+pub(crate) struct PatchState {
+    /// Number of intercepted system calls that were candidates for patching.
+    pub(crate) calls: u32,
+    /// Sites already considered for patching, by the address after the system call instruction.
+    pub(crate) seen: BTreeSet<u64>,
+    /// Address of the next free trampoline slot, by area.
+    pub(crate) next_slots: BTreeMap<u64, u64>,
+}
+
+/// A timer created by `timerfd_create`.
+pub(crate) struct TimerFd {
+    /// The tracer's duplicate of the file descriptor, or `None` if it cannot be duplicated.
+    pub(crate) descriptor: Option<Rc<OwnedFd>>,
+    /// The `eventfd-id` of the underlying file, used to detect reuse of the descriptor number.
+    pub(crate) eventfd_id: Option<String>,
+}
+
+/// A timer created by `timer_create`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PosixTimer {
+    pub(crate) clock: i32,
+    pub(crate) signal: i32,
+    /// The `sigev_value` passed to the signal handler.
+    pub(crate) value: u64,
+    /// Virtual ID of the thread to signal, or `None` to signal the process.
+    pub(crate) thread: Option<i32>,
+    pub(crate) overruns: i32,
+}
+
+/// The owner of an entry in the timer queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TimerKey {
+    /// The deadline of a parked thread.
+    Thread(ThreadId),
+    /// A timerfd.
+    TimerFd(ProcessId, i32),
+    /// The timer shared by `setitimer` and `alarm`.
+    Alarm(ProcessId),
+    /// A POSIX timer created by `timer_create`.
+    Posix(ProcessId, i32),
+}
+
+/// A node: one program and its process tree. The entry persists across restarts.
+#[derive(Default)]
+pub(crate) struct Node {
+    /// Number of times that the node has been started.
+    pub(crate) start_count: u32,
+    /// Number of processes created since the node last started.
+    pub(crate) process_count: u32,
+    pub(crate) main: Option<ProcessId>,
+    /// The init process that keeps the node's namespaces alive, if it has any.
+    pub(crate) init: Option<sandbox::InitProcess>,
+    /// Whether the node is prevented from leaving files outside its directory.
+    pub(crate) is_confined: bool,
+    pub(crate) stdin: Option<File>,
+    /// Input that does not yet fit in the stdin pipe.
+    pub(crate) stdin_buffer: VecDeque<u8>,
+    /// Whether to close stdin once the buffered input has been written.
+    pub(crate) stdin_closing: bool,
+    pub(crate) stdout: Option<File>,
+    pub(crate) stderr: Option<File>,
+    /// Output that has been read from stdout but not yet reported.
+    pub(crate) stdout_buffer: BytesMut,
+    pub(crate) stderr_buffer: BytesMut,
+    pub(crate) paused: bool,
+    pub(crate) clock: NodeClock,
+    /// Initial working directory of the main process, with symlinks resolved.
+    pub(crate) directory: PathBuf,
+    /// Path of that directory inside the sandbox, if the sandbox has its own mounts.
+    pub(crate) mount_point: Option<PathBuf>,
+    /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
+    pub(crate) compute_ticks: u64,
+    /// Whether the caller is waiting for the node's output. See `World::set_awaited`.
+    pub(crate) is_awaited: bool,
+    /// Files that the node wrote outside its directory. Some may have been deleted since.
+    pub(crate) external_files: BTreeSet<PathBuf>,
+    /// Virtual metadata of the files that the node has observed.
+    pub(crate) files: FileTable,
+    /// Whether something has happened that may unblock one of the node's threads.
+    pub(crate) may_wake: bool,
+    /// Whether the node may have events to report.
+    pub(crate) may_have_events: bool,
+    /// Whether the stdout and stderr pipes, respectively, may have data to read.
+    pub(crate) output_readable: [bool; 2],
+    /// Exit status of the main process, until it is reported.
+    pub(crate) exit_status: Option<ExitStatus>,
+}
+
+impl Node {
+    /// Returns the path of the node's directory as its processes see it.
+    pub(crate) fn visible_directory(&self) -> &Path {
+        self.mount_point.as_ref().unwrap_or(&self.directory)
+    }
+}

@@ -1,0 +1,211 @@
+//! The global virtual clock, per-process local time, and timer expiration.
+
+use super::World;
+use super::state::{ProcessId, ThreadId, TimerKey, WaitReason};
+use crate::command::TimeNs;
+use crate::image::page::{self, PageState};
+use crate::memory::TraceeMemory;
+use crate::model::clock::{CLOCK_READ_COST_NS, ClockKind, NodeClock};
+use crate::model::timers::ExpiredTimer;
+use crate::sys::fd::eventfd_add;
+use crate::syscalls::{fd_probe, injected_io};
+
+impl World {
+    /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
+    /// Timers due before `time_ns` fire late, so do not advance past [`World::next_deadline_ns`].
+    pub fn advance_to(&mut self, time_ns: TimeNs) {
+        self.now_ns = self.now_ns.max(time_ns);
+        for ExpiredTimer {
+            key,
+            expirations: times,
+        } in self.timers.expire(self.now_ns)
+        {
+            match key {
+                TimerKey::Thread(id) => {
+                    self.timers.clear(key);
+                    self.on_wait_timeout(id);
+                }
+                TimerKey::TimerFd(process, fd) => self.on_timer_fd_expired(process, fd, times),
+                TimerKey::Alarm(process) => self.signal_process(process, libc::SIGALRM),
+                TimerKey::Posix(process, timer) => {
+                    self.on_posix_timer_expired(process, timer, times)
+                }
+            }
+        }
+    }
+
+    fn on_timer_fd_expired(&mut self, id: ProcessId, fd: i32, expirations: u64) {
+        let Some(process) = self.processes.get(&id) else {
+            return;
+        };
+        let node = process.node;
+        let Some(timer) = process.timer_fds.get(&fd) else {
+            return;
+        };
+        if fd_probe::eventfd_id(process.tid, fd) != timer.eventfd_id {
+            // The timerfd was closed. Its number is now unused or refers to another file.
+            self.timers.clear(TimerKey::TimerFd(id, fd));
+            self.process_mut(id).timer_fds.remove(&fd);
+            return;
+        }
+        if let Some(descriptor) = &timer.descriptor {
+            eventfd_add(descriptor, expirations, false);
+        } else if let Some(thread) = self.find_injectable_thread(id) {
+            injected_io::add_to_eventfd(self, thread, fd, expirations);
+        }
+        self.nodes[node].may_wake = true;
+    }
+
+    /// Finds a thread of `process` that is parked in a system call and can run an injected call.
+    fn find_injectable_thread(&self, process: ProcessId) -> Option<ThreadId> {
+        let is_injectable = |id: &&ThreadId| {
+            let wait = self.wait_reason(**id);
+            !matches!(
+                wait,
+                None | Some(
+                    WaitReason::GlobalClock
+                        | WaitReason::Kernel
+                        | WaitReason::BufferSpace
+                        | WaitReason::Vfork(_)
+                )
+            )
+        };
+        self.processes[&process]
+            .threads
+            .iter()
+            .find(is_injectable)
+            .copied()
+    }
+
+    /// Returns the timestamp for output that the node has just written.
+    pub(super) fn node_time_ns(&self, node: usize) -> TimeNs {
+        let main = self.nodes[node].main.and_then(|id| self.processes.get(&id));
+        let latest = self.now_ns + self.settings.lookahead_ns;
+        main.map_or(self.now_ns, |p| p.local_ns.clamp(self.now_ns, latest))
+    }
+
+    /// Returns whether the thread's process is ahead of the global clock by more than the
+    /// lookahead.
+    pub(crate) fn is_ahead(&self, id: ThreadId) -> bool {
+        self.thread_process(id).local_ns > self.now_ns + self.settings.lookahead_ns
+    }
+
+    /// Charges the thread's process for one clock read and returns its new local time.
+    pub(crate) fn read_clock(&mut self, id: ThreadId) -> TimeNs {
+        self.charge_time(id, CLOCK_READ_COST_NS);
+        self.thread_process(id).local_ns
+    }
+
+    /// Advances the local time and CPU time of the thread's process by `ns`.
+    pub(crate) fn charge_time(&mut self, id: ThreadId, ns: TimeNs) {
+        let process = self.thread_process_mut(id);
+        process.local_ns += ns;
+        process.cpu_ns += ns;
+    }
+
+    /// Charges virtual time for an empty poll, so that busy-waiting advances the clock.
+    pub(crate) fn charge_empty_poll(&mut self, id: ThreadId) {
+        let cost_ns = self.thread_process_mut(id).poll_backoff.record_empty_poll();
+        self.charge_time(id, cost_ns);
+    }
+
+    /// Returns the clocks of the thread's node.
+    pub(crate) fn node_clock(&self, id: ThreadId) -> NodeClock {
+        self.nodes[self.node_index(id)].clock
+    }
+
+    /// Returns the deadline of a wait that starts now and lasts `duration_ns` on the node's clock.
+    pub(crate) fn relative_deadline_ns(&self, id: ThreadId, duration_ns: u64) -> TimeNs {
+        let world_ns = self.node_clock(id).to_world_duration_ns(duration_ns);
+        self.thread_process(id).local_ns.saturating_add(world_ns)
+    }
+
+    /// Returns the virtual time at which the node's `clock` will read `reading_ns`.
+    pub(crate) fn absolute_deadline_ns(&self, id: ThreadId, clock: i32, reading_ns: u64) -> TimeNs {
+        self.node_clock(id)
+            .to_world_time_ns(ClockKind::from_id(clock), reading_ns)
+    }
+
+    /// Returns the current value of `clock` as the thread sees it.
+    pub(crate) fn clock_reading_ns(&self, id: ThreadId, clock: i32) -> u64 {
+        let process = self.thread_process(id);
+        match ClockKind::from_id(clock) {
+            ClockKind::Wall => self.node_clock(id).wall_ns(process.local_ns),
+            ClockKind::Monotonic => self.node_clock(id).monotonic_ns(process.local_ns),
+            ClockKind::Cpu => process.cpu_ns,
+        }
+    }
+
+    /// Updates the process's local time, CPU time and empty poll count from its clock page.
+    pub(super) fn read_clock_page(&mut self, id: ThreadId) {
+        let tid = self.thread(id).tid;
+        let clock = self.node_clock(id);
+        let process = self.thread_process_mut(id);
+        if let Some(page) = &mut process.page
+            && let Some((ns, empty_polls)) =
+                page::decode_state(|| TraceeMemory(tid).read_array(page::LOCAL_TIME))
+        {
+            (page.local_ns, page.empty_polls) = (ns, empty_polls);
+            process.poll_backoff.set_empty_polls(empty_polls);
+            let elapsed_ns = ns.saturating_sub(process.local_ns);
+            process.cpu_ns += elapsed_ns;
+            // The page ignores drift, and a clock must not fall behind a value it has returned.
+            process.local_ns += clock.to_world_duration_ns(elapsed_ns);
+        }
+    }
+
+    /// Writes the process's current time and clock offsets to its clock page, if they changed.
+    pub(super) fn write_clock_page(&mut self, id: ThreadId) {
+        let tid = self.thread(id).tid;
+        let Some(current) = self.thread_process(id).page else {
+            return;
+        };
+        let (offsets, state) = (self.page_clock_offsets(id), self.page_state(id));
+        let process = self.thread_process_mut(id);
+        if current != state {
+            process.page = Some(state);
+            TraceeMemory(tid).write(page::LOCAL_TIME, &state.to_bytes());
+        }
+        if process.page_clock_offsets != offsets {
+            process.page_clock_offsets = offsets;
+            let bytes: Vec<u8> = offsets.iter().flat_map(|b| b.to_le_bytes()).collect();
+            TraceeMemory(tid).write(page::CLOCK_OFFSETS, &bytes);
+        }
+    }
+
+    /// Returns the state that the clock page must hold while this thread runs.
+    pub(super) fn page_state(&self, id: ThreadId) -> PageState {
+        let (thread, process) = (self.thread(id), self.thread_process(id));
+        let to_virtual = |real| self.ids.to_virtual(real).unwrap_or(real);
+        // Only the trampolines of patched call sites read the IDs.
+        let needs_ids = !process.sites.next_slots.is_empty();
+        PageState {
+            local_ns: process.local_ns,
+            limit_ns: self.now_ns + self.settings.lookahead_ns,
+            empty_polls: process.poll_backoff.empty_polls(),
+            has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
+            trap_reads: process.needs_injected_polls,
+            ids: if needs_ids {
+                [to_virtual(process.tid), to_virtual(thread.tid)]
+            } else {
+                [0; 2]
+            },
+        }
+    }
+
+    /// Returns the offsets that the clock page adds to local time, indexed by clock ID.
+    pub(super) fn page_clock_offsets(&self, id: ThreadId) -> [u64; 12] {
+        let local_ns = self.thread_process(id).local_ns;
+        let [wall, monotonic] = [libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC]
+            .map(|clock| self.clock_reading_ns(id, clock).wrapping_sub(local_ns));
+        // The offset of CPU time changes whenever the global clock advances, so the page falls back
+        // to the system call for CPU clocks.
+        std::array::from_fn(
+            |clock| match ClockKind::from_id(i32::try_from(clock).unwrap_or(0)) {
+                ClockKind::Wall => wall,
+                ClockKind::Monotonic => monotonic,
+                ClockKind::Cpu => 0,
+            },
+        )
+    }
+}

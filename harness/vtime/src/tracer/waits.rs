@@ -1,0 +1,205 @@
+//! Parks and wakes threads.
+
+use std::os::fd::AsRawFd;
+
+use super::World;
+use super::state::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
+use crate::command::TimeNs;
+use crate::model::timers::Timer;
+use crate::sys::fd::poll_all;
+use crate::sys::trace;
+use crate::syscalls;
+use crate::syscalls::multiplex::WaitProgress;
+
+impl World {
+    /// Parks a thread on `wait`, with an optional deadline in virtual time.
+    pub(crate) fn park(&mut self, id: ThreadId, wait: WaitReason, deadline_ns: Option<TimeNs>) {
+        let thread = self.thread_mut(id);
+        thread.state = ThreadState::Parked(wait);
+        thread.deadline_ns = deadline_ns;
+        let key = TimerKey::Thread(id);
+        match deadline_ns {
+            Some(next_ns) => {
+                let interval_ns = 0;
+                self.timers.set(
+                    key,
+                    Timer {
+                        next_ns,
+                        interval_ns,
+                    },
+                );
+            }
+            None => {
+                self.timers.clear(key);
+            }
+        }
+    }
+
+    /// Cancels the thread's deadline and adds the thread to the run queue.
+    pub(crate) fn make_ready(&mut self, id: ThreadId, resume: ResumeAction) {
+        self.timers.clear(TimerKey::Thread(id));
+        let thread = self.thread_mut(id);
+        thread.state = ThreadState::Ready;
+        thread.resume = resume;
+        if resume == ResumeAction::Continue {
+            thread.watched_fds.clear();
+        }
+        self.scheduler.enqueue(id);
+    }
+
+    /// Completes the system call that a thread is parked in with `result`, and makes it runnable.
+    pub(crate) fn complete_wait(&mut self, id: ThreadId, result: i64) {
+        self.set_result(id, result);
+        self.make_ready(id, ResumeAction::Continue);
+    }
+
+    /// Rewinds a parked thread so that it restarts its system call, and makes it runnable.
+    pub(super) fn restart_syscall(&mut self, id: ThreadId) {
+        let thread = self.thread_mut(id);
+        let call = thread.registers.syscall_number();
+        let mut registers = thread.registers;
+        registers.restart_syscall(call);
+        trace::set_registers(thread.tid, &registers);
+        self.make_ready(id, ResumeAction::Continue);
+    }
+
+    /// Returns the reason that a thread is parked, or `None` if it is not parked.
+    pub(crate) fn wait_reason(&self, id: ThreadId) -> Option<WaitReason> {
+        match self.threads.get(&id)?.state {
+            ThreadState::Parked(wait) => Some(wait),
+            ThreadState::Running | ThreadState::Ready | ThreadState::Zombie => None,
+        }
+    }
+
+    /// Handles the expiration of a parked thread's deadline.
+    pub(super) fn on_wait_timeout(&mut self, id: ThreadId) {
+        let Some(wait) = self.wait_reason(id) else {
+            return;
+        };
+        let deadline_ns = self.thread(id).deadline_ns;
+        let process = self.thread_process_mut(id);
+        process.local_ns = process.local_ns.max(deadline_ns.unwrap_or(0));
+        match wait {
+            WaitReason::Futex => {
+                self.futexes.cancel(id);
+                self.complete_wait(id, -i64::from(libc::ETIMEDOUT));
+            }
+            WaitReason::Sleep => self.complete_wait(id, 0),
+            WaitReason::Io => {
+                syscalls::multiplex::clear_fd_sets(self, id);
+                syscalls::multiplex::write_remaining_timeout(self, id);
+                self.complete_wait(id, 0);
+            }
+            WaitReason::Signal => self.complete_wait(id, -i64::from(libc::EAGAIN)),
+            WaitReason::GlobalClock => self.make_ready(id, ResumeAction::Continue),
+            WaitReason::Kernel => self.retry_blocked_call(id),
+            WaitReason::Retry => {
+                let call = self.thread(id).registers.syscall_number();
+                self.complete_wait(id, -i64::from(syscalls::nonblocking::timeout_errno(call)));
+            }
+            WaitReason::Child | WaitReason::BufferSpace | WaitReason::Vfork(_) => {}
+        }
+    }
+
+    /// Wakes threads whose wait for I/O, a child or a resource is over, checking only nodes with
+    /// recent activity. Returns whether any thread was woken.
+    pub(super) fn wake_unblocked_threads(&mut self) -> bool {
+        for node in 0..self.nodes.len() {
+            self.flush_stdin(node);
+        }
+        let mut woke_any = false;
+        for id in self.find_wakeup_candidates() {
+            let progress = match self.wait_reason(id) {
+                Some(WaitReason::Io) => syscalls::multiplex::poll_wait(self, id),
+                Some(WaitReason::BufferSpace) => {
+                    self.make_ready(id, ResumeAction::Continue);
+                    woke_any = true;
+                    continue;
+                }
+                Some(WaitReason::Retry) => syscalls::nonblocking::poll_wait(self, id),
+                Some(WaitReason::Child) if syscalls::wait::is_ready(self, id) => {
+                    WaitProgress::Retry
+                }
+                _ => WaitProgress::Pending,
+            };
+            match progress {
+                WaitProgress::Pending => continue,
+                WaitProgress::Retry => self.make_ready(id, ResumeAction::RetrySyscall),
+                WaitProgress::Complete(result) => {
+                    let now_ns = self.now_ns;
+                    let process = self.thread_process_mut(id);
+                    process.local_ns = process.local_ns.max(now_ns);
+                    syscalls::multiplex::write_remaining_timeout(self, id);
+                    self.complete_wait(id, result);
+                }
+            }
+            woke_any = true;
+        }
+        if !woke_any {
+            for node in self.nodes.iter_mut().filter(|n| !n.paused) {
+                node.may_wake = false;
+            }
+        }
+        woke_any
+    }
+
+    /// Returns the parked threads worth rechecking in nodes with recent activity: those that watch
+    /// a ready file descriptor or none at all. Also records which output pipes are readable.
+    fn find_wakeup_candidates(&mut self) -> Vec<ThreadId> {
+        let mut poll_fds = Vec::new();
+        let active = |(index, node): (usize, &Node)| node.may_have_events.then_some(index);
+        let active: Vec<usize> = self.nodes.iter().enumerate().filter_map(active).collect();
+        for &index in &active {
+            let node = &self.nodes[index];
+            for file in [&node.stdout, &node.stderr] {
+                poll_fds.push((file.as_ref().map_or(-1, AsRawFd::as_raw_fd), libc::POLLIN));
+            }
+        }
+        let may_wake = |p: &&Process| self.nodes[p.node].may_wake && !self.nodes[p.node].paused;
+        let may_end = |id: &ThreadId| {
+            matches!(
+                self.wait_reason(*id),
+                Some(
+                    WaitReason::Io
+                        | WaitReason::BufferSpace
+                        | WaitReason::Child
+                        | WaitReason::Retry
+                )
+            )
+        };
+        let processes = self.processes.values().filter(may_wake);
+        let threads = processes.flat_map(|process| &process.threads).copied();
+        let mut waiting: Vec<ThreadId> = threads.filter(may_end).collect();
+        waiting.sort_unstable();
+        for id in &waiting {
+            let watched = &self.threads[id].watched_fds;
+            poll_fds.extend(watched.iter().map(|w| (w.descriptor.as_raw_fd(), w.events)));
+        }
+        let mut results = poll_all(&poll_fds).into_iter();
+        let mut any = |count| {
+            results
+                .by_ref()
+                .take(count)
+                .fold(false, |all, one| all | one)
+        };
+        for index in active {
+            self.nodes[index].output_readable = [any(1), any(1)];
+        }
+        let ready = |id: &ThreadId| {
+            let count = self.threads[id].watched_fds.len();
+            count == 0 || any(count)
+        };
+        waiting.into_iter().filter(ready).collect()
+    }
+
+    /// Marks the thread's node as active, and advances its process's local time to the global clock
+    /// if it is behind.
+    pub(crate) fn mark_active(&mut self, id: ThreadId) {
+        let node = self.node_index(id);
+        self.nodes[node].may_wake = true;
+        self.nodes[node].may_have_events = true;
+        let now_ns = self.now_ns;
+        let process = self.thread_process_mut(id);
+        process.local_ns = process.local_ns.max(now_ns);
+    }
+}

@@ -1,0 +1,289 @@
+//! An in-process node, driven by input lines and an external clock.
+
+use protocol::Service;
+use serde::Deserialize;
+
+use crate::runtime::context::{Context, INCARNATION_MARKER};
+use crate::runtime::message::Message;
+use crate::runtime::node::{ErrorReply, Node};
+
+/// The configuration of an [`Instance`].
+#[derive(Debug, Clone, Copy, Default)]
+pub struct InstanceConfig<'a> {
+    /// Seed for the node's random number generator.
+    pub seed: u64,
+    /// Offset of the wall clock from the `now_ns` passed to [`Instance::on_line`], in nanoseconds.
+    pub wall_offset_ns: i64,
+    /// The concatenated [`Outputs::stored`] of all earlier incarnations, or empty for a new node. A
+    /// last line without a newline is treated as a torn write and ignored.
+    pub storage: &'a [u8],
+}
+
+/// The outputs of one step. `stored` must be durable before `stdout` leaves the node.
+#[derive(Debug, Default)]
+pub struct Outputs {
+    /// Bytes to append to the node's storage.
+    pub stored: Vec<u8>,
+    /// Messages to send, as newline-terminated lines.
+    pub stdout: Vec<u8>,
+    /// Log output, as newline-terminated lines.
+    pub stderr: Vec<u8>,
+}
+
+impl Outputs {
+    /// Returns the lines of `stdout` without their newlines.
+    pub fn lines(&self) -> impl Iterator<Item = &[u8]> {
+        self.stdout.split_inclusive(|b| *b == b'\n').map(|line| {
+            let end = line.len() - usize::from(line.ends_with(b"\n"));
+            &line[..end]
+        })
+    }
+}
+
+/// A node that runs in process.
+///
+/// To kill the node, drop the instance. To restart it, create a new instance with everything that
+/// the node has stored.
+pub struct Instance {
+    node: Box<dyn Node>,
+    ctx: Context,
+}
+
+impl Instance {
+    /// Creates an instance and recovers the node's state from storage. Use [`build`](crate::build)
+    /// for a reference node.
+    #[must_use]
+    pub fn new(mut node: Box<dyn Node>, config: InstanceConfig) -> Self {
+        let mut incarnations = 0;
+        for record in records(config.storage) {
+            match record {
+                INCARNATION_MARKER => incarnations += 1,
+                _ => node.recover(record),
+            }
+        }
+        let ctx = Context::new(config.seed, config.wall_offset_ns, incarnations);
+        Self { node, ctx }
+    }
+
+    /// Sets the offset of the wall clock from the monotonic clock, in nanoseconds.
+    pub fn set_wall_offset_ns(&mut self, wall_offset_ns: i64) {
+        self.ctx.wall_offset_ns = wall_offset_ns;
+    }
+
+    /// Handles a line of stdin, with or without the newline. `now_ns` must never decrease.
+    pub fn on_line(&mut self, now_ns: u64, line: &[u8]) -> Outputs {
+        self.ctx.now_ns = now_ns;
+        match Message::parse(line.trim_ascii()) {
+            Ok(message) => self.on_message(&message),
+            Err(_) if line.trim_ascii().is_empty() => {}
+            Err(e) => self.ctx.log(&format!("Ignored a line on stdin: {e}.")),
+        }
+        std::mem::take(&mut self.ctx.out)
+    }
+
+    /// Returns the time at which [`Instance::on_timer`] must be called next, or `None` if nothing
+    /// is scheduled.
+    #[must_use]
+    pub fn next_deadline_ns(&self) -> Option<u64> {
+        let timer = self.ctx.timers.values().min().copied();
+        timer
+            .into_iter()
+            .chain(self.ctx.calls.next_retry_ns())
+            .min()
+    }
+
+    /// Runs all timers and retries that are due. Has no effect if none is due.
+    pub fn on_timer(&mut self, now_ns: u64) -> Outputs {
+        self.ctx.now_ns = now_ns;
+        let timers = &self.ctx.timers;
+        let mut due: Vec<_> = timers.iter().filter(|t| *t.1 <= now_ns).collect();
+        due.sort_unstable_by_key(|t| (t.1, t.0));
+        let due: Vec<_> = due.into_iter().map(|t| *t.0).collect();
+        for name in due {
+            self.ctx.timers.remove(name);
+            self.node.on_timer(&mut self.ctx, name);
+        }
+        self.ctx.calls.retry_due(now_ns, &mut self.ctx.out.stdout);
+        std::mem::take(&mut self.ctx.out)
+    }
+
+    fn on_message(&mut self, message: &Message) {
+        if message.kind == "init" {
+            return self.on_init(message);
+        }
+        if let Some(call) = message.in_reply_to {
+            // An error does not complete a call, because a peer that is not yet initialized replies
+            // with one.
+            let completes = message.kind != "error" && self.ctx.calls.complete(call, &message.src);
+            if completes || Service::from_address(&message.src).is_some() {
+                self.node.on_reply(&mut self.ctx, call, message);
+            }
+            return;
+        }
+        if self.ctx.node_ids.iter().any(|id| *id == message.src) {
+            if let Err(failure) = self.node.on_peer_message(&mut self.ctx, message) {
+                let Message { kind, src, .. } = message;
+                let text = format!("Ignored {kind} from {src}: {}", failure.text);
+                self.ctx.log(&text);
+            }
+        } else if let Err(failure) = self.node.on_request(&mut self.ctx, message) {
+            self.ctx.reply_error(message, &failure);
+        }
+    }
+
+    fn on_init(&mut self, message: &Message) {
+        match self.set_ids(message) {
+            Err(failure) => self.ctx.reply_error(message, &failure),
+            Ok(first) => {
+                self.ctx.reply(message, "init_ok", ());
+                if first {
+                    self.node.on_start(&mut self.ctx);
+                }
+            }
+        }
+    }
+
+    /// Stores the node IDs from an `init` message. Returns `false` if they were already set.
+    fn set_ids(&mut self, message: &Message) -> Result<bool, ErrorReply> {
+        #[derive(Deserialize)]
+        struct Init {
+            node_id: String,
+            node_ids: Vec<String>,
+        }
+        let Init { node_id, node_ids } = message.parse_body()?;
+        let first = self.ctx.node_id.is_empty();
+        if first {
+            self.ctx.node_id = node_id;
+            self.ctx.node_ids = node_ids;
+        }
+        Ok(first)
+    }
+}
+
+/// Returns the complete lines in `storage`. Skips a torn last line and lines that are not UTF-8.
+fn records(storage: &[u8]) -> impl Iterator<Item = &str> {
+    storage
+        .split_inclusive(|b| *b == b'\n')
+        .filter_map(|line| std::str::from_utf8(line.strip_suffix(b"\n")?).ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// A node that calls n1 when a client sends `go`, and notifies the client of the reply.
+    #[derive(Default)]
+    struct Caller {
+        lives: usize,
+    }
+
+    impl Node for Caller {
+        fn recover(&mut self, record: &str) {
+            assert_eq!(record, r#""gone""#);
+            self.lives += 1;
+        }
+
+        fn on_request(
+            &mut self,
+            ctx: &mut Context,
+            message: &Message,
+        ) -> crate::runtime::node::HandlerResult {
+            if message.kind != "go" {
+                return Err(ErrorReply::not_supported(&message.kind));
+            }
+            ctx.store(&"gone");
+            ctx.call("n1", "hello", json!({"lives": self.lives}), 100);
+            ctx.set_timer("tick", 30);
+            Ok(())
+        }
+
+        fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+            ctx.send("c1", "told", json!({"call": call}));
+        }
+
+        fn on_timer(&mut self, ctx: &mut Context, name: &'static str) {
+            ctx.send("c1", name, ());
+        }
+    }
+
+    fn start(storage: &[u8]) -> Instance {
+        let config = InstanceConfig {
+            storage,
+            ..InstanceConfig::default()
+        };
+        let mut instance = Instance::new(Box::new(Caller::default()), config);
+        let ids = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
+        assert_eq!(send(&mut instance, 0, "c0", &ids).lines().count(), 1);
+        instance
+    }
+
+    fn send(instance: &mut Instance, now_ns: u64, src: &str, body: &serde_json::Value) -> Outputs {
+        let line = json!({"src": src, "dest": "n0", "body": body}).to_string();
+        instance.on_line(now_ns, line.as_bytes())
+    }
+
+    fn stdout_text(outputs: &Outputs) -> String {
+        String::from_utf8(outputs.stdout.clone()).expect("UTF-8")
+    }
+
+    #[test]
+    fn retries_and_timers_follow_external_clock() {
+        let mut instance = start(b"");
+        assert_eq!(instance.next_deadline_ns(), None);
+        let first = stdout_text(&send(&mut instance, 10, "c1", &json!({"type": "go"})));
+        assert_eq!(instance.next_deadline_ns(), Some(40));
+        assert!(stdout_text(&instance.on_timer(40)).contains("tick"));
+        assert_eq!(instance.next_deadline_ns(), Some(110));
+        assert_eq!(stdout_text(&instance.on_timer(109)), "");
+        assert_eq!(stdout_text(&instance.on_timer(110)), first);
+
+        let id = (1_u64 << 32) + 1;
+        let error = json!({"type": "error", "in_reply_to": id, "code": 11});
+        assert_eq!(stdout_text(&send(&mut instance, 120, "n1", &error)), "");
+        let reply = json!({"type": "hello_ok", "in_reply_to": id});
+        assert!(stdout_text(&send(&mut instance, 120, "n1", &reply)).contains("told"));
+        assert_eq!(stdout_text(&send(&mut instance, 120, "n1", &reply)), "");
+        assert_eq!(instance.next_deadline_ns(), None);
+    }
+
+    #[test]
+    fn restart_recovers_from_storage() {
+        let mut instance = start(b"\"gone\"\nlife\n\"gone\"\n\"torn");
+        let outputs = send(&mut instance, 0, "c1", &json!({"type": "go"}));
+        assert_eq!(outputs.stored, b"\"gone\"\nlife\n");
+        let sent = stdout_text(&outputs);
+        let id = (2_u64 << 32) + 1;
+        assert!(
+            sent.contains(r#""lives":2"#) && sent.contains(&format!(r#""msg_id":{id}"#)),
+            "{sent}"
+        );
+    }
+
+    #[test]
+    fn logs_invalid_lines_and_rejects_unknown_requests() {
+        let mut instance = start(b"");
+        let outputs = instance.on_line(0, b"hello\n");
+        assert!(outputs.stdout.is_empty());
+        assert!(
+            outputs
+                .stderr
+                .starts_with(b"Ignored a line on stdin: not JSON")
+        );
+        assert!(instance.on_line(0, b"\n").stderr.is_empty());
+        let refused = send(
+            &mut instance,
+            0,
+            "c1",
+            &json!({"type": "stop", "msg_id": 2}),
+        );
+        assert!(stdout_text(&refused).contains(r#""code":10"#));
+        let ignored = send(
+            &mut instance,
+            0,
+            "n1",
+            &json!({"type": "stop", "msg_id": 2}),
+        );
+        assert_eq!(stdout_text(&ignored), "");
+    }
+}

@@ -1,0 +1,119 @@
+//! The trait that every node implements, and the errors of its handlers.
+
+use serde_json::Value;
+
+use crate::runtime::context::Context;
+use crate::runtime::message::Message;
+
+/// A node as a state machine.
+///
+/// All effects go through the [`Context`]. Records that a step appends to storage are durable
+/// before any message from that step is visible to others.
+pub trait Node {
+    /// Restores one record that an earlier incarnation appended to storage. Called once per record,
+    /// in order, before any other method.
+    fn recover(&mut self, _record: &str) {}
+
+    /// Called once, after `init`, when the node ids are known.
+    fn on_start(&mut self, _ctx: &mut Context) {}
+
+    /// Handles a client request.
+    ///
+    /// # Errors
+    ///
+    /// An [`ErrorReply`] is sent to the client as an `error` message.
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult;
+
+    /// Handles a message from another node that is not a reply to a call. Implementations should
+    /// ignore invalid messages.
+    ///
+    /// # Errors
+    ///
+    /// An [`ErrorReply`] is logged and not sent to the peer.
+    fn on_peer_message(&mut self, _ctx: &mut Context, _message: &Message) -> HandlerResult {
+        Ok(())
+    }
+
+    /// Handles the reply from a peer or a service to the call with this ID. See [`Context::call`].
+    fn on_reply(&mut self, _ctx: &mut Context, _call: u64, _reply: &Message) {}
+
+    /// Handles the expiration of the timer with this name. See [`Context::set_timer`].
+    fn on_timer(&mut self, _ctx: &mut Context, _name: &'static str) {}
+}
+
+/// The result of a message handler.
+pub type HandlerResult = Result<(), ErrorReply>;
+
+/// The code and description of an `error` reply.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ErrorReply {
+    /// One of the codes in [`protocol::ERRORS`].
+    pub code: i64,
+    /// A human-readable description.
+    pub text: String,
+}
+
+impl ErrorReply {
+    /// Creates error 10: the node does not support requests of type `kind`.
+    #[must_use]
+    pub fn not_supported(kind: &str) -> Self {
+        Self::new(10, format!("Requests of type {kind:?} are not supported"))
+    }
+
+    /// Creates error 11: the operation is temporarily unavailable and had no effect.
+    #[must_use]
+    pub fn unavailable(reason: &str) -> Self {
+        Self::new(11, reason.to_owned())
+    }
+
+    /// Creates error 12: the request is malformed.
+    #[must_use]
+    pub fn malformed(reason: &str) -> Self {
+        Self::new(12, format!("Malformed request: {reason}"))
+    }
+
+    /// Creates error 13: the operation failed and may or may not have taken effect.
+    #[must_use]
+    pub fn crash(reason: &str) -> Self {
+        Self::new(13, reason.to_owned())
+    }
+
+    /// Creates error 14: the operation was aborted and definitely had no effect.
+    #[must_use]
+    pub fn abort(reason: &str) -> Self {
+        Self::new(14, reason.to_owned())
+    }
+
+    /// Creates error 20: the key does not exist.
+    #[must_use]
+    pub fn key_does_not_exist() -> Self {
+        Self::new(20, "Key not found".to_owned())
+    }
+
+    /// Creates error 22: a compare-and-set expected `from` but found `actual`.
+    #[must_use]
+    pub fn precondition_failed(actual: &Value, from: &Value) -> Self {
+        Self::new(22, format!("current value {actual} is not {from}"))
+    }
+
+    fn new(code: i64, text: String) -> Self {
+        Self { code, text }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn codes_match_protocol_registry() {
+        let name = |f: ErrorReply| protocol::error_by_code(f.code).map(|e| e.name);
+        assert_eq!(name(ErrorReply::not_supported("x")), Some("not-supported"));
+        assert_eq!(name(ErrorReply::malformed("x")), Some("malformed-request"));
+        assert_eq!(name(ErrorReply::abort("x")), Some("abort"));
+        assert_eq!(
+            name(ErrorReply::key_does_not_exist()),
+            Some("key-does-not-exist")
+        );
+    }
+}

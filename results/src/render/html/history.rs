@@ -1,0 +1,131 @@
+//! The HTML report for a recorded history.
+
+use checker::Verdict;
+use maud::{Markup, html};
+
+use super::layout::{badge, headline, page, render_code_spans};
+use super::viewer::render_viewer;
+use crate::document::CheckDocument;
+use crate::document::check::Violation;
+use crate::quote::truncate_middle;
+use crate::render::messages::{
+    LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
+    describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
+    headline_text, key_suffix, level_rows, truncate_message,
+};
+use crate::render::terminal::text::pluralize;
+use crate::render::terminal::timeline::render_svg;
+use crate::trace::Trace;
+
+/// The maximum number of violations to show, and likewise of undecided objects.
+const MAX_OBJECTS: usize = 3;
+/// The size of the explanation above which only one violation is shown.
+const MAX_EXPLANATION_BYTES: usize = 150_000;
+/// Maximum number of operations listed per violation.
+const MAX_OPS: usize = 24;
+/// Maximum length of the file name in the title, in characters.
+const MAX_TITLE_CHARS: usize = 160;
+
+/// Renders the HTML report for a history, with a step-by-step explanation of the violations and, if
+/// `trace` is given, the interactive viewer. Apart from the viewer, the page is at most 200 kB
+/// regardless of the size of the history or its values.
+#[must_use]
+pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
+    // Limit the size after escaping, which can expand a string sixfold (`"` becomes `&quot;`).
+    let full = Some(render_explanation(check, MAX_OBJECTS))
+        .filter(|text| text.0.len() <= MAX_EXPLANATION_BYTES);
+    let about = [
+        check.file.clone(),
+        format!("model: {}", check.model),
+        pluralize(check.operations, "operation"),
+        pluralize(check.objects, "object"),
+    ];
+    let body = html! {
+        header.text { (headline(&about, check.verdict, &headline_text(check).0)) }
+        @if let Some(trace) = trace { (render_viewer(trace)) }
+        div.text { (full.unwrap_or_else(|| render_explanation(check, 1))) }
+    };
+    page(
+        &format!(
+            "{}: {}",
+            check.verdict.label(),
+            truncate_middle(&check.file, MAX_TITLE_CHARS)
+        ),
+        &body,
+    )
+}
+
+/// Renders at most `limit` violations, followed by the undecided objects and the consistency
+/// levels.
+fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
+    let more = check.violations.len().saturating_sub(limit);
+    let shown = &check.violations[..check.violations.len() - more];
+    let (_, headline_is_summary) = headline_text(check);
+    html! {
+        @if !headline_is_summary { p { (check.summary) } }
+        @if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
+            p { "Only part of the file was checked: " (render_code_spans(&truncate_message(error))) }
+        }
+        @for violation in shown { (render_violation(violation, headline_is_summary)) }
+        @if more > 0 { (omission_note(more, "more violation")) }
+        @for command in explain_commands(shown) {
+            p { "For common causes, run " code { (command) } "." }
+        }
+        @for object in check.undecided.iter().take(MAX_OBJECTS) { p { (render_code_spans(&describe_undecided(object))) } }
+        @if !check.levels.is_empty() { (render_levels(check)) }
+        @if check.verdict == Verdict::Valid { p.soft { (describe_coverage(check)) } }
+    }
+}
+
+fn omission_note(count: usize, noun: &str) -> Markup {
+    let rest = pluralize(count as u64, noun);
+    html! { p.soft { "Use " code { "--format json" } " to see " (rest) "." } }
+}
+
+fn render_levels(check: &CheckDocument) -> Markup {
+    html! {
+        section {
+            h2 { "Consistency levels" }
+            p { (describe_strongest_levels(check)) }
+            details {
+                summary { "Show all consistency levels" }
+                table {
+                    tr { @for title in LEVEL_COLUMNS { th { (title) } } }
+                    @for (row, details_text) in level_rows(check) {
+                        tr { td { (row.level) } td { (badge(row.verdict)) } td { (details_text) } }
+                    }
+                }
+                @if let Some(stale) = &check.staleness { p { (describe_staleness(stale)) } }
+            }
+        }
+    }
+}
+
+fn render_violation(violation: &Violation, has_summary: bool) -> Markup {
+    html! {
+        section {
+            h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
+            @if has_summary { p { (truncate_message(&violation.summary)) } }
+            ol { @for step in explanation_steps(violation) { li { (step) } } }
+            div.scroll { (render_svg(&violation.ops)) }
+            div.scroll { (operations_table(violation)) }
+        }
+    }
+}
+
+fn operations_table(violation: &Violation) -> Markup {
+    let hidden = violation.ops.len().saturating_sub(MAX_OPS);
+    html! {
+        @if hidden > 0 { (omission_note(hidden, "earlier operation")) }
+        table {
+            tr { th { "op" } th { "process" } th { "operation" } }
+            @for op in &violation.ops[hidden..] {
+                tr class=(if op.is_told { "told" } else { "" }) {
+                    td { (op.line) }
+                    td { (op.process) }
+                    td { (describe_operation(op)) }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! The terminal report of a class: failures grouped by cause, then a row per submission.
+
+use super::grid::{Cell, Grid};
+use super::run::join_sections;
+use super::style::{Style, Tone};
+use super::text::{format_paragraph, pluralize, wrap_to_terminal};
+use crate::document::{ClassDocument, FailureGroup};
+use crate::quote::{truncate_end, truncate_middle};
+
+/// The maximum number of failure causes shown, and of submission names per cause.
+const MAX_LISTED: usize = 8;
+/// The width, in terminal columns, reserved for the name, total and first failure.
+const RESERVED_WIDTH: usize = 50;
+
+/// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers
+/// or the item columns are omitted.
+#[must_use]
+pub fn class_report(class: &ClassDocument, style: Style) -> String {
+    let mut parts: Vec<String> = class
+        .failure_groups()
+        .iter()
+        .take(MAX_LISTED)
+        .map(|group| render_failure_group(group, style))
+        .collect();
+    let mut items: Vec<String> = class.item_ids().map(str::to_owned).collect();
+    let is_too_wide = |items: &[String]| {
+        items.iter().map(|id| id.len().max(2) + 2).sum::<usize>() + RESERVED_WIDTH > style.columns()
+    };
+    if is_too_wide(&items) {
+        let legend: Vec<String> = (1..)
+            .zip(&items)
+            .map(|(number, id)| format!("{number} {id}"))
+            .collect();
+        items = (1..=items.len()).map(|number| number.to_string()).collect();
+        if is_too_wide(&items) {
+            items.clear();
+        }
+        parts.push(wrap_to_terminal(
+            &match items.len() {
+                0 => "For each item's score, see the HTML report or use --csv FILE.".to_owned(),
+                _ => format!("Items: {}.", legend.join(", ")),
+            },
+            style,
+        ));
+    }
+    let head: Vec<&str> = ["submission", "points"]
+        .into_iter()
+        .chain(items.iter().map(String::as_str))
+        .chain(["first failure"])
+        .collect();
+    let mut grid = (1..head.len() - 1).fold(Grid::new(&head).truncate_rows(), Grid::align_right);
+    for submission in &class.submissions {
+        let mut row = vec![
+            truncate_middle(&submission.name, 24).into(),
+            Cell::new(
+                Tone::from_verdict(submission.grade.verdict),
+                submission.grade.points.to_string(),
+            ),
+        ];
+        row.extend(
+            submission
+                .grade
+                .items
+                .iter()
+                .take(items.len())
+                .map(|item| item.points.to_string().into()),
+        );
+        row.push(submission.first_failure().into());
+        grid.push(row);
+    }
+    parts.extend([
+        grid.render(style, 0),
+        wrap_to_terminal(&class.summary(), style),
+    ]);
+    join_sections(parts)
+}
+
+fn render_failure_group(
+    FailureGroup { example, names }: &FailureGroup<'_>,
+    style: Style,
+) -> String {
+    let title = format!(
+        "{}: {}",
+        pluralize(names.len() as u64, "submission"),
+        truncate_middle(example.failure_kind(), 60)
+    );
+    let more = if names.len() > MAX_LISTED {
+        ", ..."
+    } else {
+        ""
+    };
+    let name_list = names[..names.len().min(MAX_LISTED)].join(", ") + more;
+    let example = format!("{}: {}", names[0], truncate_end(&example.note, 220));
+    let lines = [name_list, example]
+        .into_iter()
+        .skip(usize::from(names.len() == 1));
+    style.paint(Tone::Strong, &title)
+        + "\n"
+        + &lines
+            .map(|text| format_paragraph(&text, 2, style.columns()))
+            .collect::<String>()
+}

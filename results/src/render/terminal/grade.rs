@@ -1,0 +1,308 @@
+//! The terminal report of a suite: the causes of lost points, then a row per item and the total.
+
+use checker::Verdict;
+
+use super::grid::{Cell, Grid};
+use super::nodes::last_lines;
+use super::run::{
+    failure_report, join_sections, render_cause, render_footer, render_sandbox, sandbox_warning,
+};
+use super::style::{Style, Tone};
+use super::text::{display_width, footer_line, format_paragraph, indent_lines, pluralize, wrap};
+use crate::document::{GradeDocument, ItemResult, VerdictDocument};
+use crate::quote::escape_control;
+
+/// The marker for an item that passed but is only weakly checked.
+const WEAK_MARKER: &str = "*";
+
+/// The maximum number of causes shown with evidence. Further causes get only a one-sentence note.
+const MAX_DETAILED_CAUSES: usize = 3;
+
+/// Renders a grade, reporting each cause of lost points once. The score table comes last so that it
+/// stays on screen.
+#[must_use]
+pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
+    if let Some(start) = &grade.start {
+        return render_start_failure(grade, start, style);
+    }
+    let causes = group_by_cause(grade);
+    let sandbox = sandbox_warning(&grade.confinement, grade.verdict, style);
+    let mut parts = vec![render_header(grade, style) + &sandbox];
+    for (n, cause) in causes.iter().enumerate() {
+        parts.push(render_cause_section(n, cause, style));
+    }
+    if !causes.is_empty() {
+        let mut text = render_replay_command(grade, style);
+        text += &style.paint(
+            Tone::Faint,
+            "Use --full to see the details of every failed item.",
+        );
+        parts.push(text + "\n");
+    }
+    parts.push(render_score_table(grade, &causes, style));
+    join_sections(parts)
+}
+
+/// Renders a grade with the full details of every failed item.
+#[must_use]
+pub fn full_grade_report(grade: &GradeDocument, style: Style) -> String {
+    if let Some(start) = &grade.start {
+        return render_start_failure(grade, start, style);
+    }
+    let mut parts = vec![render_header(grade, style) + &render_sandbox(&grade.confinement, style)];
+    let failed = grade
+        .items
+        .iter()
+        .filter(|item| item.verdict != Verdict::Valid);
+    parts.extend(failed.map(|item| render_failed_item(item, style)));
+    parts.push(render_replay_command(grade, style));
+    parts.push(render_score_table(grade, &[], style));
+    join_sections(parts)
+}
+
+/// Renders the report for a program that failed to start.
+fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: Style) -> String {
+    const MAX_STDERR_LINES: usize = 3;
+    let stderr = start
+        .nodes
+        .iter()
+        .flat_map(|n| last_lines(&n.stderr_tail, MAX_STDERR_LINES));
+    let columns = style.columns() - 2;
+    let stderr = stderr.filter_map(|line| wrap(&line, columns).into_iter().next());
+    let points = format!(
+        "{} of {} points. No items were run because of this error.",
+        grade.points, grade.max_points,
+    );
+    // Show only the first anomaly, since the others are its consequences.
+    let failed_check = VerdictDocument::primary_failure(&start.checks);
+    let first = failed_check.and_then(|check| check.anomalies.first());
+    let reason = first.map_or(&start.summary, |anomaly| &anomaly.summary);
+    let record = footer_line("Run:", &start.run_dir, style);
+    join_sections(vec![
+        render_header(grade, style),
+        format_paragraph(reason, 0, style.columns())
+            + &indent_lines(&stderr.collect::<Vec<_>>(), 2),
+        points + "\n" + &record,
+    ])
+}
+
+/// Items that failed for the same reason.
+type ItemGroup<'a> = Vec<&'a ItemResult>;
+
+/// Groups the failed items by cause, in the order of the suite.
+pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<'_>> {
+    let mut causes: Vec<ItemGroup<'_>> = Vec::new();
+    for item in &grade.items {
+        if item.verdict == Verdict::Valid {
+            continue;
+        }
+        let same =
+            |cause: &&mut ItemGroup<'_>| !item.cause.is_empty() && cause[0].cause == item.cause;
+        match causes.iter_mut().find(same) {
+            Some(cause) => cause.push(item),
+            None => causes.push(vec![item]),
+        }
+    }
+    causes
+}
+
+/// Renders the cause with 0-based index `n`, with its items and lost points. Only the first
+/// `MAX_DETAILED_CAUSES` causes include evidence.
+fn render_cause_section(n: usize, cause: &ItemGroup<'_>, style: Style) -> String {
+    const MAX_LISTED_ITEMS: usize = 4;
+    let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
+    let items = match ids.len() {
+        0..=MAX_LISTED_ITEMS => ids.join(", "),
+        n => format!("{n} items"),
+    };
+    let lost: u32 = cause.iter().map(|item| item.max_points - item.points).sum();
+    let title = format!(
+        "{}. {} lost: {}",
+        n + 1,
+        pluralize(u64::from(lost), "point"),
+        items
+    );
+    let item = cause[0];
+    let head = render_heading(&title, style) + &format_paragraph(&item.note, 0, style.columns());
+    if n >= MAX_DETAILED_CAUSES {
+        return head;
+    }
+    let footer = item.failed_run().map(|run| render_footer(run, style));
+    join_sections(vec![
+        head,
+        item_details(item, style),
+        footer.unwrap_or_default(),
+    ])
+}
+
+/// Renders the evidence for an item, from its transcript or from its first failed run.
+pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String {
+    let cause = item.failed_run().map(|run| render_cause(run, style));
+    join_sections(vec![
+        render_transcript_diff(item, style),
+        cause.unwrap_or_default(),
+    ])
+}
+
+/// Renders the expected and actual output of a transcript, followed by the end of stderr.
+fn render_transcript_diff(item: &ItemResult, style: Style) -> String {
+    const MAX_STDERR_LINES: usize = 10;
+    // The lines are already formatted, so only escape control characters.
+    let lines = item.details.iter().map(|line| escape_control(line).into());
+    let lines: Vec<String> = lines.collect();
+    let mut parts = vec![indent_lines(&lines, 0)];
+    if !item.stderr_tail.is_empty() {
+        let columns = style.columns() - 2;
+        let lines =
+            last_lines(&item.stderr_tail, MAX_STDERR_LINES).flat_map(|line| wrap(&line, columns));
+        let lines: Vec<String> = lines.collect();
+        parts.push(format!(
+            "Last lines of stderr:\n{}",
+            indent_lines(&lines, 2)
+        ));
+    }
+    join_sections(parts)
+}
+
+fn render_replay_command(grade: &GradeDocument, style: Style) -> String {
+    if grade.replay.is_empty() {
+        return String::new();
+    }
+    let label = style.paint(Tone::Faint, "To rerun the whole suite:");
+    format!("{label}\n  {}\n", grade.replay)
+}
+
+fn render_header(grade: &GradeDocument, style: Style) -> String {
+    let title = match grade.title.as_str() {
+        "" => &grade.suite,
+        title => title,
+    };
+    let mut text = style.paint(Tone::Strong, title);
+    if !grade.bin.is_empty() {
+        text += &format!(": {}", grade.bin.join(" "));
+    }
+    text + "\n"
+}
+
+/// Renders the score table with one row per item. If `causes` is not empty, each row is truncated
+/// to one line and refers to its cause by number.
+fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: Style) -> String {
+    let head = ["item", "result", "points", "time", "note"];
+    let mut grid = Grid::new(&head).align_right(2).align_right(3);
+    if !causes.is_empty() {
+        grid = grid.truncate_rows();
+    }
+    for item in &grade.items {
+        let contains_item = |cause: &ItemGroup<'_>| cause.iter().any(|other| other.id == item.id);
+        let note = match causes.iter().position(contains_item) {
+            Some(n) => format!("{}. {}", n + 1, item_note(item)),
+            None => item_note(item).to_owned(),
+        };
+        let mark = if item.weak { WEAK_MARKER } else { "" };
+        let result = format!("{}{mark}", item.verdict.label());
+        grid.push(vec![
+            item.id.as_str().into(),
+            Cell::new(Tone::from_verdict(item.verdict), result),
+            format_points(item.points, item.max_points).into(),
+            format_seconds(item.time_s).into(),
+            note.into(),
+        ]);
+    }
+    let time_s: f64 = grade.items.iter().map(|item| item.time_s).sum();
+    grid.push_footer(vec![
+        Cell::new(Tone::Strong, "total"),
+        Cell::new(Tone::from_verdict(grade.verdict), grade.verdict.label()),
+        Cell::new(Tone::Strong, format_points(grade.points, grade.max_points)),
+        format_seconds(time_s).into(),
+        total_note(grade).into(),
+    ]);
+    let mut text = grid.render(style, 0);
+    if grade.items.iter().any(|item| item.weak) {
+        let legend = format!(
+            "{WEAK_MARKER} Weak check: this item is so permissive that almost any program passes."
+        );
+        text += &format_paragraph(&legend, 0, style.columns());
+    }
+    text
+}
+
+fn format_points(earned: u32, max: u32) -> String {
+    format!("{earned} / {max}")
+}
+
+fn format_seconds(time_s: f64) -> String {
+    if time_s < 1.0 {
+        format!("{time_s:.2} s")
+    } else {
+        format!("{time_s:.1} s")
+    }
+}
+
+/// Returns the item's note, or its title if the note is empty.
+fn item_note(item: &ItemResult) -> &str {
+    match item.note.as_str() {
+        "" => &item.title,
+        note => note,
+    }
+}
+
+fn total_note(grade: &GradeDocument) -> String {
+    let is_valid = |item: &&ItemResult| item.verdict == Verdict::Valid;
+    let passed = grade.items.iter().filter(is_valid).count();
+    let all = grade.items.len();
+    let stopped = match grade.interrupted {
+        true => " (interrupted)",
+        false => "",
+    };
+    format!("{passed} of {all} items passed{stopped}")
+}
+
+fn render_failed_item(item: &ItemResult, style: Style) -> String {
+    let run = item.failed_run();
+    let mut parts = vec![
+        render_item_header(item, run, style),
+        render_transcript_diff(item, style),
+    ];
+    if let Some(run) = run {
+        parts.push(failure_report(run, style));
+        parts.push(render_footer(run, style));
+    }
+    join_sections(parts)
+}
+
+/// Renders an item's title, the reason for its failure, and the number of runs that passed.
+fn render_item_header(item: &ItemResult, run: Option<&VerdictDocument>, style: Style) -> String {
+    let title = match item.title.as_str() {
+        "" => item.id.clone(),
+        title => format!("{}: {title}", item.id),
+    };
+    let mut head = render_heading(&title, style);
+    // The summary of a run is already in the table of its checks.
+    if !item.note.is_empty() && run.is_none_or(|run| run.summary != item.note) {
+        head += &format_paragraph(&item.note, 0, style.columns());
+    }
+    if let Some(run) = run.filter(|_| item.runs.len() > 1) {
+        head += &describe_pass_count(&item.runs, run);
+    }
+    head
+}
+
+/// Renders a title followed by a horizontal rule that extends to the right margin.
+fn render_heading(title: &str, style: Style) -> String {
+    let lines = wrap(title, style.columns() - 4);
+    let last = lines.last().map_or(0, |line| display_width(line));
+    let line = "─".repeat(style.columns().saturating_sub(last + 1));
+    let title = style.paint(Tone::Strong, &lines.join("\n"));
+    format!("{title} {}\n", style.paint(Tone::Faint, &line))
+}
+
+/// Describes how many runs passed, and names the seed of the run whose details follow.
+fn describe_pass_count(runs: &[VerdictDocument], shown: &VerdictDocument) -> String {
+    let is_valid = |run: &&VerdictDocument| run.verdict == Verdict::Valid;
+    let passed = runs.iter().filter(is_valid).count();
+    let all = runs.len();
+    format!(
+        "{passed} of {all} runs passed. The details below are for seed {}.\n",
+        crate::seed::display(&shown.seed)
+    )
+}

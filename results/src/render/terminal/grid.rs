@@ -1,0 +1,182 @@
+//! The layout of terminal tables: no border, a rule below the header, and two spaces between
+//! columns. The last column takes the remaining width and wraps.
+
+use tabled::builder::Builder;
+use tabled::settings::object::{Cell as At, Columns, Object, Rows};
+use tabled::settings::style::HorizontalLine;
+use tabled::settings::themes::Theme;
+use tabled::settings::{Alignment, Color, Padding, Style as Frame};
+
+use super::style::{Style, Tone};
+use super::text::{display_width, wrap};
+
+/// Maximum width of all columns but the last.
+const MAX_COLUMN_WIDTH: usize = 28;
+
+/// Minimum width of the last column.
+const MIN_LAST_WIDTH: usize = 20;
+
+const COLUMN_GAP: usize = 2;
+
+/// A table cell: its text and the tone that determines its colour.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Cell {
+    text: String,
+    tone: Tone,
+}
+
+impl Cell {
+    /// Creates a cell that shows `text` in `tone`.
+    pub(super) fn new(tone: Tone, text: impl Into<String>) -> Self {
+        Self {
+            text: text.into(),
+            tone,
+        }
+    }
+}
+
+impl<T: Into<String>> From<T> for Cell {
+    fn from(text: T) -> Self {
+        Self::new(Tone::Plain, text)
+    }
+}
+
+/// A table builder.
+#[derive(Debug, Default)]
+pub(super) struct Grid {
+    rows: Vec<Vec<Cell>>,
+    right_aligned: Vec<usize>,
+    has_header: bool,
+    has_footer: bool,
+    truncates_rows: bool,
+}
+
+impl Grid {
+    /// Creates a table with the given column titles. An empty slice means no header row.
+    pub(super) fn new(titles: &[&str]) -> Self {
+        let cells: Vec<Cell> = titles
+            .iter()
+            .map(|title| Cell::new(Tone::Faint, *title))
+            .collect();
+        let has_header = !cells.is_empty();
+        let rows = if has_header { vec![cells] } else { Vec::new() };
+        Self {
+            rows,
+            has_header,
+            ..Self::default()
+        }
+    }
+
+    /// Aligns a column to the right.
+    pub(super) fn align_right(mut self, column: usize) -> Self {
+        self.right_aligned.push(column);
+        self
+    }
+
+    /// Truncates each row to one line instead of wrapping it.
+    pub(super) fn truncate_rows(mut self) -> Self {
+        self.truncates_rows = true;
+        self
+    }
+
+    /// Adds a row.
+    pub(super) fn push(&mut self, row: Vec<Cell>) {
+        self.rows.push(row);
+    }
+
+    /// Adds a final row, separated from the others by a horizontal rule.
+    pub(super) fn push_footer(&mut self, row: Vec<Cell>) {
+        self.push(row);
+        self.has_footer = true;
+    }
+
+    /// Renders the table, indented by `indent` columns and with a newline after every line. Returns
+    /// an empty string if there are no data rows.
+    pub(super) fn render(&self, style: Style, indent: usize) -> String {
+        if self.rows.len() <= usize::from(self.has_header) {
+            return String::new();
+        }
+        let widths = self.column_widths(style.columns().saturating_sub(indent));
+        let mut builder = Builder::default();
+        for row in &self.rows {
+            let cells = row.iter().zip(&widths);
+            builder.push_record(cells.map(|(cell, width)| self.fit_to_width(&cell.text, *width)));
+        }
+        let mut table = builder.build();
+        let last = widths.len().saturating_sub(1);
+        let mut theme = Theme::from_style(Frame::empty());
+        for row in self.rule_positions() {
+            theme.insert_horizontal_line(
+                row,
+                HorizontalLine::inherit(Frame::empty().horizontal('─')),
+            );
+        }
+        table.with(theme);
+        table
+            .modify(Columns::new(..), Padding::new(0, COLUMN_GAP, 0, 0))
+            .modify(Columns::one(last), Padding::zero());
+        for column in &self.right_aligned {
+            table.modify(
+                Columns::one(*column).intersect(Rows::new(..)),
+                Alignment::right(),
+            );
+        }
+        if style.colour {
+            self.apply_colours(&mut table);
+        }
+        let rendered = table.to_string();
+        rendered
+            .lines()
+            .map(|line| format!("{:indent$}{}\n", "", line.trim_end()))
+            .collect()
+    }
+
+    fn fit_to_width(&self, text: &str, width: usize) -> String {
+        let mut lines = wrap(text, width);
+        if self.truncates_rows && lines.len() > 1 {
+            lines = wrap(text, width - 1);
+            lines.truncate(1);
+            lines[0].push('…');
+        }
+        lines.join("\n")
+    }
+
+    fn column_widths(&self, columns: usize) -> Vec<usize> {
+        let count = self.rows.iter().map(Vec::len).max().unwrap_or(0);
+        let longest = |column: usize| {
+            let cells = self.rows.iter().filter_map(|row| row.get(column));
+            let lines = cells.flat_map(|cell| cell.text.split('\n'));
+            lines.map(display_width).max().unwrap_or(0)
+        };
+        let mut widths: Vec<usize> = (0..count).map(longest).collect();
+        if let Some((last, others)) = widths.split_last_mut() {
+            for width in others.iter_mut() {
+                *width = (*width).min(MAX_COLUMN_WIDTH);
+            }
+            let taken: usize = others.iter().map(|width| width + COLUMN_GAP).sum();
+            *last = (*last).min(columns.saturating_sub(taken).max(MIN_LAST_WIDTH));
+        }
+        widths
+    }
+
+    /// Returns the indexes of the rows that have a horizontal rule above them.
+    fn rule_positions(&self) -> impl Iterator<Item = usize> {
+        let head = self.has_header.then_some(1);
+        let sum = self.has_footer.then(|| self.rows.len().saturating_sub(1));
+        head.into_iter().chain(sum)
+    }
+
+    fn apply_colours(&self, table: &mut tabled::Table) {
+        for (y, row) in self.rows.iter().enumerate() {
+            for (x, cell) in row
+                .iter()
+                .enumerate()
+                .filter(|(_, cell)| cell.tone != Tone::Plain)
+            {
+                let codes = cell.tone.ansi_style();
+                let colour = Color::new(codes.render().to_string(), format!("{codes:#}"));
+                table.modify(At::new(y, x), colour);
+            }
+        }
+    }
+}

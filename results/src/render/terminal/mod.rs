@@ -1,0 +1,32 @@
+//! Plain-text reports for the terminal.
+
+mod anomaly;
+mod campaign;
+mod check;
+mod class;
+mod grade;
+mod grid;
+mod list;
+mod message_body;
+mod nodes;
+mod run;
+mod stats;
+pub(crate) mod style;
+mod suite_check;
+pub(crate) mod text;
+pub(crate) mod timeline;
+mod wrap;
+
+pub(super) use anomaly::render_evidence;
+pub use campaign::campaign_report;
+pub use check::history_report;
+pub use class::class_report;
+pub use grade::{full_grade_report, grade_report};
+pub(super) use grade::{group_by_cause, item_details};
+pub use list::render_list;
+pub(super) use run::failure_report;
+pub use run::{full_run_report, run_report};
+pub use suite_check::suite_check_report;
+
+#[cfg(test)]
+mod tests;

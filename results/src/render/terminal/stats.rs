@@ -1,0 +1,163 @@
+//! Renders the statistics of a run.
+
+use super::style::Style;
+use super::text::{format_duration_ms, format_paragraph, pluralize};
+use crate::document::{LatencyMs, LinkCounts, Stats};
+
+/// Renders the statistics of a run, prefixed with the name of its workload or scenario.
+pub(super) fn render_stats(name: &str, stats: &Stats, style: Style) -> String {
+    let duration_s = stats.virtual_s.unwrap_or(stats.wall_s);
+    let lines = match &stats.links {
+        // A cluster run in which the harness's clients sent no operations.
+        Some(links) if stats.ops.invoked == 0 => link_lines(links, Some(duration_s)),
+        links => {
+            let mut lines = operation_lines(stats, duration_s);
+            lines.extend(links.iter().flat_map(|links| link_lines(links, None)));
+            lines
+        }
+    };
+    let noun = if stats.links.is_some() {
+        "Scenario"
+    } else {
+        "Workload"
+    };
+    let text = format!("{noun} {name}: {}", lines.join("\n"));
+    format_paragraph(&text, 0, style.columns())
+}
+
+/// Renders a one-line summary with the operation counts and the number of dropped messages.
+pub(super) fn stats_line(name: &str, stats: &Stats, style: Style) -> String {
+    let mut line = operation_counts(stats, stats.virtual_s.unwrap_or(stats.wall_s));
+    if stats.messages.dropped > 0 {
+        line += &format!(", {} dropped", pluralize(stats.messages.dropped, "message"));
+    }
+    format_paragraph(&format!("Workload {name}: {line}"), 0, style.columns())
+}
+
+fn operation_counts(stats: &Stats, duration_s: f64) -> String {
+    let ops = &stats.ops;
+    let mut outcomes = vec![format!("{} ok", ops.ok)];
+    let other = [(ops.fail, "failed"), (ops.info, "indeterminate")];
+    outcomes.extend(
+        other
+            .iter()
+            .filter(|(n, _)| *n > 0)
+            .map(|(n, word)| format!("{n} {word}")),
+    );
+    format!(
+        "{} ({}) in {duration_s:.1} s",
+        pluralize(ops.invoked, "op"),
+        outcomes.join(", "),
+    )
+}
+
+fn operation_lines(stats: &Stats, duration_s: f64) -> Vec<String> {
+    let mut lines = vec![operation_counts(stats, duration_s)];
+    if stats.during_faults > 0 {
+        let overlapping = pluralize(stats.during_faults, "op");
+        lines.push(format!("{overlapping} overlapped a fault"));
+    }
+    let messages = &stats.messages;
+    lines.push(format!(
+        "{:.1} inter-node messages per op{}",
+        messages.per_op,
+        match messages.dropped {
+            0 => String::new(),
+            n => format!(", {} dropped", pluralize(n, "message")),
+        }
+    ));
+    lines.extend((stats.ops.ok > 0).then(|| latency_line(&stats.latency_ms)));
+    lines
+}
+
+/// Summarizes the traffic on the links of a cluster, which may or may not be HTTP.
+fn link_lines(links: &LinkCounts, duration_s: Option<f64>) -> Vec<String> {
+    let duration = duration_s.map_or(String::new(), |lasted_s| format!(" in {lasted_s:.1} s"));
+    if links.connections == 0 {
+        return vec![format!("no connections between programs{duration}")];
+    }
+    let broken = match links.broken {
+        0 => String::new(),
+        n => format!(" ({n} broken)"),
+    };
+    let connections = pluralize(links.connections, "connection");
+    let bytes = pluralize(links.bytes, "byte");
+    let traffic = format!("{connections}{broken}, {bytes}{duration}");
+    if links.requests == 0 && links.answers == 0 {
+        return vec![format!("{traffic}, no HTTP traffic")];
+    }
+    let lost = match links.lost {
+        0 => String::new(),
+        n => format!(", {n} lost"),
+    };
+    let requests = pluralize(links.requests, "HTTP request");
+    let responses = pluralize(links.answers, "response");
+    vec![traffic, format!("{requests}, {responses}{lost}")]
+}
+
+/// Formats the operation latency. In virtual time, it is zero unless the network adds latency.
+fn latency_line(latency_ms: &LatencyMs) -> String {
+    const MIN_VISIBLE_MS: f64 = 0.05;
+    if latency_ms.max < MIN_VISIBLE_MS {
+        return "Latency: under 0.1 ms".to_owned();
+    }
+    format!(
+        "Latency: p50 {}, p95 {}, max {}",
+        format_duration_ms(latency_ms.p50),
+        format_duration_ms(latency_ms.p95),
+        format_duration_ms(latency_ms.max),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cluster_stats_summarize_link_traffic() {
+        let text = |links| link_lines(&links, Some(1.5)).join("; ");
+        let quiet = LinkCounts::default();
+        assert_eq!(text(quiet), "no connections between programs in 1.5 s");
+        let non_http = LinkCounts {
+            connections: 1,
+            bytes: 6,
+            ..quiet
+        };
+        assert_eq!(
+            text(non_http),
+            "1 connection, 6 bytes in 1.5 s, no HTTP traffic"
+        );
+        let http = LinkCounts {
+            connections: 12,
+            broken: 2,
+            requests: 11,
+            answers: 10,
+            lost: 1,
+            bytes: 5310,
+        };
+        assert_eq!(
+            text(http),
+            "12 connections (2 broken), 5310 bytes in 1.5 s; 11 HTTP requests, 10 responses, 1 lost"
+        );
+    }
+
+    #[test]
+    fn cluster_stats_omit_op_counts_without_ops() {
+        let mut stats = Stats {
+            links: Some(LinkCounts::default()),
+            wall_s: 1.25,
+            ..Stats::default()
+        };
+        let text = |stats: &Stats| render_stats("kv", stats, Style::default());
+        assert_eq!(
+            text(&stats),
+            "Scenario kv: no connections between programs in 1.2 s\n"
+        );
+        stats.ops.invoked = 2;
+        assert_eq!(
+            text(&stats),
+            "Scenario kv: 2 ops (0 ok) in 1.2 s\n0.0 inter-node messages per op\n\
+             no connections between programs\n"
+        );
+    }
+}

@@ -1,0 +1,86 @@
+//! Renders the terminal report for `check-suite`.
+
+use checker::Verdict;
+
+use super::grid::{Cell, Grid};
+use super::run::join_sections;
+use super::style::{Style, Tone};
+use super::text::{footer_line, wrap_to_terminal};
+use crate::document::{SuiteCheckDocument, VariantOutcome, VariantResult};
+
+/// Renders a row for each variant with the items that it fails, followed by the findings.
+#[must_use]
+pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
+    let mut grid = Grid::new(&["variant", "result", "failed items or reason"]);
+    for variant in &check.variants {
+        let result = Cell::new(
+            Tone::from_verdict(variant.outcome.verdict()),
+            variant.outcome.label(),
+        );
+        let name = variant.name.as_str();
+        grid.push(vec![name.into(), result, details(variant).into()]);
+    }
+    let findings = findings(check);
+    let findings = findings
+        .iter()
+        .map(|line| wrap_to_terminal(line, style))
+        .collect();
+    let record = footer_line("Run:", &check.record, style);
+    join_sections(vec![grid.render(style, 0), findings, record])
+}
+
+fn details(variant: &VariantResult) -> String {
+    let items = variant.items.join(", ");
+    match variant.outcome {
+        VariantOutcome::Caught => items,
+        _ if items.is_empty() => variant.reason.clone(),
+        _ => format!("{items}: {}", variant.reason),
+    }
+}
+
+fn findings(check: &SuiteCheckDocument) -> Vec<String> {
+    let mut lines = Vec::new();
+    for item in &check.items {
+        let id = &item.id;
+        if item.right != Verdict::Valid {
+            let note = &item.note;
+            lines.push(format!("The correct program does not pass {id}: {note}"));
+        } else if check.exhaustive && item.catches.is_empty() {
+            let blind_spots = item.blind_spots.as_ref();
+            let hint = blind_spots.map_or(String::new(), |spots| format!(" The item {spots}."));
+            lines.push(format!(
+                "Warning: item {id} catches no broken variant.{hint}"
+            ));
+        }
+    }
+    let problems = [
+        (
+            VariantOutcome::Survived,
+            "Broken variants that earn full points",
+            "For each variant, add an item that catches it or set `allowed = \"REASON\"` in \
+             [variant.NAME].",
+        ),
+        (
+            VariantOutcome::Failed,
+            "Correct variants that lose points",
+            "Make the failing items less strict, or set `forbidden = \"REASON\"` in \
+             [variant.NAME].",
+        ),
+    ];
+    for (outcome, label, advice) in problems {
+        let variants = check
+            .variants
+            .iter()
+            .filter(|variant| variant.outcome == outcome);
+        let names: Vec<&str> = variants.map(|variant| variant.name.as_str()).collect();
+        if !names.is_empty() {
+            lines.push(format!("{label}: {}. {advice}", names.join(", ")));
+        }
+    }
+    if check.verdict == Verdict::Valid {
+        lines.push(
+            "PASS: every variant has the expected result or a documented exception.".to_owned(),
+        );
+    }
+    lines
+}

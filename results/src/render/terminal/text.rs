@@ -1,0 +1,81 @@
+//! Text layout: width, wrapping, indentation, and numbers with units.
+
+use tabled::grid::util::string::get_string_width;
+
+use super::style::{Style, Tone};
+pub(super) use super::wrap::wrap;
+
+/// Returns the display width of a line, in terminal columns.
+pub(super) fn display_width(line: &str) -> usize {
+    get_string_width(line)
+}
+
+/// Wraps `text` to the terminal width. Every line of the result ends with a newline.
+#[must_use]
+pub fn wrap_to_terminal(text: &str, style: Style) -> String {
+    format_paragraph(text, 0, style.columns())
+}
+
+/// Wraps `text` and indents every line by `indent` spaces. `columns` includes the indentation.
+pub(super) fn format_paragraph(text: &str, indent: usize, columns: usize) -> String {
+    let lines = wrap(text, columns.saturating_sub(indent));
+    indent_lines(&lines, indent)
+}
+
+/// Indents each line by `indent` spaces and terminates it with a newline.
+pub(super) fn indent_lines(lines: &[String], indent: usize) -> String {
+    lines
+        .iter()
+        .map(|line| format!("{:indent$}{line}", "").trim_end().to_owned() + "\n")
+        .collect()
+}
+
+/// Formats a footer line. It is never wrapped, so that paths and commands can be copied.
+pub(super) fn footer_line(label: &str, value: &str, style: Style) -> String {
+    match value {
+        "" => String::new(),
+        _ => format!(
+            "{} {value}\n",
+            style.paint(Tone::Faint, &format!("{label:<9}"))
+        ),
+    }
+}
+
+/// Formats a duration with a suitable unit and precision, such as `1.3 ms`, `131 ms` or `12.3 s`.
+pub(crate) fn format_duration_ms(ms: f64) -> String {
+    if ms < 10.0 {
+        format!("{ms:.1} ms")
+    } else if ms < 10_000.0 {
+        format!("{ms:.0} ms")
+    } else {
+        format!("{:.1} s", ms / 1000.0)
+    }
+}
+
+/// Formats a time since the start of the run in seconds, such as `1.250 s`.
+pub(super) fn format_timestamp(time_ns: u64) -> String {
+    format!(
+        "{}.{:03} s",
+        time_ns / 1_000_000_000,
+        time_ns / 1_000_000 % 1000
+    )
+}
+
+/// Formats a count with a regular noun, such as `1 operation` or `2 operations`.
+pub(crate) fn pluralize(n: u64, noun: &str) -> String {
+    format!("{n} {noun}{}", if n == 1 { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn formats_durations_and_counts() {
+        assert_eq!(format_duration_ms(1.25), "1.2 ms");
+        assert_eq!(format_duration_ms(130.75), "131 ms");
+        assert_eq!(format_duration_ms(12_345.0), "12.3 s");
+        assert_eq!(format_timestamp(1_250_400_000), "1.250 s");
+        assert_eq!(pluralize(1, "message"), "1 message");
+    }
+}

@@ -1,0 +1,214 @@
+//! Tests that text timelines parse back to the same history, and that SVG and HTML output is small
+//! and self-contained.
+
+use checker::Verdict;
+use checker::history::read_diagram;
+
+use super::{display_width, render_ascii, render_svg};
+use crate::document::{CheckDocument, WitnessOp, check};
+use crate::render::history_page;
+
+fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> WitnessOp {
+    WitnessOp {
+        line,
+        end_line,
+        process: process.to_owned(),
+        op: op.to_owned(),
+        has_failed: op == "write 0",
+        is_told: op.starts_with("read"),
+    }
+}
+
+fn sample_ops() -> Vec<WitnessOp> {
+    vec![
+        op(1, Some(2), "3", "write 0"),
+        op(3, Some(7), "0", "write 1"),
+        op(5, None, "12", "write 2"),
+        op(8, Some(30), "0", "read 2"),
+        op(9, Some(10), "3", "read 1"),
+    ]
+}
+
+#[test]
+fn text_timeline_round_trips() {
+    let wide = render_ascii(&sample_ops(), 100);
+    insta::assert_snapshot!(wide.lines, @r"
+    3:  |- op 1: write 0 --x                      |- op 9: read 1 -|
+    0:                      |- op 3: write 1 -| |- op 8: read 2 -----|
+    12:                       |- op 5: write 2 -------------------...
+    ");
+    let legend = "Legend: `...` indeterminate, `x` failed";
+    assert_eq!(wide.legend, legend);
+    let times = |picture: &str| {
+        let unnumbered = sample_ops().iter().fold(picture.to_owned(), |picture, op| {
+            let name = format!("op {}: ", op.line);
+            picture.replace(&name, &"-".repeat(name.len()))
+        });
+        let (history, error) = read_diagram(&unnumbered);
+        assert_eq!(error, None, "{picture}");
+        let times = history.ops().iter().map(|op| (op.call, op.ret));
+        times.collect::<Vec<(u32, u32)>>()
+    };
+    let expected = [(0, 1), (2, 4), (3, u32::MAX), (5, 9), (6, 8)];
+    assert_eq!(times(&wide.lines), expected);
+    let narrow = render_ascii(&sample_ops(), 64);
+    insta::assert_snapshot!(narrow.lines, @r"
+    3:  |op 1: write 0-x                  |op 9: read 1|
+    0:                  |op 3: write 1| |op 8: read 2----|
+    12:                   |op 5: write 2--------------...
+    ");
+    assert_eq!(times(&narrow.lines), expected);
+}
+
+#[test]
+fn wide_timeline_is_split_into_parts() {
+    let ops: Vec<WitnessOp> = (0..9)
+        .map(|n| {
+            op(
+                2 * n + 2,
+                Some(2 * n + 3),
+                &(n % 3).to_string(),
+                &format!("write {n}000"),
+            )
+        })
+        .chain([op(1, Some(40), "7", "read 8000")])
+        .collect();
+    let picture = render_ascii(&ops, 78);
+    insta::assert_snapshot!(picture.lines, @r"
+    0:   |- op 2: write 0000 -|
+    1:                          |- op 4: write 1000 -|
+    2:                                                 |- op 6: write 2000 -|
+    7: |- op 1: read 8000 ---------------------------------------------------->
+
+    0: |- op 8: write 3000 -|
+    1:                        |- op 10: write 4000 -|
+    2:                                                |- op 12: write 5000 -|
+    7: >- op 1: read 8000 ---------------------------------------------------->
+
+    0: |- op 14: write 6000 -|
+    1:                         |- op 16: write 7000 -|
+    2:                                                 |- op 18: write 8000 -|
+    7: >- op 1: read 8000 -----------------------------------------------------|
+    ");
+    assert_eq!(picture.legend, "Legend: `>` continues below");
+}
+
+#[test]
+fn text_timeline_fits_and_shows_every_op() {
+    for count in 1..=24 {
+        for overlap in [1, 2, 5, 50] {
+            for columns in [58, 78, 118] {
+                let ops = (0..count).map(|n| {
+                    let end = (n % 7 != 3).then_some(2 * (n + overlap) + 1);
+                    let process = (1000 + n % (overlap + 1)).to_string();
+                    op(
+                        2 * n,
+                        end,
+                        &process,
+                        &format!("write {n}{}", "0".repeat(40)),
+                    )
+                });
+                let ops: Vec<WitnessOp> = ops.collect();
+                let picture = render_ascii(&ops, columns);
+                let widest = picture.lines.lines().map(display_width).max();
+                assert!(
+                    widest <= Some(columns),
+                    "{widest:?} {columns}\n{}",
+                    picture.lines
+                );
+                assert_eq!(
+                    picture.lines.matches('|').count(),
+                    ops.len() + count_ok_ops(&ops)
+                );
+            }
+        }
+    }
+}
+
+fn count_ok_ops(ops: &[WitnessOp]) -> usize {
+    ops.iter()
+        .filter(|op| op.end_line.is_some() && !op.has_failed)
+        .count()
+}
+
+#[test]
+fn draws_lock_intervals() {
+    let ops = [
+        op(1, Some(2), "0", "acquire"),
+        op(3, Some(4), "1", "acquire"),
+        op(5, Some(6), "0", "release"),
+    ];
+    let picture = render_ascii(&ops, 78);
+    insta::assert_snapshot!(picture.lines, @r"
+    0: |- op 1: acquire -|=====================|- op 5: release -|
+    1:                     |- op 3: acquire -|===================
+    ");
+    assert_eq!(picture.legend, "Legend: `==` lock held");
+    assert_eq!(render_svg(&ops).into_string().matches(">held<").count(), 2);
+}
+
+#[test]
+fn svg_labels_every_op() {
+    let drawing = render_svg(&sample_ops()).into_string();
+    assert_eq!(drawing.matches("<rect").count(), 5);
+    assert_eq!(drawing.matches("class=\"told\"").count(), 2);
+    assert!(drawing.contains("<title>op 5: write 2 (indeterminate)</title>"));
+}
+
+/// Renders the HTML report for 30 violations, each of which involves `ops`.
+fn page(ops: Vec<WitnessOp>, text: &str) -> String {
+    let violation = check::Violation {
+        kind: "no-order".to_owned(),
+        key: Some(text.to_owned()),
+        summary: format!("a < b {text}"),
+        steps: vec![text.to_owned(); ops.len()],
+        ops,
+    };
+    let level = check::LevelVerdict {
+        level: "causal".to_owned(),
+        verdict: Verdict::Invalid,
+        why: text.to_owned(),
+        steps: Vec::new(),
+    };
+    history_page(
+        &CheckDocument {
+            schema: CheckDocument::SCHEMA.to_owned(),
+            verdict: Verdict::Invalid,
+            summary: "No.".to_owned(),
+            file: "h.jsonl".to_owned(),
+            model: "register".to_owned(),
+            level: "linearizable".to_owned(),
+            operations: 10_000,
+            judged: 10_000,
+            objects: 1,
+            methods: [].into(),
+            coverage: check::Coverage::default(),
+            violations: vec![violation; 30],
+            undecided: Vec::new(),
+            levels: vec![level],
+            strongest: Vec::new(),
+            staleness: None,
+            broken_off: Some(text.to_owned()),
+            read_s: 0.0,
+            check_s: 0.0,
+        },
+        None,
+    )
+}
+
+#[test]
+fn html_report_is_bounded_and_escaped() {
+    let many = (0..10_000).map(|n| op(2 * n + 1, Some(2 * n + 2), "0", "write \"<b>\""));
+    let long = page(many.collect(), "why");
+    assert!(long.len() < 100_000, "{}", long.len());
+    assert!(long.contains("9976 earlier operations"), "{long}");
+    assert!(long.contains("a &lt; b") && !long.contains("<b>"));
+    assert!(!long.contains(" src=") && !long.contains("href=\"http"));
+
+    for letter in ["x", "\"", "日"] {
+        let text = letter.repeat(30_000);
+        let many = (0..30).map(|n| op(2 * n + 1, Some(2 * n + 2), "0", &text));
+        let wide = page(many.collect(), &text);
+        assert!(wide.len() < 200_000, "{letter}: {}", wide.len());
+    }
+}

@@ -1,0 +1,150 @@
+//! The `digest` check: digests must be equal if and only if the sets are equal, and the reported
+//! counts must be correct.
+
+use checker::canonical_json;
+use checker::history::Operation;
+use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use protocol::number;
+
+use super::digests::{DigestIndex, ObservedDigest};
+use super::tracker::{SetBounds, SetTracker};
+use crate::event::Event;
+use crate::formatting::pluralize;
+use crate::monitor::Monitor;
+
+/// Checks each digest response against the bounds on the node's set and against earlier digests.
+#[derive(Debug, Default)]
+pub(super) struct DigestCheck {
+    tracker: SetTracker,
+    digests: DigestIndex,
+    anomalies: AnomalyCollector,
+    digest_count: u64,
+    exact_set_count: u64,
+}
+
+impl DigestCheck {
+    fn check_digest(&mut self, op: &Operation, bounds: &SetBounds) {
+        let Some(count) = op.completion.value.get("count").and_then(number::to_u64) else {
+            return;
+        };
+        self.digest_count += 1;
+        if !(bounds.certain.len()..=bounds.possible.len()).contains(&count) {
+            let anomaly = self.wrong_count_anomaly(op, count, bounds);
+            self.anomalies.push(anomaly);
+            return;
+        }
+        let observed = ObservedDigest {
+            op: op.invocation.index,
+            node: op.invocation.node.clone(),
+            digest: canonical_json(&op.completion.value["digest"]),
+            bounds: bounds.with_count(count),
+        };
+        self.exact_set_count += u64::from(observed.bounds.exact().is_some());
+        self.anomalies.extend(self.find_mismatch(op, &observed));
+        self.digests.insert(observed);
+    }
+
+    fn find_mismatch(&self, op: &Operation, observed: &ObservedDigest) -> Option<Anomaly> {
+        let format_certain = |bounds: &SetBounds| self.tracker.interner.format_set(&bounds.certain);
+        let collision = self
+            .digests
+            .find_collision(&observed.digest, &observed.bounds);
+        let other = collision.or_else(|| {
+            let other = self.digests.get_by_set(observed.bounds.exact()?)?;
+            (other.digest != observed.digest).then_some(other)
+        })?;
+        let nodes = match other.node == observed.node {
+            true => observed.node.clone(),
+            false => format!("{} and {}", other.node, observed.node),
+        };
+        let summary = if other.digest == observed.digest {
+            let only_in = |a: &SetBounds, b: &SetBounds| {
+                self.tracker
+                    .interner
+                    .format_set(&a.certain.difference(&b.possible))
+            };
+            format!(
+                "Digest collision: {nodes} returned the digest {} for different sets. Only the set \
+                 at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
+                 separators, and do not rely on their sum, xor or count.",
+                observed.digest,
+                other.op + 1,
+                only_in(&other.bounds, &observed.bounds),
+                observed.op + 1,
+                only_in(&observed.bounds, &other.bounds),
+            )
+        } else {
+            format!(
+                "Digest mismatch: {nodes} returned different digests for the same set {}: {} (op \
+                 {}) and {} (op {}). Sort the elements before hashing them, and use a hash \
+                 function that gives the same result in every process.",
+                format_certain(&observed.bounds),
+                other.digest,
+                other.op + 1,
+                observed.digest,
+                observed.op + 1,
+            )
+        };
+        let mut anomaly = Anomaly::new("digest-mismatch", summary).with_op(op);
+        anomaly.ops.push(other.op);
+        if other.node != observed.node {
+            anomaly.nodes.push(other.node.clone());
+        }
+        Some(anomaly)
+    }
+
+    fn wrong_count_anomaly(&self, op: &Operation, count: u64, bounds: &SetBounds) -> Anomaly {
+        let (min, max) = (bounds.certain.len(), bounds.possible.len());
+        let expected = match min == max {
+            true => format!("{min}"),
+            false => format!("{min} to {max}"),
+        };
+        let node = &op.invocation.node;
+        let synced = self.tracker.synced_elements(node);
+        let unsynced_count = bounds.certain.difference(&synced).len();
+        let (kind, hint) = if count < min && count >= unsynced_count && !synced.is_empty() {
+            let hint = "The count omits elements received in a sync. After digest_sync, the node \
+                        must hold the union of both sets.";
+            ("missing-union", hint)
+        } else if count < min {
+            let hint = "Acknowledged elements are missing. To survive a crash, a node must save \
+                its data in its working directory.";
+            ("wrong-count", hint)
+        } else {
+            let hint = "An element that arrives twice must be counted only once.";
+            ("wrong-count", hint)
+        };
+        let summary =
+            format!("Wrong count: {node} returned count {count}, expected {expected}. {hint}");
+        Anomaly::new(kind, summary).with_op(op)
+    }
+}
+
+impl Monitor for DigestCheck {
+    fn name(&self) -> &'static str {
+        "digest"
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        let bounds = self.tracker.on_event(event);
+        if let (Event::Complete(op), Some(bounds)) = (event, bounds)
+            && op.invocation.f == "digest"
+            && op.is_ok()
+        {
+            self.check_digest(op, &bounds);
+        }
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let pass_summary = format!(
+            "Digests matched if and only if the sets were equal ({} checked).",
+            pluralize(self.digest_count, "digest")
+        );
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(self.digest_count, "no digest was returned")
+            .with_stat("digests", self.digest_count)
+            .with_stat("digests_of_known_sets", self.exact_set_count)
+    }
+}

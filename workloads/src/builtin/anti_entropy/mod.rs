@@ -1,0 +1,31 @@
+//! The `anti-entropy` workload, in which replicas compare digests of their sets before they
+//! transfer any elements.
+
+mod convergence;
+mod digest_check;
+mod digests;
+mod elements;
+mod generator;
+mod sync_check;
+mod tracker;
+mod traffic;
+
+use crate::client::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
+
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
+    ("anti-entropy/digest", |_| {
+        Box::<digest_check::DigestCheck>::default()
+    }),
+    ("anti-entropy/sync", |_| {
+        Box::<sync_check::SyncCheck>::default()
+    }),
+    ("anti-entropy/convergence", |setup| {
+        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
+    }),
+];
+
+/// Creates the operation generator of this workload.
+pub(crate) const GENERATOR: GeneratorFactory =
+    |setup| Box::new(generator::AntiEntropyGenerator::new(setup));

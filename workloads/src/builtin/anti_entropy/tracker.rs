@@ -1,0 +1,172 @@
+//! Tracks lower and upper bounds on each node's set, based on the events of a run.
+
+use std::collections::BTreeMap;
+
+use checker::history::{Invocation, Operation};
+use protocol::number;
+use serde_json::Value;
+
+use super::elements::{BitSet, ElementInterner};
+use crate::event::Event;
+
+/// Bounds on a node's set during an operation. The node had all of `certain` at the invocation, and
+/// at most `possible` at the completion. Sets only grow, so the operation observed a set between
+/// the two.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct SetBounds {
+    pub(super) certain: BitSet,
+    pub(super) possible: BitSet,
+}
+
+impl SetBounds {
+    /// Returns the set if the lower and upper bounds are equal.
+    pub(super) fn exact(&self) -> Option<&BitSet> {
+        (self.certain == self.possible).then_some(&self.certain)
+    }
+
+    /// Narrows the bounds to an exact set if `count` is the size of either bound.
+    pub(super) fn with_count(&self, count: u64) -> Self {
+        let exactly = |set: &BitSet| Self {
+            certain: set.clone(),
+            possible: set.clone(),
+        };
+        if count == self.certain.len() {
+            exactly(&self.certain)
+        } else if count == self.possible.len() {
+            exactly(&self.possible)
+        } else {
+            self.clone()
+        }
+    }
+
+    /// Returns `true` if no set lies within both `self` and `other`.
+    pub(super) fn is_disjoint(&self, other: &Self) -> bool {
+        !self.certain.is_subset(&other.possible) || !other.certain.is_subset(&self.possible)
+    }
+}
+
+/// Tracks which elements each node certainly has and which it may have.
+#[derive(Debug, Default)]
+pub(super) struct SetTracker {
+    pub(super) interner: ElementInterner,
+    /// All elements that clients have sent to any node.
+    attempted: BitSet,
+    /// All elements that some node has acknowledged.
+    pub(super) acknowledged: BitSet,
+    nodes: BTreeMap<String, NodeSets>,
+    /// For each process, the lower bound at the invocation of its pending operation.
+    pending: BTreeMap<u64, BitSet>,
+    nodes_communicate: bool,
+}
+
+#[derive(Debug, Default)]
+struct NodeSets {
+    certain: BitSet,
+    /// The upper bound, ignoring elements that the node may have received from other nodes.
+    possible: BitSet,
+    /// For each element, the number of requests that sent it and did not definitely fail.
+    request_counts: BTreeMap<usize, u32>,
+    /// The elements that the node first received in a sync rather than in a broadcast.
+    synced: BitSet,
+}
+
+/// Iterates over the items of a JSON array, yielding `None` for each item that is not a
+/// non-negative integer.
+pub(super) fn parse_elements(list: &Value) -> impl Iterator<Item = Option<u64>> {
+    list.as_array().into_iter().flatten().map(number::to_u64)
+}
+
+impl SetTracker {
+    /// Updates the bounds. For a completion, returns the bounds on the node's set during that
+    /// operation.
+    pub(super) fn on_event(&mut self, event: &Event) -> Option<SetBounds> {
+        match event {
+            Event::Invoke(op) => self.on_invoke(op),
+            Event::Complete(op) => return Some(self.on_complete(op)),
+            Event::Message(message) => self.nodes_communicate |= message.is_internal,
+            Event::Fault(_) | Event::Node(_) => {}
+        }
+        None
+    }
+
+    fn request_elements(&mut self, op: &Invocation) -> BitSet {
+        let sent: Vec<u64> = match op.f.as_str() {
+            "broadcast" => number::to_u64(&op.value).into_iter().collect(),
+            "digest_sync" => parse_elements(&op.value["remote_messages"])
+                .flatten()
+                .collect(),
+            _ => Vec::new(),
+        };
+        sent.into_iter().map(|e| self.interner.intern(e)).collect()
+    }
+
+    fn on_invoke(&mut self, op: &Invocation) {
+        let sent = self.request_elements(op);
+        self.attempted.union_with(&sent);
+        let node = self.nodes.entry(op.node.clone()).or_default();
+        self.pending.insert(op.process, node.certain.clone());
+        node.possible.union_with(&sent);
+        for n in sent.iter() {
+            *node.request_counts.entry(n).or_default() += 1;
+        }
+    }
+
+    fn on_complete(&mut self, op: &Operation) -> SetBounds {
+        let invocation = &op.invocation;
+        let sent = self.request_elements(invocation);
+        let node = self.nodes.entry(invocation.node.clone()).or_default();
+        let possible = match self.nodes_communicate {
+            true => self.attempted.clone(),
+            false => node.possible.clone(),
+        };
+        let bounds = SetBounds {
+            certain: self.pending.remove(&invocation.process).unwrap_or_default(),
+            possible,
+        };
+        if op.is_fail() {
+            node.retract(&sent);
+            return bounds;
+        }
+        let matched = op.completion.value.get("match") == Some(&Value::Bool(true));
+        if !op.is_ok() || matched {
+            return bounds;
+        }
+        if invocation.f == "digest_sync" {
+            node.synced.union_with(&sent.difference(&node.certain));
+        }
+        node.certain.union_with(&sent);
+        self.acknowledged.union_with(&sent);
+        let listed = parse_elements(&op.completion.value["local_messages"]).flatten();
+        let listed: BitSet = listed.filter_map(|e| self.interner.get(e)).collect();
+        // Ignore listed elements that no client sent or that the node cannot have had.
+        let listed = listed.difference(&listed.difference(&bounds.possible));
+        node.possible.union_with(&listed);
+        node.certain.union_with(&listed);
+        self.acknowledged.union_with(&listed);
+        bounds
+    }
+
+    /// Returns the elements that `node` first received in a sync.
+    pub(super) fn synced_elements(&self, node: &str) -> BitSet {
+        let node = self.nodes.get(node);
+        node.map(|node| node.synced.clone()).unwrap_or_default()
+    }
+}
+
+impl NodeSets {
+    fn retract(&mut self, sent: &BitSet) {
+        for n in sent.iter() {
+            let Some(count) = self.request_counts.get_mut(&n) else {
+                continue;
+            };
+            *count -= 1;
+            if *count == 0 {
+                self.request_counts.remove(&n);
+                self.possible.remove(n);
+            }
+        }
+        // The upper bound must still include the lower bound.
+        let certain = self.certain.clone();
+        self.possible.union_with(&certain);
+    }
+}

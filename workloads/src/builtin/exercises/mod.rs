@@ -1,0 +1,302 @@
+//! Checks for the built-in exercises that need more state than a declarative message rule can keep.
+//!
+//! Each one implements [`ExerciseCheck`]. A generic [`Monitor`] wraps it to pair requests with
+//! responses, parse `init` and track faults.
+
+mod ack_queue;
+mod election;
+mod lock;
+mod rate_limiter;
+mod responses;
+mod saga;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use checker::history::{Invocation, Operation};
+use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use protocol::RawValue;
+use serde_json::Value;
+
+use crate::client::generator::RunSetup;
+use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use crate::monitor::{Monitor, MonitorFactory};
+use crate::options::Fault;
+
+/// The exercise monitors, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
+    (
+        "ack-queue/available",
+        new_monitor::<ack_queue::AvailabilityCheck>,
+    ),
+    (
+        "hash-ring/spread",
+        new_monitor::<responses::KeyDistributionCheck>,
+    ),
+    (
+        "heartbeats/listed",
+        new_monitor::<responses::MembershipCheck>,
+    ),
+    (
+        "lamport-clock/counts",
+        new_monitor::<responses::ClockIncrementCheck>,
+    ),
+    (
+        "leader-election/heartbeat",
+        new_monitor::<election::HeartbeatCheck>,
+    ),
+    (
+        "leader-election/settled",
+        new_monitor::<election::LeaderConvergenceCheck>,
+    ),
+    (
+        "leader-election/timeout",
+        new_monitor::<election::ElectionTimeoutCheck>,
+    ),
+    ("lock/permission", new_monitor::<lock::PermissionCheck>),
+    (
+        "rate-limiter/fair",
+        new_monitor::<rate_limiter::FairnessCheck>,
+    ),
+    (
+        "rate-limiter/limit",
+        new_monitor::<rate_limiter::LimitCheck>,
+    ),
+    ("saga/steps", new_monitor::<saga::StepOrderCheck>),
+    (
+        "two-phase-commit/commits",
+        new_monitor::<responses::CommitRateCheck>,
+    ),
+];
+
+const NANOS_PER_MILLI: u64 = 1_000_000;
+const NANOS_PER_SEC: u64 = 1000 * NANOS_PER_MILLI;
+/// Tolerance for coarse clocks, and for the time that a node needs to read a message.
+const TOLERANCE_NS: u64 = 50 * NANOS_PER_MILLI;
+
+/// A check that is specific to one exercise.
+trait ExerciseCheck: Default + Send + 'static {
+    /// The name of the check in verdicts.
+    const NAME: &str;
+    /// The summary to report if the check passes.
+    const PASS_SUMMARY: &str;
+    /// The reason to report with an `unknown` verdict if [`CheckContext::tested`] is still 0 at the
+    /// end.
+    const UNTESTED_REASON: &str;
+
+    /// Handles a completed operation.
+    fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext);
+
+    /// Handles the sending or the delivery of a message from one node to another.
+    fn on_peer_message(&mut self, _: &MessageEvent, _: &mut CheckContext) {}
+
+    /// Handles a node being killed, which loses its in-memory state.
+    fn on_kill(&mut self, _node: &str) {}
+
+    /// Returns `true` if the nodes have converged, so that the final requests need not be repeated.
+    fn has_converged(&self, _: &CheckContext) -> bool {
+        true
+    }
+
+    /// Checks the run as a whole. Not called if the run was interrupted.
+    fn finish(&mut self, _: &mut CheckContext) {}
+}
+
+/// A completed operation with its request and response bodies. A missing body is `Value::Null`.
+struct CompletedOp<'a> {
+    op: &'a Operation,
+    request: Value,
+    response: Value,
+}
+
+impl CompletedOp<'_> {
+    fn node(&self) -> &str {
+        &self.op.invocation.node
+    }
+
+    fn start_ns(&self) -> u64 {
+        self.op.invocation.time_ns
+    }
+
+    fn end_ns(&self) -> u64 {
+        self.op.completion.time_ns
+    }
+
+    fn anomaly(&self, summary: String) -> Anomaly {
+        rule_anomaly(summary).with_op(self.op)
+    }
+}
+
+/// The state of a run that is available to a check, and the anomalies that the check has found.
+#[derive(Default)]
+struct CheckContext {
+    nodes: Vec<String>,
+    /// The number of nodes that receive final requests.
+    reader_count: usize,
+    /// The body of the latest `init`.
+    init: Value,
+    /// The pending operations with their request bodies, oldest first.
+    pending: BTreeMap<u64, (Invocation, Value)>,
+    /// Whether the options allow slow or lost messages, or any other fault.
+    is_unreliable: bool,
+    /// The number of active faults that stop a node's timers or change their speed.
+    timer_faults: usize,
+    /// The time at which the last such fault ended, or the last node became ready.
+    timers_reliable_since_ns: u64,
+    /// The number of cases checked, each of which could have failed.
+    tested: u64,
+    anomalies: AnomalyCollector,
+}
+
+impl CheckContext {
+    /// Returns how much of the interval from `start_ns` to `end_ns` passed since timers last became
+    /// reliable. Returns 0 during a timer fault.
+    fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
+        match self.timer_faults {
+            0 => end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns)),
+            _ => 0,
+        }
+    }
+
+    /// Returns an integer field of the `init` body, or 0 if it is missing.
+    fn setting(&self, name: &str) -> u64 {
+        self.init[name].as_u64().unwrap_or_default()
+    }
+
+    fn on_fault(&mut self, fault: &FaultEvent) {
+        if matches!(fault.fault, Fault::Kill | Fault::Pause | Fault::Skew) {
+            let change = if fault.is_start { 1 } else { -1 };
+            self.timer_faults = self.timer_faults.saturating_add_signed(change);
+            self.timers_reliable_since_ns = fault.time_ns;
+        }
+    }
+}
+
+fn rule_anomaly(summary: String) -> Anomaly {
+    Anomaly::new("broken-rule", summary)
+}
+
+/// Returns an anomaly whose evidence is `message`, preceded by the message with the ID `earlier` if
+/// given.
+fn message_anomaly(message: &MessageEvent, earlier: Option<u64>, summary: String) -> Anomaly {
+    Anomaly {
+        messages: earlier.into_iter().chain([message.id]).collect(),
+        nodes: vec![message.src.to_string()],
+        ..rule_anomaly(summary)
+    }
+}
+
+fn parse_body(body: &RawValue) -> Value {
+    serde_json::from_str(body.get()).unwrap_or_default()
+}
+
+fn ns_to_secs(ns: u64) -> f64 {
+    ns as f64 / 1e9
+}
+
+/// Adapts an exercise check to the `Monitor` trait.
+struct ExerciseMonitor<C> {
+    check: C,
+    run: CheckContext,
+    /// The ID and body of the last message delivered to a client. The next event is the completion
+    /// of its operation.
+    response: Option<(u64, Arc<RawValue>)>,
+    is_interrupted: bool,
+}
+
+fn new_monitor<C: ExerciseCheck>(setup: &RunSetup<'_>) -> Box<dyn Monitor> {
+    let options = setup.options;
+    Box::new(ExerciseMonitor {
+        check: C::default(),
+        run: CheckContext {
+            nodes: setup.node_ids.to_vec(),
+            reader_count: setup.reader_count(),
+            is_unreliable: !options.nemesis.is_empty()
+                || options.loss > 0.0
+                || options.latency.is_some(),
+            ..CheckContext::default()
+        },
+        response: None,
+        is_interrupted: false,
+    })
+}
+
+impl<C: ExerciseCheck> ExerciseMonitor<C> {
+    fn on_message(&mut self, message: &MessageEvent) {
+        let run = &mut self.run;
+        let is_node = |name: &str| run.nodes.iter().any(|node| node == name);
+        match (message.kind, is_node(&message.src), is_node(&message.dest)) {
+            (MessageEventKind::Drop, ..) => {}
+            (_, true, true) if message.is_internal => self.check.on_peer_message(message, run),
+            (MessageEventKind::Deliver, _, false) => {
+                self.response = Some((message.id, Arc::clone(&message.body)));
+            }
+            (MessageEventKind::Send, false, true) => match run.pending.values_mut().next_back() {
+                Some((op, request)) if op.message == Some(message.id) => {
+                    *request = parse_body(&message.body);
+                }
+                _ if &*message.src == "c0" => run.init = parse_body(&message.body),
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+}
+
+impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
+    fn name(&self) -> &'static str {
+        C::NAME
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Invoke(op) => self.on_invoke(op),
+            Event::Complete(op) => self.on_complete(op),
+            Event::Message(message) => self.on_message(message),
+            Event::Fault(fault) => self.run.on_fault(fault),
+            Event::Node(event) => match event.kind {
+                NodeEventKind::Killed => self.check.on_kill(&event.node),
+                NodeEventKind::Ready => self.run.timers_reliable_since_ns = event.time_ns,
+                _ => {}
+            },
+        }
+    }
+
+    fn on_invoke(&mut self, op: &Invocation) {
+        self.run.pending.insert(op.index, (op.clone(), Value::Null));
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        let pending = self.run.pending.remove(&op.invocation.index);
+        let response = (self.response).take_if(|(id, _)| op.completion.message == Some(*id));
+        let call = CompletedOp {
+            op,
+            request: pending.map(|(_, request)| request).unwrap_or_default(),
+            response: response
+                .map(|(_, body)| parse_body(&body))
+                .unwrap_or_default(),
+        };
+        self.check.on_complete(&call, &mut self.run);
+    }
+
+    fn on_interrupt(&mut self) {
+        self.is_interrupted = true;
+    }
+
+    fn is_violated(&self) -> bool {
+        !self.run.anomalies.is_empty()
+    }
+
+    fn has_converged(&self) -> bool {
+        self.check.has_converged(&self.run)
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        if !self.is_interrupted {
+            self.check.finish(&mut self.run);
+        }
+        std::mem::take(&mut self.run.anomalies)
+            .into_result(C::NAME, C::PASS_SUMMARY)
+            .require_coverage(self.run.tested, C::UNTESTED_REASON)
+    }
+}

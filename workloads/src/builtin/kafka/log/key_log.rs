@@ -1,0 +1,258 @@
+//! Reconstructs the log of one key from sends and polls, and detects contradictions.
+
+use std::collections::BTreeMap;
+
+use checker::canonical_json;
+use checker::history::{Invocation, Operation};
+use checker::report::{Anomaly, AnomalyCollector};
+use protocol::number;
+use rustc_hash::FxHashMap;
+
+use crate::builtin::kafka::{Witness, wire, with_witnesses};
+
+/// The observed state of one key's log.
+#[derive(Debug, Default)]
+pub(super) struct KeyLog {
+    key: String,
+    /// The state of each sent message. Clients never send the same message twice.
+    sends: BTreeMap<u64, SendState>,
+    /// The first message that was observed at each offset.
+    entries: BTreeMap<u64, Entry>,
+    /// The half-open ranges of offsets that polls have skipped. Each ends at an offset that the
+    /// poll returned.
+    gaps: BTreeMap<(u64, u64), Witness>,
+    /// The offset of each process's last acknowledged send.
+    producers: FxHashMap<u64, (u64, Witness)>,
+    /// The greatest offset returned by a poll in the final phase, which reads each log from offset
+    /// 0.
+    max_final_offset: Option<(u64, Witness)>,
+    /// The last poll of the final phase, if it returned nothing.
+    empty_final_poll: Option<Witness>,
+}
+
+/// The observed state of a sent message.
+#[derive(Debug, Default)]
+struct SendState {
+    /// The first offset at which the message was observed.
+    offset: Option<(u64, Witness)>,
+    /// The send operation, if it definitely failed.
+    failed_send: Option<Witness>,
+    is_polled: bool,
+}
+
+#[derive(Debug)]
+struct Entry {
+    message: u64,
+    witness: Witness,
+}
+
+impl KeyLog {
+    pub(super) fn new(key: &str) -> Self {
+        Self {
+            key: key.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn on_send_invoke(&mut self, op: &Invocation) {
+        let message = op.value.as_u64();
+        self.sends
+            .extend(message.map(|it| (it, SendState::default())));
+    }
+
+    pub(super) fn on_send_complete(&mut self, op: &Operation, anomalies: &mut AnomalyCollector) {
+        let (Some(message), send) = (op.invocation.value.as_u64(), Witness::from_op(op)) else {
+            return;
+        };
+        let Some((key, offset, _)) = wire::parse_acked_send(op) else {
+            self.sends.entry(message).or_default().failed_send = op.is_fail().then_some(send);
+            return;
+        };
+        let has_own_offset = self.record_offset(message, offset, &send, anomalies);
+        let last = (offset, send.clone());
+        if let Some((before, earlier)) = self.producers.insert(op.invocation.process, last)
+            && offset <= before
+            && has_own_offset
+        {
+            let text = format!(
+                "Non-monotonic send on key {key:?}: a client sent two messages in sequence, and \
+                 {} assigned offset {before} to the first and offset {offset} to the second. \
+                 Offsets must increase.",
+                send.node
+            );
+            let anomaly = Anomaly::new("nonmonotonic-send", text);
+            anomalies.push(with_witnesses(anomaly, &[&earlier, &send]));
+        }
+    }
+
+    /// Records that a response reported `message` at `offset`. Returns `false` and adds an anomaly
+    /// if that contradicts an earlier response.
+    fn record_offset(
+        &mut self,
+        message: u64,
+        offset: u64,
+        observation: &Witness,
+        anomalies: &mut AnomalyCollector,
+    ) -> bool {
+        let (key, before) = (&self.key, anomalies.count());
+        let entry = self.entries.entry(offset).or_insert_with(|| Entry {
+            message,
+            witness: observation.clone(),
+        });
+        if entry.message != message {
+            let text = format!(
+                "Inconsistent offsets on key {key:?}: {} reported message {} at offset {offset}, \
+                 and {} later reported message {message} at the same offset.",
+                entry.witness.node, entry.message, observation.node
+            );
+            let anomaly = Anomaly::new("inconsistent-offsets", text);
+            anomalies.push(with_witnesses(anomaly, &[&entry.witness, observation]));
+        }
+        let recorded = &mut self.sends.entry(message).or_default().offset;
+        let (first, witness) = recorded.get_or_insert_with(|| (offset, observation.clone()));
+        if *first != offset {
+            let text = format!(
+                "Duplicate message on key {key:?}: message {message} was sent once, but {} \
+                 reported it at offset {first} and {} at offset {offset}.",
+                witness.node, observation.node
+            );
+            let anomaly = Anomaly::new("duplicate-message", text);
+            anomalies.push(with_witnesses(anomaly, &[witness, observation]));
+        }
+        anomalies.count() == before
+    }
+
+    /// Checks and records this key's messages in the response to a poll that started at offset
+    /// `from`.
+    pub(super) fn on_poll(&mut self, from: u64, op: &Operation, anomalies: &mut AnomalyCollector) {
+        let (poll, mut previous) = (Witness::from_op(op), None);
+        for (offset, message) in wire::polled_messages(&op.completion.value, &self.key) {
+            let next = previous.map_or(from, |previous: u64| previous.saturating_add(1));
+            // A poll from offset 0 may start anywhere, because committed messages may have been
+            // deleted.
+            if offset > next && next > 0 {
+                let gap = self.gaps.entry((next, offset));
+                gap.or_insert_with(|| poll.clone());
+            } else if offset < next {
+                anomalies.push(self.nonmonotonic_poll_anomaly(from, previous, offset, &poll));
+            }
+            previous = Some(offset);
+            let known = number::to_u64(message).and_then(|it| Some((it, self.sends.get_mut(&it)?)));
+            if let Some((message, sent)) = known {
+                sent.is_polled = true;
+                self.record_offset(message, offset, &poll, anomalies);
+            } else {
+                let text = format!(
+                    "Unexpected message: {} returned {} at offset {offset} of key {:?}, but no \
+                     client had sent that message to this key.",
+                    poll.node,
+                    canonical_json(message).chars().take(60).collect::<String>(),
+                    self.key
+                );
+                anomalies.push(with_witnesses(
+                    Anomaly::new("phantom-value", text),
+                    &[&poll],
+                ));
+            }
+        }
+    }
+
+    fn nonmonotonic_poll_anomaly(
+        &self,
+        from: u64,
+        before: Option<u64>,
+        offset: u64,
+        poll: &Witness,
+    ) -> Anomaly {
+        let (node, key) = (&poll.node, &self.key);
+        let text = match before {
+            None => format!(
+                "Non-monotonic poll on key {key:?}: a client polled from offset {from}, but \
+                 {node} returned the earlier offset {offset}. The client would process that \
+                 message twice."
+            ),
+            Some(before) => format!(
+                "Non-monotonic poll on key {key:?}: {node} returned offset {offset} after offset \
+                 {before} in the same response. Offsets must increase."
+            ),
+        };
+        with_witnesses(Anomaly::new("nonmonotonic-poll", text), &[poll])
+    }
+
+    /// Records how far a poll in the final phase got.
+    pub(super) fn on_final_poll(&mut self, op: &Operation) {
+        let last = wire::polled_messages(&op.completion.value, &self.key).last();
+        self.empty_final_poll = last.is_none().then(|| Witness::from_op(op));
+        if let Some((last, _)) = last
+            && self
+                .max_final_offset
+                .as_ref()
+                .is_none_or(|reach| reach.0 < last)
+        {
+            self.max_final_offset = Some((last, Witness::from_op(op)));
+        }
+    }
+
+    /// Reports aborted reads and skipped messages. These are checked at the end, because they can
+    /// depend on later responses.
+    pub(super) fn find_aborted_and_skipped(&self, anomalies: &mut AnomalyCollector) {
+        let key = &self.key;
+        for (message, sent) in &self.sends {
+            if let (Some(send), Some((offset, poll))) = (&sent.failed_send, &sent.offset) {
+                let text = format!(
+                    "Aborted read on key {key:?}: {} returned message {message} at offset \
+                     {offset}, although its send had failed with a definite error.",
+                    poll.node
+                );
+                anomalies.push(with_witnesses(
+                    Anomaly::new("aborted-read", text),
+                    &[send, poll],
+                ));
+            }
+        }
+        for ((next, returned), poll) in &self.gaps {
+            if let Some((offset, entry)) = self.entries.range(next..returned).next() {
+                let text = format!(
+                    "Skipped message on key {key:?}: {} returned offset {returned} without message \
+                     {} at the earlier offset {offset}. The client continues from the later offset \
+                     and never receives that message.",
+                    poll.node, entry.message
+                );
+                let anomaly = Anomaly::new("poll-skip", text);
+                anomalies.push(with_witnesses(anomaly, &[&entry.witness, poll]));
+            }
+        }
+    }
+
+    /// Returns the acknowledged messages that no poll has returned, each with its offset and its
+    /// send operation.
+    fn unpolled_messages(&self) -> impl Iterator<Item = (u64, &(u64, Witness))> {
+        let unpolled = self.sends.iter().filter(|(_, sent)| !sent.is_polled);
+        unpolled.filter_map(|(message, sent)| Some((*message, sent.offset.as_ref()?)))
+    }
+
+    pub(super) fn is_fully_polled(&self) -> bool {
+        self.unpolled_messages().next().is_none()
+    }
+
+    /// Reports the acknowledged messages that were never returned, although the final polls covered
+    /// their offsets.
+    pub(super) fn find_unpolled(&self, anomalies: &mut AnomalyCollector) {
+        for (message, (offset, send)) in self.unpolled_messages() {
+            let text = format!(
+                "Lost message on key {:?}: {} acknowledged message {message} at offset {offset}, \
+                 but no poll ever returned it, although the final polls",
+                self.key, send.node
+            );
+            if let Some((last, poll)) = self.max_final_offset.as_ref().filter(|it| it.0 > *offset) {
+                let anomaly =
+                    Anomaly::new("lost-message", format!("{text} reached offset {last}."));
+                anomalies.push(with_witnesses(anomaly, &[send, poll]));
+            } else if let Some(poll) = &self.empty_final_poll {
+                let anomaly =
+                    Anomaly::new("unseen-message", format!("{text} requested it repeatedly."));
+                anomalies.push(with_witnesses(anomaly, &[send, poll]));
+            }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! The `kafka` workload: one append-only log per key, with committed offsets.
+//!
+//! Each request is a separate operation, so a failed commit does not invalidate the poll before it.
+//!
+//! | `f` | invocation | `ok` |
+//! |---|---|---|
+//! | `send`, with a `key` | the message | `[offset, message]` |
+//! | `poll` | `{key: offset}` | `{key: [[offset, message], ...]}` |
+//! | `commit_offsets` | `{key: offset}` | `{key: offset}` |
+//! | `list_committed_offsets` | `[key, ...]` | `{key: offset}` |
+
+mod committed;
+mod final_reader;
+mod generator;
+mod log;
+mod wire;
+
+use checker::history::Operation;
+use checker::report::Anomaly;
+
+use crate::client::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
+
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
+    ("kafka/log", |_| Box::new(log::LogCheck::default())),
+    ("kafka/committed-offsets", |_| {
+        Box::new(committed::CommittedOffsetsCheck::default())
+    }),
+];
+
+/// Creates the operation generator of this workload.
+pub(crate) const GENERATOR: GeneratorFactory =
+    |setup| Box::new(generator::KafkaGenerator::new(setup));
+
+/// Maximum number of keys in a request. It is small because a node may call a service for each
+/// message that it returns, and must finish before the client times out.
+const MAX_KEYS_PER_REQUEST: usize = 3;
+
+/// The parts of an operation that are kept as evidence: its history index, its message IDs and its
+/// node.
+#[derive(Debug, Clone)]
+struct Witness {
+    op: u64,
+    messages: [Option<u64>; 2],
+    node: String,
+}
+
+impl Witness {
+    fn from_op(op: &Operation) -> Self {
+        Self {
+            op: op.invocation.index,
+            messages: [op.invocation.message, op.completion.message],
+            node: op.invocation.node.clone(),
+        }
+    }
+}
+
+/// Adds the `witnesses` to the evidence of `anomaly`, in history order.
+fn with_witnesses(mut anomaly: Anomaly, witnesses: &[&Witness]) -> Anomaly {
+    let mut witnesses = witnesses.to_vec();
+    witnesses.sort_by_key(|witness| witness.op);
+    witnesses.dedup_by_key(|witness| witness.op);
+    for witness in witnesses {
+        anomaly.ops.push(witness.op);
+        anomaly.messages.extend(witness.messages.iter().flatten());
+        if !anomaly.nodes.contains(&witness.node) {
+            anomaly.nodes.push(witness.node.clone());
+        }
+    }
+    anomaly
+}

@@ -1,0 +1,400 @@
+//! Generates `lww-kv` operations. Clients write, read, and relay entries between nodes through
+//! merges.
+
+use std::collections::BTreeMap;
+
+use checker::history::OpError;
+use protocol::{Reply, Request, number};
+use serde_json::{Map, Value};
+
+use super::entry::{Entry, Timestamp};
+use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
+use super::pool::EntryPool;
+use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
+use crate::client::rounds::{ClientQueues, RoundScheduler};
+use crate::client::values::ValueGenerator;
+use crate::random::RandomStream;
+
+/// Fields of a read response that are not part of the entry.
+const NON_ENTRY_FIELDS: &[&str] = &["type", "msg_id", "in_reply_to", "key"];
+/// Base of the integer timestamps that clients generate. They lie far in the past for any wall
+/// clock.
+const BASE_TS: u64 = 1000;
+/// Maximum random offset of a generated timestamp, in turns. It makes timestamps arrive out of
+/// order.
+const MAX_TS_JITTER: u64 = 16;
+
+/// The operation generator for the `lww-kv` workload.
+pub(super) struct LwwKvGenerator {
+    node_count: usize,
+    client_count: usize,
+    keys: Keys,
+    /// Number of operations generated for each client slot.
+    op_counts: Vec<u64>,
+    values: ValueGenerator,
+    pool: EntryPool,
+    /// The two conflicting entries of each tie key, by index. They are created on first use.
+    tie_pairs: BTreeMap<usize, [Entry; 2]>,
+    /// Number of merges sent for each `(tie index, node)` pair.
+    tie_merge_counts: BTreeMap<(usize, usize), usize>,
+    rounds: RoundScheduler<FinalOp>,
+    in_final_phase: bool,
+    /// Whether nodes had exchanged any messages when the current final pass started.
+    nodes_communicate: bool,
+    /// The result of each `(node, key)` read in the current final pass.
+    final_reads: BTreeMap<(usize, String), Option<Entry>>,
+}
+
+#[derive(Debug, Clone)]
+enum FinalOp {
+    Read(String),
+    Merge(Map<String, Value>),
+}
+
+impl LwwKvGenerator {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
+        let client_count = setup.options.client_count();
+        Self {
+            node_count: setup.node_ids.len(),
+            client_count,
+            keys: Keys::new(setup.options.key_count),
+            op_counts: vec![0; client_count],
+            values: ValueGenerator::new(client_count),
+            pool: EntryPool::default(),
+            tie_pairs: BTreeMap::new(),
+            tie_merge_counts: BTreeMap::new(),
+            rounds: RoundScheduler::default(),
+            in_final_phase: false,
+            nodes_communicate: false,
+            final_reads: BTreeMap::new(),
+        }
+    }
+
+    fn generate_read(&self, random: &mut RandomStream) -> GeneratedOp {
+        let roll = random.below(10);
+        let keys = match roll {
+            0 => &self.keys.unwritten,
+            1..=2 => &self.keys.merge_only,
+            3..=4 => &self.keys.ties,
+            _ => &self.keys.written,
+        };
+        read_op(sample_key(keys, random))
+    }
+
+    /// Generates a merge of previously observed entries, which may be stale, duplicated or
+    /// reordered.
+    ///
+    /// If the nodes replicate on their own, clients do not relay entries between them, but a node
+    /// may still receive its own entries again.
+    fn generate_relay_merge(
+        &self,
+        process: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let mut entries = Map::new();
+        for _ in 0..random.between(1, 3) {
+            let from_others = !process.nodes_communicate && random.random_ratio(4, 5);
+            if let Some(seen) = self.pool.sample(process.node, from_others, random)
+                && self.can_relay_to(process.node, &seen.key)
+            {
+                entries.insert(seen.key.clone(), seen.entry.fields.clone().into());
+            }
+        }
+        (!entries.is_empty()).then(|| merge_op(entries))
+    }
+
+    /// Returns `true` if an entry for `key` may be relayed to `node`. A tie key is relayed only to
+    /// nodes that have already been sent a merge for it.
+    fn can_relay_to(&self, node: usize, key: &str) -> bool {
+        let tie = self.keys.ties.iter().position(|tie| tie == key);
+        tie.is_none_or(|tie| self.tie_merge_counts.contains_key(&(tie, node)))
+    }
+
+    /// Generates a merge of a client-created entry, for a key that only merges write. The
+    /// timestamps are unique and increase with jitter, so that nodes receive both older and newer
+    /// entries.
+    fn generate_synthetic_merge(
+        &mut self,
+        slot: usize,
+        turn: u64,
+        random: &mut RandomStream,
+    ) -> GeneratedOp {
+        let jitter = random.below(MAX_TS_JITTER);
+        let unique = (turn + jitter) * MAX_TS_JITTER + jitter;
+        let ts = BASE_TS + unique * self.client_count as u64 + slot as u64;
+        let key = sample_key(&self.keys.merge_only, random).to_owned();
+        // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
+        // unchanged.
+        let value = match random.random_ratio(1, 3) {
+            true => "repeated".to_owned(),
+            false => self.values.next_string(slot, &key),
+        };
+        let entry = Entry::new(&value, ts);
+        merge_op(Map::from_iter([(key, entry.fields.into())]))
+    }
+
+    /// Generates a merge of one of two entries with equal timestamps. Different nodes receive the
+    /// two in different orders.
+    fn generate_tie_merge(
+        &mut self,
+        node: usize,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let tie = random.below(MAIN_PHASE_TIE_KEY_COUNT as u64) as usize;
+        self.get_or_create_tie_pair(tie)?;
+        let merge_count = self.tie_merge_counts.entry((tie, node)).or_default();
+        let which = match *merge_count {
+            0 => (node + tie) % 2,
+            1 => (node + tie + 1) % 2,
+            _ => random.below(2) as usize,
+        };
+        *merge_count += 1;
+        let entry = self.tie_pairs.get(&tie)?[which].fields.clone();
+        let key = self.keys.ties[tie].clone();
+        Some(merge_op(Map::from_iter([(key, entry.into())])))
+    }
+
+    /// Returns the two entries of a tie key, creating them on first use. Returns `None` if the pool
+    /// cannot supply their origin fields yet.
+    fn get_or_create_tie_pair(&mut self, tie: usize) -> Option<&[Entry; 2]> {
+        if !self.tie_pairs.contains_key(&tie) {
+            let pair = new_tie_pair(
+                tie,
+                self.pool.extra_fields_for_two_writers(self.node_count)?,
+            );
+            self.tie_pairs.insert(tie, pair);
+        }
+        self.tie_pairs.get(&tie)
+    }
+
+    /// Returns each client's operations for one phase of a final pass, or `None` after the last
+    /// phase.
+    ///
+    /// The first client of each node reads every key. If the nodes do not communicate, it then
+    /// merges the entries of the other nodes and reads again. The first pass starts with merges of
+    /// tied entries.
+    fn next_phase(&mut self, pass: u32, phase: u32) -> Option<ClientQueues<FinalOp>> {
+        let nodes = 0..self.node_count.min(self.client_count);
+        match phase {
+            0 if pass == 0 => Some(
+                nodes
+                    .map(|node| self.simultaneous_tie_merge(node))
+                    .collect(),
+            ),
+            0 => Some(ClientQueues::new()),
+            1 => Some(nodes.map(|_| self.read_all()).collect()),
+            2 if !self.nodes_communicate => {
+                Some(nodes.map(|node| self.catch_up_merges(node)).collect())
+            }
+            3 if !self.nodes_communicate && self.node_count > 1 => {
+                Some(nodes.map(|_| self.read_all()).collect())
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns a merge of tied entries that all nodes receive simultaneously, so that replication
+    /// cannot deliver one entry of a pair before the client delivers the other.
+    fn simultaneous_tie_merge<C: FromIterator<FinalOp>>(&mut self, node: usize) -> C {
+        let mut entries = Map::new();
+        for tie in MAIN_PHASE_TIE_KEY_COUNT..TIE_KEY_COUNT {
+            if let Some(pair) = self.get_or_create_tie_pair(tie) {
+                let entry = pair[(node + tie) % 2].fields.clone();
+                entries.insert(self.keys.ties[tie].clone(), entry.into());
+            }
+        }
+        let merge = (!entries.is_empty()).then_some(FinalOp::Merge(entries));
+        merge.into_iter().collect()
+    }
+
+    fn read_all<C: FromIterator<FinalOp>>(&self) -> C {
+        self.keys.all().cloned().map(FinalOp::Read).collect()
+    }
+
+    /// Returns the merges that give `node` all the newest entries that it did not return. Tied
+    /// entries need separate merges, because a merge has one entry per key.
+    fn catch_up_merges<C: FromIterator<FinalOp>>(&self, node: usize) -> C {
+        let mut merges: Vec<Map<String, Value>> = Vec::new();
+        for key in self.keys.all() {
+            let current = self
+                .final_reads
+                .get(&(node, key.clone()))
+                .and_then(Option::as_ref);
+            let missing = self.pool.newest(key).iter();
+            let missing = missing
+                .filter(|entry| !current.is_some_and(|current| current.is_same_write(entry)));
+            for (layer, entry) in missing.enumerate() {
+                if merges.len() == layer {
+                    merges.push(Map::new());
+                }
+                merges[layer].insert(key.clone(), entry.fields.clone().into());
+            }
+        }
+        merges.into_iter().map(FinalOp::Merge).collect()
+    }
+}
+
+impl Generator for LwwKvGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        let turn = self.op_counts[process.slot];
+        self.op_counts[process.slot] += 1;
+        let key = sample_key(&self.keys.written, random).to_owned();
+        let generated = match random.below(100) {
+            0..30 => Some(self.generate_read(random)),
+            30..52 => self.generate_relay_merge(process, random),
+            52..61 => Some(self.generate_synthetic_merge(process.slot, turn, random)),
+            61..70 => self.generate_tie_merge(process.node, random),
+            _ => None,
+        };
+        Some(
+            generated
+                .unwrap_or_else(|| write_op(&key, &self.values.next_string(process.slot, &key))),
+        )
+    }
+
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
+        self.in_final_phase = true;
+        if round == 0 && process.slot == 0 {
+            self.final_reads.clear();
+            self.nodes_communicate = process.nodes_communicate;
+        }
+        let mut rounds = std::mem::take(&mut self.rounds);
+        let next_op = rounds.next_op((pass, round), process.slot, |phase| {
+            self.next_phase(pass, phase)
+        });
+        self.rounds = rounds;
+        Some(match next_op? {
+            FinalOp::Read(key) => read_op(&key),
+            FinalOp::Merge(entries) => merge_op(entries),
+        })
+    }
+
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
+        let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+        match op.f {
+            "write" => {
+                let ts =
+                    Timestamp::from_json(reply.get("ts")).ok_or("a field `ts` with a number")?;
+                let mut fields = Map::new();
+                fields.insert("value".to_owned(), op.value.clone());
+                fields.insert("ts".to_owned(), Value::Number(ts.0));
+                if let Some(entry) = Entry::from_fields(&fields) {
+                    self.pool.record(process.node, key, &entry);
+                }
+                Ok(fields.into())
+            }
+            "kv_read" => self.on_read_response(process, key, reply),
+            _ => {
+                let updated = reply.get_integer("updated", number::to_u64)?;
+                self.on_merge_response(process, op);
+                Ok(Map::from_iter([("updated".to_owned(), updated.into())]).into())
+            }
+        }
+    }
+
+    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
+        if self.in_final_phase && op.f == "kv_read" && error.code == Some(20) {
+            let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+            self.final_reads
+                .insert((process.node, key.to_owned()), None);
+        }
+    }
+}
+
+impl LwwKvGenerator {
+    fn on_read_response(
+        &mut self,
+        process: ClientContext,
+        key: &str,
+        reply: &Reply,
+    ) -> Result<Value, String> {
+        if reply.get("key").is_some_and(|k| k.as_str() != Some(key)) {
+            return Err(format!("the key that was asked for, {key:?}"));
+        }
+        let mut fields = reply.body.clone();
+        fields.retain(|name, _| !NON_ENTRY_FIELDS.contains(&name.as_str()));
+        let value = fields.get("value").unwrap_or(&Value::Null);
+        match Entry::from_fields(&fields) {
+            Some(entry) if !value.is_null() => {
+                self.pool.record(process.node, key, &entry);
+                self.pool.record_extra_fields(process.node, &fields);
+                if self.in_final_phase {
+                    self.final_reads
+                        .insert((process.node, key.to_owned()), Some(entry));
+                }
+            }
+            None if !value.is_null() => {
+                return Err("a field `ts` with a number beside the value".to_owned());
+            }
+            // A null value for a missing key is well-formed. The checks report it as an anomaly.
+            _ => {}
+        }
+        Ok(fields.into())
+    }
+
+    fn on_merge_response(&mut self, process: ClientContext, op: &GeneratedOp) {
+        for (key, fields) in op.value.as_object().into_iter().flatten() {
+            if let Some(entry) = fields.as_object().and_then(Entry::from_fields) {
+                self.pool.record(process.node, key, &entry);
+            }
+        }
+    }
+}
+
+/// Creates two entries for a tie key, with the same timestamp and different values.
+fn new_tie_pair(tie: usize, origins: [Map<String, Value>; 2]) -> [Entry; 2] {
+    let mut which = ["left", "right"].into_iter();
+    origins.map(|extras| {
+        let value = format!("{}-{tie}", which.next().unwrap_or_default());
+        let mut entry = Entry::new(&value, BASE_TS + tie as u64);
+        entry.fields.extend(extras);
+        entry
+    })
+}
+
+fn sample_key<'a>(keys: &'a [String], random: &mut RandomStream) -> &'a str {
+    random.choose(keys).map_or("", String::as_str)
+}
+
+fn write_op(key: &str, value: &str) -> GeneratedOp {
+    GeneratedOp {
+        f: "write",
+        key: Some(key.into()),
+        value: value.into(),
+        request: Request::new("write").with("key", key).with("value", value),
+        reply_kind: "write_ok",
+        is_read_only: false,
+    }
+}
+
+fn read_op(key: &str) -> GeneratedOp {
+    GeneratedOp {
+        f: "kv_read",
+        key: Some(key.into()),
+        value: Value::Null,
+        request: Request::new("kv_read").with("key", key),
+        reply_kind: "kv_read_ok",
+        is_read_only: true,
+    }
+}
+
+fn merge_op(entries: Map<String, Value>) -> GeneratedOp {
+    GeneratedOp {
+        f: "kv_merge",
+        key: None,
+        value: entries.clone().into(),
+        request: Request::new("kv_merge").with("entries", entries),
+        reply_kind: "kv_merge_ok",
+        is_read_only: false,
+    }
+}

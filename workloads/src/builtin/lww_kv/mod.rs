@@ -1,0 +1,38 @@
+//! The `lww-kv` workload: a last-write-wins key-value store, in which the greatest timestamp wins.
+
+mod convergence;
+mod entry;
+mod generator;
+mod keys;
+mod overwrites;
+mod pool;
+mod register;
+mod ties;
+mod updated;
+mod write_tracker;
+
+use crate::client::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
+use crate::options::Fault;
+
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
+    ("lww-kv/register", |setup| {
+        let has_skew = setup.options.nemesis.contains(&Fault::Skew);
+        Box::new(register::RegisterCheck::new(has_skew))
+    }),
+    ("lww-kv/updated", |setup| {
+        let checks_ties = setup.options.is_check_enabled(ties::NAME);
+        Box::new(updated::UpdatedCheck::new(checks_ties))
+    }),
+    ("lww-kv/ties", |setup| {
+        Box::new(ties::TiesCheck::new(setup.node_ids.len()))
+    }),
+    ("lww-kv/convergence", |setup| {
+        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
+    }),
+];
+
+/// Creates the operation generator of this workload.
+pub(crate) const GENERATOR: GeneratorFactory =
+    |setup| Box::new(generator::LwwKvGenerator::new(setup));

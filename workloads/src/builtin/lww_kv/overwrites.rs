@@ -1,0 +1,159 @@
+//! The rule that a later write wins, as long as no clock is skewed.
+//!
+//! A write must not get a lower timestamp than an earlier write of the same key at the same node.
+//! Clocks of different nodes differ slightly, and a clock may count whole seconds, so a strictly
+//! greater timestamp is required only after [`CLOCK_TOLERANCE_NS`]. If two writes at one node get
+//! the same timestamp, reads must show the later one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::history::Operation;
+use checker::report::Anomaly;
+use serde_json::Value;
+
+use super::entry::Timestamp;
+use super::write_tracker::{merge_entries, op_key, response_entry};
+use crate::event::Event;
+
+/// Time after which every clock is ahead of every earlier reading of any clock.
+const CLOCK_TOLERANCE_NS: u64 = 1_100_000_000;
+/// Writes that are closer than this may tie even with a fine clock, and either may win.
+const TIE_WINDOW_NS: u64 = 20_000_000;
+
+/// An acknowledged write.
+#[derive(Debug)]
+struct Write {
+    op: u64,
+    node: String,
+    value: Value,
+    ts: Timestamp,
+    start_ns: u64,
+    end_ns: u64,
+    /// Index of the write with the greatest timestamp, among this one and the earlier ones.
+    max_ts_index: usize,
+}
+
+/// Checks that later writes win, based on the acknowledged writes of a run.
+#[derive(Debug, Default)]
+pub(super) struct OverwriteChecker {
+    /// By key, in the order of completion.
+    writes: BTreeMap<String, Vec<Write>>,
+    /// Node, key and value of every entry that a client offered in a merge.
+    offered: BTreeSet<(String, String, String)>,
+    /// Whether nodes have exchanged messages, which may bring an overwritten value back.
+    has_peer_messages: bool,
+}
+
+impl OverwriteChecker {
+    /// Records an event and returns the anomaly that it reveals, if any.
+    pub(super) fn on_event(&mut self, event: &Event) -> Option<Anomaly> {
+        match event {
+            Event::Invoke(op) if op.f == "kv_merge" => {
+                let offers =
+                    merge_entries(op).map(|(key, entry)| offer_id(&op.node, key, entry.value()));
+                self.offered.extend(offers);
+            }
+            Event::Complete(op) => return self.on_complete(op),
+            Event::Message(message) => self.has_peer_messages |= message.is_internal,
+            _ => {}
+        }
+        None
+    }
+
+    fn on_complete(&mut self, op: &Operation) -> Option<Anomaly> {
+        let entry = response_entry(op).filter(|_| op.is_ok())?;
+        match op.invocation.f.as_str() {
+            "write" => self.check_write(op, entry.ts),
+            "kv_read" => self.check_read(op, entry.value(), &entry.ts),
+            _ => None,
+        }
+    }
+
+    /// Compares a write with the previous write on its node, and with all writes that completed
+    /// more than the clock tolerance before it.
+    fn check_write(&mut self, op: &Operation, ts: Timestamp) -> Option<Anomaly> {
+        let key = op_key(&op.invocation);
+        let writes = self.writes.entry(key.to_owned()).or_default();
+        let max_ts_index = writes.last().map(|last| last.max_ts_index);
+        let max_ts_index = max_ts_index.filter(|leader| writes[*leader].ts > ts);
+        let write = Write {
+            op: op.invocation.index,
+            node: op.invocation.node.clone(),
+            value: op.invocation.value.clone(),
+            ts,
+            start_ns: op.invocation.time_ns,
+            end_ns: op.completion.time_ns,
+            max_ts_index: max_ts_index.unwrap_or(writes.len()),
+        };
+        let older_by = |gap_ns: u64| {
+            &writes[..writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns)]
+        };
+        let local = older_by(0).iter().rfind(|other| other.node == write.node);
+        let old = older_by(CLOCK_TOLERANCE_NS).last();
+        let old = old.map(|last| &writes[last.max_ts_index]);
+        let winner = local
+            .filter(|local| local.ts > write.ts)
+            .or(old.filter(|old| old.ts >= write.ts));
+        let anomaly = winner.map(|earlier| {
+            let summary = format!(
+                "Later write lost on key {key:?}: {}. The later write should have a higher \
+                 timestamp because no clock was skewed. Stamp each write with the current time.",
+                describe_writes(earlier, &write),
+            );
+            lost_overwrite_anomaly(summary, op, [earlier.op])
+        });
+        writes.push(write);
+        anomaly
+    }
+
+    /// Finds a read of a value that its node has since overwritten with the same timestamp.
+    fn check_read(&self, op: &Operation, value: &Value, ts: &Timestamp) -> Option<Anomaly> {
+        let (node, key) = (&op.invocation.node, op_key(&op.invocation));
+        if self.has_peer_messages || self.offered.contains(&offer_id(node, key, value)) {
+            return None;
+        }
+        let writes = self.writes.get(key)?.iter().rev();
+        let mut local = writes.filter(|write| write.node == *node);
+        let later = local.find(|write| write.end_ns < op.invocation.time_ns)?;
+        let mut tied = local.take_while(|write| write.ts == later.ts && write.ts == *ts);
+        let earlier = tied.find(|write| write.value == *value)?;
+        (earlier.end_ns + TIE_WINDOW_NS < later.start_ns).then(|| {
+            let summary = format!(
+                "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
+                 Overwrite the stored value on every write, or use a higher-resolution clock.",
+                describe_writes(earlier, later),
+                later.value,
+            );
+            lost_overwrite_anomaly(summary, op, [earlier.op, later.op])
+        })
+    }
+}
+
+fn offer_id(node: &str, key: &str, value: &Value) -> (String, String, String) {
+    (node.to_owned(), key.to_owned(), value.to_string())
+}
+
+fn describe_writes(earlier: &Write, later: &Write) -> String {
+    let describe_write = |write: &Write| {
+        let Write {
+            node, value, ts, ..
+        } = write;
+        format!("{node} wrote {value} with ts {ts} (op {})", write.op + 1)
+    };
+    let gap_ms = (later.start_ns - earlier.end_ns) / 1_000_000;
+    format!(
+        "{}, and {gap_ms} ms later {}",
+        describe_write(earlier),
+        describe_write(later)
+    )
+}
+
+fn lost_overwrite_anomaly<const N: usize>(
+    summary: String,
+    op: &Operation,
+    writes: [u64; N],
+) -> Anomaly {
+    let mut anomaly = Anomaly::new("lost-overwrite", summary).with_op(op);
+    anomaly.ops.extend(writes);
+    anomaly
+}

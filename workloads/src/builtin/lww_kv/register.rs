@@ -1,0 +1,230 @@
+//! The `register` check: every read returns a written value, no node returns an older entry than it
+//! already had, and later writes win.
+
+use checker::history::{Invocation, Operation};
+use checker::models::LwwReadError;
+use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use serde_json::Value;
+
+use super::entry::{Entry, Timestamp};
+use super::overwrites::OverwriteChecker;
+use super::write_tracker::{LowerBound, WriteTracker, op_key, response_entry};
+use crate::event::Event;
+use crate::formatting::pluralize;
+use crate::monitor::Monitor;
+
+/// Error codes that say nothing about the key: timeout (0) and temporarily unavailable (11).
+const UNAVAILABLE_CODES: &[i64] = &[0, 11];
+const KEY_DOES_NOT_EXIST: i64 = 20;
+
+/// The monitor for the `register` check.
+#[derive(Debug, Default)]
+pub(super) struct RegisterCheck {
+    tracker: WriteTracker,
+    /// `None` if clocks are skewed, because a later write may then lose.
+    overwrites: Option<OverwriteChecker>,
+    anomalies: AnomalyCollector,
+    reads: u64,
+}
+
+impl Monitor for RegisterCheck {
+    fn name(&self) -> &'static str {
+        "register"
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Invoke(op) => self.on_invoke(op),
+            Event::Complete(op) => self.on_complete(op),
+            _ => {}
+        }
+        let overwrites = self.overwrites.as_mut();
+        self.anomalies
+            .extend(overwrites.and_then(|rule| rule.on_event(event)));
+    }
+
+    fn on_invoke(&mut self, op: &Invocation) {
+        self.tracker.on_invoke(op);
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        let (bounds, acknowledged) = self.tracker.on_complete(op);
+        if let Err(observed) = acknowledged {
+            self.anomalies.push(ack_timestamp_anomaly(op, &observed));
+        }
+        if op.invocation.f != "kv_read" {
+            return;
+        }
+        let bound = bounds.get(op_key(&op.invocation));
+        let anomaly = if op.is_ok() {
+            self.reads += 1;
+            self.check_ok_read(op, bound)
+        } else {
+            self.check_failed_read(op, bound)
+        };
+        self.anomalies.extend(anomaly);
+    }
+
+    fn is_violated(&self) -> bool {
+        !self.anomalies.is_empty()
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let pass_summary = format!(
+            "Every read returned a written value with its timestamp, and none was stale ({} \
+             checked).",
+            pluralize(self.reads, "read")
+        );
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(self.reads, "no kv_read returned a value")
+            .with_stat("reads", self.reads)
+    }
+}
+
+impl RegisterCheck {
+    pub(super) fn new(has_skew: bool) -> Self {
+        Self {
+            overwrites: (!has_skew).then(OverwriteChecker::default),
+            ..Self::default()
+        }
+    }
+
+    fn check_ok_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
+        let key = op_key(&op.invocation);
+        let response = response_entry(op);
+        let written = !self.tracker.register_mut(key).is_unwritten();
+        let Some(entry) = response.filter(|entry| written && !entry.value().is_null()) else {
+            return Some(unexpected_value_anomaly(op));
+        };
+        if let Err(misread) = self.tracker.check_read(key, &entry) {
+            return Some(invalid_read_anomaly(op, &entry, &misread));
+        }
+        self.tracker.raise_lower_bound(op, key, &entry);
+        let bound = bound.filter(|floor| entry.ts < floor.ts)?;
+        let merged = self.tracker.is_from_merge(&op.invocation.node, key, &entry);
+        Some(stale_read_anomaly(op, &entry, bound, merged))
+    }
+
+    fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
+        let key = op_key(&op.invocation);
+        let code = op.completion.error.as_ref()?.code?;
+        if code == KEY_DOES_NOT_EXIST {
+            return bound.map(|floor| lost_key_anomaly(op, floor));
+        }
+        let wrong =
+            !UNAVAILABLE_CODES.contains(&code) && self.tracker.register_mut(key).is_unwritten();
+        wrong.then(|| {
+            let summary = format!(
+                "Wrong error on key {key:?}: {} returned error {code} for kv_read, expected error \
+                 20 (key does not exist). The key was never written.",
+                op.invocation.node
+            );
+            Anomaly::new("missing-key", summary).with_op(op)
+        })
+    }
+}
+
+fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {
+    let ts = response_entry(op).map(|entry| entry.ts.to_string());
+    let summary = format!(
+        "Wrong timestamp: {} acknowledged the write of {} to key {:?} with ts {}, but a read had \
+         already returned that value with ts {observed}. Read the clock once, then store and return \
+         that same timestamp.",
+        op.invocation.node,
+        op.invocation.value,
+        op_key(&op.invocation),
+        ts.unwrap_or_default(),
+    );
+    Anomaly::new("wrong-timestamp", summary).with_op(op)
+}
+
+fn unexpected_value_anomaly(op: &Operation) -> Anomaly {
+    let value = op.completion.value.get("value").unwrap_or(&Value::Null);
+    let summary = format!(
+        "Unexpected value: {} returned {value} for kv_read of key {:?}, expected error 20 (key \
+         does not exist). Check that the key is in the store before responding.",
+        op.invocation.node,
+        op_key(&op.invocation),
+    );
+    Anomaly::new("missing-key", summary).with_op(op)
+}
+
+fn invalid_read_anomaly(
+    op: &Operation,
+    entry: &Entry,
+    misread: &LwwReadError<Timestamp>,
+) -> Anomaly {
+    let node = &op.invocation.node;
+    let key = op_key(&op.invocation);
+    match misread {
+        LwwReadError::NeverWritten => {
+            let summary = format!(
+                "Unexpected value on key {key:?}: kv_read on {node} returned {entry}, which was \
+                 never written to that key."
+            );
+            Anomaly::new("phantom-value", summary).with_op(op)
+        }
+        LwwReadError::WrongTimestamp {
+            expected,
+            op: write,
+        } => {
+            let line = write + 1;
+            let summary = format!(
+                "Wrong timestamp on key {key:?}: kv_read on {node} returned {entry}, but op \
+                 {line} wrote that value with ts {expected}. A value must keep its original \
+                 timestamp, even when it is merged."
+            );
+            let mut anomaly = Anomaly::new("wrong-timestamp", summary).with_op(op);
+            anomaly.ops.push(*write);
+            anomaly
+        }
+    }
+}
+
+/// Reports a read that returned an older entry than its node already had.
+fn stale_read_anomaly(op: &Operation, entry: &Entry, bound: &LowerBound, merged: bool) -> Anomaly {
+    let description = format!(
+        "Stale read on key {:?}: kv_read on {} returned {entry}, but op {} ({}) showed that the \
+         node already had {} (ts {}).",
+        op_key(&op.invocation),
+        op.invocation.node,
+        bound.op + 1,
+        bound.f,
+        bound.value,
+        bound.ts,
+    );
+    let (kind, hint) = if merged {
+        let hint = "A merge must keep the entry with the higher timestamp.";
+        ("backwards-merge", hint)
+    } else {
+        let hint = "Never replace an entry with an older one. A write needs a higher timestamp \
+                   than the entry it replaces, even if the clock jumps back. To survive a crash, a \
+                   node must save its data in its working directory.";
+        ("lost-write", hint)
+    };
+    let summary = format!("{description} {hint}");
+    with_bound_op(Anomaly::new(kind, summary).with_op(op), bound)
+}
+
+/// Reports a read that returned error 20 (key does not exist) for a key that its node already had.
+fn lost_key_anomaly(op: &Operation, bound: &LowerBound) -> Anomaly {
+    let summary = format!(
+        "Lost write on key {:?}: kv_read on {} returned error 20, but op {} ({}) showed that the \
+         node already had {} (ts {}). To survive a crash, a node must save its data in its working \
+         directory.",
+        op_key(&op.invocation),
+        op.invocation.node,
+        bound.op + 1,
+        bound.f,
+        bound.value,
+        bound.ts,
+    );
+    with_bound_op(Anomaly::new("lost-write", summary).with_op(op), bound)
+}
+
+fn with_bound_op(mut anomaly: Anomaly, bound: &LowerBound) -> Anomaly {
+    anomaly.ops.push(bound.op);
+    anomaly
+}

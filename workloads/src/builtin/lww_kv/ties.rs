@@ -1,0 +1,181 @@
+//! The `ties` check: when two entries have the same timestamp, all nodes must keep the same one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::history::{Invocation, Operation};
+use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use serde_json::Value;
+
+use super::entry::{Entry, Timestamp};
+use super::keys::is_tie_key;
+use super::write_tracker::{merge_entries, op_key, response_entry};
+use crate::formatting::pluralize;
+use crate::monitor::Monitor;
+
+/// The name of the check.
+pub(super) const NAME: &str = "ties";
+
+/// The monitor for the `ties` check.
+///
+/// Only considers the keys that clients write by merging entries with equal timestamps. A read is
+/// checked if its node had already acknowledged both entries, or if it is the node's last final
+/// read of the key.
+#[derive(Debug, Default)]
+pub(super) struct TiesCheck {
+    /// The number of nodes in the run.
+    node_count: usize,
+    /// The acknowledged values, by node and key.
+    acknowledged: BTreeMap<(String, String), BTreeSet<String>>,
+    /// Whether the pending read of each process should be checked.
+    pending: BTreeMap<u64, bool>,
+    /// The winning entry of each key, and the read that first returned it.
+    winners: BTreeMap<String, (Entry, Operation)>,
+    /// The last final read, by node and key.
+    final_reads: BTreeMap<(String, String), Operation>,
+    /// Keys for which two different entries were acknowledged, on any nodes.
+    tied: BTreeSet<String>,
+    /// Nodes that did not acknowledge their last merge.
+    unmerged: BTreeSet<String>,
+    anomalies: AnomalyCollector,
+}
+
+impl Monitor for TiesCheck {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn on_invoke(&mut self, op: &Invocation) {
+        if op.f == "kv_read" && is_tie_key(op_key(op)) {
+            let node_key = (op.node.clone(), op_key(op).to_owned());
+            let should_check = self
+                .acknowledged
+                .get(&node_key)
+                .is_some_and(|known| known.len() > 1);
+            self.pending.insert(op.process, should_check);
+        }
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        match op.invocation.f.as_str() {
+            "kv_merge" => self.on_merge(op),
+            "kv_read" if is_tie_key(op_key(&op.invocation)) => {
+                let should_check = self.pending.remove(&op.invocation.process) == Some(true);
+                if should_check && op.is_ok() {
+                    self.check_read(op);
+                }
+                if op.invocation.is_final {
+                    let key = op_key(&op.invocation).to_owned();
+                    self.final_reads
+                        .insert((op.invocation.node.clone(), key), op.clone());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        for ((_, key), op) in std::mem::take(&mut self.final_reads) {
+            let merged = !self.unmerged.contains(&op.invocation.node);
+            if op.is_ok() && merged && self.tied.contains(&key) {
+                self.check_read(&op);
+            }
+        }
+        let pass_summary = format!(
+            "All nodes broke timestamp ties the same way ({} checked).",
+            pluralize(self.tied.len(), "key")
+        );
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(
+                self.tested_count(),
+                "no two entries with the same timestamp were merged",
+            )
+            .with_stat("ties", self.tied.len())
+    }
+}
+
+impl TiesCheck {
+    pub(super) fn new(node_count: usize) -> Self {
+        Self {
+            node_count,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the number of keys on which nodes could have disagreed. A single-node run always
+    /// counts as tested.
+    fn tested_count(&self) -> u64 {
+        match self.node_count {
+            0 | 1 => 1,
+            _ => self.tied.len() as u64,
+        }
+    }
+
+    fn on_merge(&mut self, op: &Operation) {
+        self.unmerged.remove(&op.invocation.node);
+        if !op.is_ok() {
+            self.unmerged.insert(op.invocation.node.clone());
+            return;
+        }
+        for (key, entry) in merge_entries(&op.invocation) {
+            if !is_tie_key(key) {
+                continue;
+            }
+            let node_key = (op.invocation.node.clone(), key.to_owned());
+            let value = entry.value().to_string();
+            let has_other_value =
+                |known: &BTreeSet<String>| known.iter().any(|other| *other != value);
+            let same_key = self.acknowledged.iter().filter(|((_, k), _)| k == key);
+            if same_key.map(|(_, known)| known).any(has_other_value) {
+                self.tied.insert(key.to_owned());
+            }
+            self.acknowledged.entry(node_key).or_default().insert(value);
+        }
+    }
+
+    fn check_read(&mut self, op: &Operation) {
+        let key = op_key(&op.invocation);
+        let Some(entry) = response_entry(op) else {
+            return;
+        };
+        let Some((winner, first)) = self.winners.get(key) else {
+            let won = (entry, op.clone());
+            self.winners.insert(key.to_owned(), won);
+            return;
+        };
+        // The `register` check reports entries that are stale or were never written.
+        if entry.ts == winner.ts && entry.value() != winner.value() {
+            self.anomalies.push(tie_break_anomaly(
+                op,
+                &entry,
+                first,
+                winner.value(),
+                &winner.ts,
+            ));
+        }
+    }
+}
+
+fn tie_break_anomaly(
+    op: &Operation,
+    entry: &Entry,
+    first: &Operation,
+    winner: &Value,
+    ts: &Timestamp,
+) -> Anomaly {
+    let same = op.invocation.node == first.invocation.node;
+    let summary = format!(
+        "Inconsistent tie-break on key {:?}: of two entries with ts {ts}, {} kept {winner} (op \
+         {}), but {}{} kept {} (op {}). Break ties based only on the entries' contents, for \
+         example by keeping the greater value.",
+        op_key(&op.invocation),
+        first.invocation.node,
+        first.invocation.index + 1,
+        if same { "later " } else { "" },
+        op.invocation.node,
+        entry.value(),
+        op.invocation.index + 1,
+    );
+    Anomaly::new("diverged", summary).with_op(first).with_op(op)
+}

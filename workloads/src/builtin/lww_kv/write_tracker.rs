@@ -1,0 +1,193 @@
+//! Tracks the attempted writes of each key, and the newest entry that each node is known to have.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::history::{Invocation, Operation};
+use checker::models::LwwRegister;
+use serde_json::Value;
+
+use super::entry::{Entry, Timestamp};
+
+/// An entry that a node is known to have had. Later reads of the key on that node must not return
+/// an older entry.
+#[derive(Debug, Clone)]
+pub(super) struct LowerBound {
+    pub(super) ts: Timestamp,
+    pub(super) value: Value,
+    /// The invocation index of the operation that established this bound.
+    pub(super) op: u64,
+    /// The function name of that operation.
+    pub(super) f: String,
+}
+
+/// Lower bounds by key.
+pub(super) type LowerBounds = BTreeMap<String, LowerBound>;
+
+/// The attempted writes and lower bounds of all keys, updated as operations start and complete.
+#[derive(Debug, Default)]
+pub(super) struct WriteTracker {
+    keys: BTreeMap<String, LwwRegister<Timestamp>>,
+    /// The current lower bounds, by node.
+    lower_bounds: BTreeMap<String, LowerBounds>,
+    /// The lower bounds at the time that each pending operation was invoked, by process.
+    pending: BTreeMap<u64, LowerBounds>,
+    /// Node, key and value of every write.
+    written: BTreeSet<(String, String, String)>,
+    /// Node, key and value of every merged entry.
+    merged: BTreeSet<(String, String, String)>,
+}
+
+/// Returns the key of a single-key operation, or an empty string if it has none.
+pub(super) fn op_key(op: &Invocation) -> &str {
+    op.key.as_ref().and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Returns the keys and entries of a `kv_merge` request.
+pub(super) fn merge_entries(op: &Invocation) -> impl Iterator<Item = (&str, Entry)> {
+    let entries = op.value.as_object().into_iter().flatten();
+    entries.filter_map(|(key, entry)| Some((key.as_str(), Entry::from_fields(entry.as_object()?)?)))
+}
+
+/// Returns the entry in the response to a write or read. A write's response has no value.
+pub(super) fn response_entry(op: &Operation) -> Option<Entry> {
+    Entry::from_fields(op.completion.value.as_object()?)
+}
+
+fn value_to_string(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        // Clients only write strings. The trailing space keeps other types from matching one.
+        other => format!("{other} "),
+    }
+}
+
+impl WriteTracker {
+    /// Records the attempted writes of `op` and takes a snapshot of the lower bounds of its keys.
+    pub(super) fn on_invoke(&mut self, op: &Invocation) {
+        let touched: Vec<String> = match op.f.as_str() {
+            "kv_merge" => merge_entries(op).map(|(key, _)| key.to_owned()).collect(),
+            _ => vec![op_key(op).to_owned()],
+        };
+        if let Some(bounds) = self.lower_bounds.get(&op.node) {
+            let known = |key: String| Some((key.clone(), bounds.get(&key)?.clone()));
+            let snapshot = touched.into_iter().filter_map(known).collect();
+            self.pending.insert(op.process, snapshot);
+        }
+        match op.f.as_str() {
+            "write" => {
+                let value = value_to_string(&op.value);
+                let write_id = (op.node.clone(), op_key(op).to_owned(), value.clone());
+                self.written.insert(write_id);
+                self.register_mut(op_key(op))
+                    .on_write_invoke(op.index, &value, None);
+            }
+            "kv_merge" => {
+                for (key, entry) in merge_entries(op) {
+                    let value = value_to_string(entry.value());
+                    let write_id = (op.node.clone(), key.to_owned(), value.clone());
+                    self.merged.insert(write_id);
+                    self.register_mut(key).on_write_invoke(
+                        op.index,
+                        &value,
+                        Some(entry.ts.clone()),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Records the completion of `op` and returns the lower bounds that held when it was invoked.
+    ///
+    /// The second element is an error if a write was acknowledged with a different timestamp than a
+    /// read has already returned for it. The error holds the timestamp from the read.
+    pub(super) fn on_complete(&mut self, op: &Operation) -> (LowerBounds, Result<(), Timestamp>) {
+        let bounds = self
+            .pending
+            .remove(&op.invocation.process)
+            .unwrap_or_default();
+        let acknowledged = match op.invocation.f.as_str() {
+            "write" => self.on_write(op),
+            "kv_merge" => {
+                self.on_merge(op);
+                Ok(())
+            }
+            _ => Ok(()),
+        };
+        (bounds, acknowledged)
+    }
+
+    fn on_write(&mut self, op: &Operation) -> Result<(), Timestamp> {
+        let key = op_key(&op.invocation);
+        let value = value_to_string(&op.invocation.value);
+        let index = op.invocation.index;
+        if op.is_fail() {
+            self.register_mut(key).on_write_fail(index, &value);
+        }
+        match response_entry(op) {
+            Some(entry) if op.is_ok() => {
+                self.raise_lower_bound(op, key, &entry);
+                self.register_mut(key).on_write_ok(index, &value, &entry.ts)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn on_merge(&mut self, op: &Operation) {
+        for (key, entry) in merge_entries(&op.invocation) {
+            let value = value_to_string(entry.value());
+            let index = op.invocation.index;
+            if op.is_fail() {
+                self.register_mut(key).on_write_fail(index, &value);
+            } else if op.is_ok() {
+                self.raise_lower_bound(op, key, &entry);
+                // The client chose this timestamp, so the acknowledgment cannot contradict it.
+                _ = self.register_mut(key).on_write_ok(index, &value, &entry.ts);
+            }
+        }
+    }
+
+    /// Raises the lower bound of `key` on the node of `op` to `entry`, unless it is already as
+    /// high.
+    pub(super) fn raise_lower_bound(&mut self, op: &Operation, key: &str, entry: &Entry) {
+        let bounds = self
+            .lower_bounds
+            .entry(op.invocation.node.clone())
+            .or_default();
+        if bounds.get(key).is_some_and(|floor| floor.ts >= entry.ts) {
+            return;
+        }
+        let bound = LowerBound {
+            ts: entry.ts.clone(),
+            value: entry.value().clone(),
+            op: op.invocation.index,
+            f: op.invocation.f.clone(),
+        };
+        bounds.insert(key.to_owned(), bound);
+    }
+
+    /// Returns whether `entry` may have reached `node` through a merge rather than a local write.
+    pub(super) fn is_from_merge(&self, node: &str, key: &str, entry: &Entry) -> bool {
+        let write_id = (
+            node.to_owned(),
+            key.to_owned(),
+            value_to_string(entry.value()),
+        );
+        self.merged.contains(&write_id) || !self.written.contains(&write_id)
+    }
+
+    /// Returns the register that tracks the writes of `key`, creating it if necessary.
+    pub(super) fn register_mut(&mut self, key: &str) -> &mut LwwRegister<Timestamp> {
+        self.keys.entry(key.to_owned()).or_default()
+    }
+
+    /// Checks that an entry returned by a read matches an attempted write and its timestamp.
+    pub(super) fn check_read(
+        &mut self,
+        key: &str,
+        entry: &Entry,
+    ) -> Result<(), checker::models::LwwReadError<Timestamp>> {
+        self.register_mut(key)
+            .check_read(&value_to_string(entry.value()), &entry.ts)
+    }
+}

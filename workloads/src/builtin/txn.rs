@@ -1,0 +1,143 @@
+//! Generates transactions over lists and registers, in the style of Elle.
+
+use std::collections::BTreeSet;
+
+use checker::ModelKind;
+use checker::history::OpError;
+use protocol::{Reply, Request};
+use serde_json::{Value, json};
+
+use crate::client::generator::{ClientContext, GeneratedOp, Generator, GeneratorFactory, RunSetup};
+use crate::client::key_pool::KeyPool;
+use crate::client::values::ValueGenerator;
+use crate::random::RandomStream;
+
+/// Returns the generator constructor for a transactional model, or `None` for other models.
+pub(crate) fn generator_for(model: ModelKind) -> Option<GeneratorFactory> {
+    match model {
+        ModelKind::ListAppend => Some(|setup| Box::new(TxnGenerator::new("append", setup))),
+        ModelKind::RwRegister => Some(|setup| Box::new(TxnGenerator::new("w", setup))),
+        _ => None,
+    }
+}
+
+/// Generates transactions of random length up to the maximum, with reads and writes equally likely.
+/// The final phase reads every written key at every node.
+struct TxnGenerator {
+    /// The function name of write micro-operations: `append` or `w`.
+    write_function: &'static str,
+    max_length: u32,
+    pool: KeyPool,
+    values: ValueGenerator,
+    written_keys: BTreeSet<u64>,
+    /// The number of clients that read in the final phase.
+    reader_count: usize,
+    /// The progress of each of those clients. Empty until the final phase starts.
+    readers: Vec<FinalReader>,
+}
+
+#[derive(Debug, Clone)]
+struct FinalReader {
+    /// The keys that remain to be read, in reverse order.
+    unread: Vec<u64>,
+    /// Whether the node timed out or was unavailable in this pass.
+    is_waiting: bool,
+}
+
+impl TxnGenerator {
+    fn new(write_function: &'static str, setup: &RunSetup<'_>) -> Self {
+        Self {
+            write_function,
+            max_length: setup.options.max_txn_length,
+            pool: KeyPool::new(setup.options),
+            values: ValueGenerator::new(setup.options.client_count()),
+            written_keys: BTreeSet::new(),
+            reader_count: setup.reader_count(),
+            readers: Vec::new(),
+        }
+    }
+
+    /// Marks the keys of the client's current final read as done, so that they are not read again.
+    fn finish_final_read(&mut self, process: ClientContext) {
+        if let Some(FinalReader { unread, .. }) = self.readers.get_mut(process.slot) {
+            unread.truncate(unread.len().saturating_sub(self.max_length as usize));
+        }
+    }
+}
+
+fn read_micro_op(key: u64) -> Value {
+    json!(["r", key, null])
+}
+
+fn txn_op(micro_ops: Vec<Value>) -> GeneratedOp {
+    GeneratedOp {
+        f: "txn",
+        key: None,
+        request: Request::new("txn").with("txn", micro_ops.clone()),
+        reply_kind: "txn_ok",
+        is_read_only: micro_ops.iter().all(|micro_op| micro_op[0] == "r"),
+        value: micro_ops.into(),
+    }
+}
+
+impl Generator for TxnGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        let length = random.between(1, self.max_length.into());
+        let micro_op = |_| {
+            if random.random_ratio(1, 2) {
+                return read_micro_op(self.pool.sample_read_key(random));
+            }
+            let key = self.pool.sample_write_key(random);
+            self.written_keys.insert(key);
+            // Maelstrom never writes 0, and some programs treat it as "no value".
+            json!([
+                self.write_function,
+                key,
+                self.values.next_number(process.slot) + 1
+            ])
+        };
+        Some(txn_op((0..length).map(micro_op).collect()))
+    }
+
+    fn next_final_op(
+        &mut self,
+        _pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
+        if self.readers.is_empty() {
+            let reader = FinalReader {
+                unread: self.written_keys.iter().rev().copied().collect(),
+                is_waiting: false,
+            };
+            self.readers = vec![reader; self.reader_count];
+        }
+        let reader = self.readers.get_mut(process.slot)?;
+        reader.is_waiting &= round > 0;
+        let keys = reader.unread.iter().rev().take(self.max_length as usize);
+        let has_work = !reader.is_waiting && !reader.unread.is_empty();
+        has_work.then(|| txn_op(keys.copied().map(read_micro_op).collect()))
+    }
+
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        _op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
+        let is_triple = |one: &Value| one.as_array().is_some_and(|parts| parts.len() == 3);
+        let micro_ops = reply.get("txn").and_then(Value::as_array);
+        let micro_ops = micro_ops.filter(|all| all.iter().all(is_triple));
+        let micro_ops = micro_ops.ok_or("in `txn` a list of [function, key, value]")?;
+        self.finish_final_read(process);
+        Ok(micro_ops.clone().into())
+    }
+
+    fn on_op_error(&mut self, process: ClientContext, _op: &GeneratedOp, error: &OpError) {
+        if error.code.is_some() && !error.is_temporary() {
+            self.finish_final_read(process);
+        } else if let Some(reader) = self.readers.get_mut(process.slot) {
+            reader.is_waiting = true;
+        }
+    }
+}

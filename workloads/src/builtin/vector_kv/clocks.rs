@@ -1,0 +1,243 @@
+//! Generates unique vector clocks that dominate, are dominated by, or are concurrent with the
+//! stored ones.
+//!
+//! Each client owns one entry. In the client's clocks that entry is odd and never repeats, while
+//! the other entries are even. If there are more clients than entries, the clients that share an
+//! entry use disjoint sets of odd numbers.
+
+use checker::models::VectorClock;
+
+use super::keys::KeyState;
+use crate::random::RandomStream;
+
+/// Maximum number of entries in a clock.
+const MAX_ENTRIES: usize = 8;
+/// Number of siblings at which the next clock dominates them all.
+const MAX_SIBLINGS: usize = 5;
+/// Maximum number of candidates that are tried in the search for an unused number below a limit.
+const MAX_SEARCH_DISTANCE: u64 = 32;
+
+/// Generates the clocks of one client.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ClockGenerator {
+    slot: usize,
+    entries: usize,
+    /// The number of clients that share an entry.
+    clients_per_entry: u64,
+    /// This client's index among those that share its entry.
+    index_in_entry: u64,
+}
+
+impl ClockGenerator {
+    pub(super) fn new(slot: usize, clients: usize) -> Self {
+        let entries = clients.clamp(2, MAX_ENTRIES);
+        Self {
+            slot,
+            entries,
+            clients_per_entry: clients.div_ceil(entries).max(1) as u64,
+            index_in_entry: (slot / entries) as u64,
+        }
+    }
+
+    /// Generates a clock for a put to `key`. Dominating, dominated and concurrent clocks are about
+    /// equally frequent.
+    pub(super) fn generate(&self, key: &mut KeyState, random: &mut RandomStream) -> VectorClock {
+        let relation = random.below(20);
+        let base = random.choose(&key.stored).cloned();
+        let clock = match base {
+            Some(base) if key.stored.len() < MAX_SIBLINGS => match relation {
+                0..6 => self.dominated_by(key, &base, random),
+                6..14 => self.concurrent_with(key, &base, random),
+                _ => None,
+            },
+            _ => None,
+        };
+        clock.unwrap_or_else(|| self.dominate_stored(key, random))
+    }
+
+    /// Returns a clock that dominates all clocks believed to be stored.
+    fn dominate_stored(&self, key: &mut KeyState, random: &mut RandomStream) -> VectorClock {
+        let mut clock = VectorClock(vec![0; self.entries]);
+        for stored in &key.stored {
+            clock.join(stored);
+        }
+        self.raise_own_entry(key, round_up_to_even(clock), random)
+    }
+
+    /// Returns a clock that dominates every attempted write, for use in a resolve.
+    pub(super) fn dominate_all(
+        &self,
+        key: &mut KeyState,
+        random: &mut RandomStream,
+    ) -> VectorClock {
+        let mut clock = VectorClock(vec![0; self.entries]);
+        if let Some(top) = &key.upper_bound {
+            clock.join(top);
+        }
+        self.raise_own_entry(key, round_up_to_even(clock), random)
+    }
+
+    /// Returns a clock that dominates one sibling of a client's private key and is concurrent with
+    /// the others. That sibling has the greatest own entry, so each of the others is greater in
+    /// some other entry.
+    pub(super) fn dominate_one(
+        &self,
+        key: &mut KeyState,
+        random: &mut RandomStream,
+    ) -> Option<VectorClock> {
+        let own = |clock: &VectorClock| clock.0.get(self.own_index()).copied();
+        let mut clock = key.stored.iter().max_by_key(|clock| own(clock))?.clone();
+        // Exceed every attempted write, so that the clock is not stale even after a timeout.
+        *clock.0.get_mut(self.own_index())? = own(key.upper_bound.as_ref()?)?;
+        Some(self.raise_own_entry(key, clock, random))
+    }
+
+    /// Returns a clock that `base` dominates, or `None` if there is no smaller unused number for
+    /// the client's own entry.
+    fn dominated_by(
+        &self,
+        key: &mut KeyState,
+        base: &VectorClock,
+        random: &mut RandomStream,
+    ) -> Option<VectorClock> {
+        let own = self.reserve_below(key, base.0[self.own_index()])?;
+        let mut clock = round_down_to_even(base);
+        for entry in &mut clock.0 {
+            if *entry >= 2 && random.random_ratio(1, 3) {
+                *entry -= 2;
+            }
+        }
+        clock.0[self.own_index()] = own;
+        Some(clock)
+    }
+
+    /// Returns a clock that is concurrent with `base`: greater in the client's own entry and less
+    /// in another, or vice versa.
+    fn concurrent_with(
+        &self,
+        key: &mut KeyState,
+        base: &VectorClock,
+        random: &mut RandomStream,
+    ) -> Option<VectorClock> {
+        let other =
+            (self.own_index() + 1 + random.below(self.entries as u64 - 1) as usize) % self.entries;
+        let mut clock = round_down_to_even(base);
+        let can_decrease = base.0[other] >= 1;
+        if can_decrease && random.random_ratio(1, 2) {
+            clock.0[other] = (base.0[other] - 1) & !1;
+            return Some(self.raise_own_entry(key, clock, random));
+        }
+        match self.reserve_below(key, base.0[self.own_index()]) {
+            Some(own) => {
+                clock.0[other] = (base.0[other] + 1).next_multiple_of(2);
+                clock.0[self.own_index()] = own;
+                Some(clock)
+            }
+            None if can_decrease => {
+                clock.0[other] = (base.0[other] - 1) & !1;
+                Some(self.raise_own_entry(key, clock, random))
+            }
+            None => None,
+        }
+    }
+
+    fn own_index(&self) -> usize {
+        self.slot % self.entries
+    }
+
+    /// Raises the client's own entry to an unused number. Leaves random gaps, which later dominated
+    /// clocks can use.
+    fn raise_own_entry(
+        &self,
+        key: &mut KeyState,
+        mut clock: VectorClock,
+        random: &mut RandomStream,
+    ) -> VectorClock {
+        let used = key.used.entry(self.slot).or_default();
+        let mut n = self.first_index_at_least(clock.0[self.own_index()] + 1) + random.below(3);
+        while !used.insert(self.nth_value(n)) {
+            n += 1;
+        }
+        clock.0[self.own_index()] = self.nth_value(n);
+        clock
+    }
+
+    /// Reserves and returns the greatest unused number below `limit` for the client's own entry.
+    fn reserve_below(&self, key: &mut KeyState, limit: u64) -> Option<u64> {
+        let used = key.used.entry(self.slot).or_default();
+        let end = self.first_index_at_least(limit);
+        let near = (end.saturating_sub(MAX_SEARCH_DISTANCE)..end).rev();
+        let own = near
+            .map(|n| self.nth_value(n))
+            .find(|own| !used.contains(own))?;
+        used.insert(own);
+        Some(own)
+    }
+
+    /// Returns the `n`th of the odd numbers that this client may use for its own entry.
+    fn nth_value(&self, n: u64) -> u64 {
+        2 * (n * self.clients_per_entry + self.index_in_entry) + 1
+    }
+
+    /// Returns the smallest `n` for which `nth_value(n)` is at least `min`.
+    fn first_index_at_least(&self, min: u64) -> u64 {
+        let step = 2 * self.clients_per_entry;
+        min.saturating_sub(2 * self.index_in_entry + 1)
+            .div_ceil(step)
+    }
+}
+
+fn round_up_to_even(clock: VectorClock) -> VectorClock {
+    let even = |entry: u64| entry.next_multiple_of(2);
+    VectorClock(clock.0.into_iter().map(even).collect())
+}
+
+fn round_down_to_even(clock: &VectorClock) -> VectorClock {
+    VectorClock(clock.0.iter().map(|entry| entry & !1).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::random::Seed;
+
+    proptest! {
+        #[test]
+        fn clocks_are_unique(seed: u64, clients in 1usize..20) {
+            let mut random = Seed(seed).stream("clocks");
+            let mut key = KeyState::default();
+            let mut seen = BTreeSet::new();
+            for _ in 0..200 {
+                let slot = random.below(clients as u64) as usize;
+                let clock = ClockGenerator::new(slot, clients).generate(&mut key, &mut random);
+                prop_assert!(seen.insert(clock.clone()), "duplicate clock {:?}", clock);
+                key.record_stored(&clock);
+            }
+        }
+
+        #[test]
+        fn clocks_have_the_requested_relation(seed: u64, clients in 1usize..6) {
+            let mut random = Seed(seed).stream("clocks");
+            let mut key = KeyState::default();
+            for turn in 0..60 {
+                let clocks = ClockGenerator::new(turn % clients, clients);
+                if let Some(base) = random.choose(&key.stored.clone()) {
+                    if let Some(below) = clocks.dominated_by(&mut key, base, &mut random) {
+                        prop_assert!(base.dominates(&below));
+                    }
+                    if let Some(beside) = clocks.concurrent_with(&mut key, base, &mut random) {
+                        prop_assert_eq!(base.compare(&beside), None);
+                        key.record_stored(&beside);
+                    }
+                }
+                let above = clocks.dominate_stored(&mut key, &mut random);
+                prop_assert!(key.stored.iter().all(|old| above.dominates(old)));
+                key.record_stored(&above);
+            }
+        }
+    }
+}

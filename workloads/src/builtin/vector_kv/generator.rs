@@ -1,0 +1,382 @@
+//! Generates `vector-kv` operations: gets, resolves, and puts with dominating, dominated and
+//! concurrent clocks.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use checker::history::OpError;
+use checker::models::VectorClock;
+use protocol::{Reply, Request, number};
+use serde_json::{Value, json};
+
+use super::clocks::ClockGenerator;
+use super::keys::{KeySpace, KeyState, is_shared};
+use super::wire::{Sibling, is_rejection_code};
+use crate::client::generator::{
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, default_interpret_response,
+};
+use crate::client::rounds::{ClientQueues, RoundScheduler};
+use crate::client::values::ValueGenerator;
+use crate::random::{RandomStream, Seed};
+
+/// The operation generator for `vector-kv`.
+pub(super) struct VectorKvGenerator {
+    nodes: usize,
+    clients: usize,
+    keys: KeySpace,
+    key_states: BTreeMap<String, KeyState>,
+    slots: Vec<ClientState>,
+    values: ValueGenerator,
+    rounds: RoundScheduler<FinalOp>,
+    final_random: RandomStream,
+    is_final_phase: bool,
+    /// Whether the current final pass resolves any key.
+    is_resolving: bool,
+    /// The clocks that the current final pass last read, by key and node.
+    final_clocks: BTreeMap<(String, usize), Vec<VectorClock>>,
+}
+
+/// The follow-up operations that one client has planned.
+#[derive(Debug, Default)]
+struct ClientState {
+    /// The key to resolve next.
+    to_resolve: Option<String>,
+    /// The key to get next.
+    to_get: Option<String>,
+}
+
+#[derive(Debug, Clone)]
+enum FinalOp {
+    Get(String),
+    Resolve(String),
+}
+
+impl VectorKvGenerator {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
+        let clients = setup.options.client_count();
+        let nodes = setup.node_ids.len();
+        Self {
+            nodes,
+            clients,
+            keys: KeySpace::new(clients, nodes),
+            key_states: BTreeMap::new(),
+            slots: (0..clients).map(|_| ClientState::default()).collect(),
+            values: ValueGenerator::new(clients),
+            rounds: RoundScheduler::default(),
+            // A fixed seed suffices, because any dominating clock resolves a key equally well.
+            final_random: Seed(0).stream("vector-kv/final"),
+            is_final_phase: false,
+            is_resolving: false,
+            final_clocks: BTreeMap::new(),
+        }
+    }
+
+    fn sample_key(&self, process: ClientContext, random: &mut RandomStream) -> String {
+        let share = random.below(100);
+        let keys = match share {
+            0..50 => KeySpace::private(process.slot),
+            50..75 if process.nodes_communicate => KeySpace::shared(),
+            _ => self.keys.node_local(process.node),
+        };
+        random.choose(&keys).cloned().unwrap_or_default()
+    }
+
+    fn clock_generator(&self, slot: usize) -> ClockGenerator {
+        ClockGenerator::new(slot, self.clients)
+    }
+
+    fn put(&mut self, key: &str, slot: usize, random: &mut RandomStream) -> GeneratedOp {
+        let clocks = self.clock_generator(slot);
+        let state = self.key_states.entry(key.to_owned()).or_default();
+        let clock = clocks.generate(state, random);
+        state.record_attempt(&clock);
+        // Siblings are distinguished by their clocks, and may have equal values.
+        let value = match random.random_ratio(1, 4) {
+            true => "repeated".to_owned(),
+            false => self.values.next_string(slot, key),
+        };
+        write_op("kv_put", "kv_put_ok", key, &value, &clock)
+    }
+
+    fn resolve(
+        &mut self,
+        key: &str,
+        slot: usize,
+        random: Option<&mut RandomStream>,
+    ) -> GeneratedOp {
+        let clocks = self.clock_generator(slot);
+        let state = self.key_states.entry(key.to_owned()).or_default();
+        let is_final = random.is_none();
+        let random = random.unwrap_or(&mut self.final_random);
+        // As if a concurrent put had arrived between the client's get and its resolve.
+        let is_partial = !is_final && random.random_ratio(1, 2);
+        let partial = is_partial
+            .then(|| clocks.dominate_one(state, random))
+            .flatten();
+        let clock = partial.unwrap_or_else(|| clocks.dominate_all(state, random));
+        state.record_attempt(&clock);
+        let value = self.values.next_string(slot, key);
+        write_op("kv_resolve", "kv_resolve_ok", key, &value, &clock)
+    }
+
+    /// Returns the keys that a client reads in the final phase. Every client reads its private
+    /// keys. The first client of each node also reads that node's keys and the shared keys.
+    fn final_keys(&self, slot: usize) -> Vec<String> {
+        let mut keys = KeySpace::private(slot);
+        if slot < self.reader_count() {
+            keys.extend(self.keys.node_local(slot));
+            keys.extend(KeySpace::shared());
+        }
+        keys.retain(|key| self.key_states.contains_key(key));
+        keys
+    }
+
+    fn reader_count(&self) -> usize {
+        self.nodes.min(self.clients)
+    }
+
+    /// Returns the operations for one phase of a final pass. The phases get every key, resolve the
+    /// keys with siblings, and get every key again.
+    fn next_phase(&mut self, phase: u32) -> Option<ClientQueues<FinalOp>> {
+        let slots = 0..self.clients;
+        let gets = |slot| {
+            self.final_keys(slot)
+                .into_iter()
+                .map(FinalOp::Get)
+                .collect()
+        };
+        match phase {
+            0 => Some(slots.map(gets).collect()),
+            1 => {
+                let queues: ClientQueues<FinalOp> =
+                    slots.map(|slot| self.plan_resolves(slot)).collect();
+                self.is_resolving = queues.iter().any(|queue| !queue.is_empty());
+                Some(queues)
+            }
+            2 if self.is_resolving => Some(slots.map(gets).collect()),
+            _ => None,
+        }
+    }
+
+    /// Returns the resolves for a client: one for each of its keys that has siblings on which all
+    /// nodes agree.
+    fn plan_resolves(&self, slot: usize) -> VecDeque<FinalOp> {
+        let shared = KeySpace::shared();
+        let is_assigned = |key: &String| {
+            let index = shared.iter().position(|other| other == key);
+            index.is_none_or(|index| index % self.reader_count() == slot)
+        };
+        let node = slot % self.nodes;
+        let has_siblings = |key: &String| {
+            let read = self.final_clocks.get(&(key.clone(), node));
+            read.is_some_and(|clocks| clocks.len() > 1) && self.has_agreement(key)
+        };
+        let keys = self.final_keys(slot).into_iter().filter(is_assigned);
+        keys.filter(has_siblings).map(FinalOp::Resolve).collect()
+    }
+
+    /// Returns whether all nodes that should have the key returned the same clocks for it.
+    fn has_agreement(&self, key: &str) -> bool {
+        if !is_shared(key) {
+            return true;
+        }
+        let mut read =
+            (0..self.reader_count()).map(|node| self.final_clocks.get(&(key.to_owned(), node)));
+        let first = read.next().flatten();
+        first.is_some() && read.all(|other| other == first)
+    }
+
+    fn record_get(&mut self, process: ClientContext, key: &str, siblings: &[Sibling]) {
+        let state = self.key_states.entry(key.to_owned()).or_default();
+        for sibling in siblings {
+            state.record_stored(&sibling.clock);
+        }
+        if self.is_final_phase {
+            let mut clocks: Vec<VectorClock> = siblings.iter().map(|s| s.clock.clone()).collect();
+            clocks.sort();
+            self.final_clocks
+                .insert((key.to_owned(), process.node), clocks);
+        } else if siblings.len() > 1 && KeySpace::private(process.slot).iter().any(|k| k == key) {
+            self.slots[process.slot].to_resolve = Some(key.to_owned());
+        }
+    }
+}
+
+impl Generator for VectorKvGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        let slot = &mut self.slots[process.slot];
+        let (to_resolve, to_get) = (slot.to_resolve.take(), slot.to_get.take());
+        if let Some(key) = to_get {
+            return Some(get_op(&key));
+        }
+        if let Some(key) = to_resolve
+            && random.random_ratio(1, 2)
+        {
+            self.slots[process.slot].to_get = Some(key.clone());
+            return Some(self.resolve(&key, process.slot, Some(random)));
+        }
+        let key = self.sample_key(process, random);
+        Some(match random.below(10) {
+            0..4 => get_op(&key),
+            _ => self.put(&key, process.slot, random),
+        })
+    }
+
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
+        self.is_final_phase = true;
+        if round == 0 && process.slot == 0 {
+            self.final_clocks.clear();
+        }
+        let mut rounds = std::mem::take(&mut self.rounds);
+        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
+        self.rounds = rounds;
+        Some(match next_op? {
+            FinalOp::Get(key) => get_op(&key),
+            FinalOp::Resolve(key) => self.resolve(&key, process.slot, None),
+        })
+    }
+
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
+        let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+        match op.f {
+            "kv_put" => {
+                let parsed = parse_put_response(reply)?;
+                if let (Some(sibling), true) = (Sibling::from_value(&op.value), parsed.1) {
+                    let state = self.key_states.entry(key.to_owned()).or_default();
+                    state.record_stored(&sibling.clock);
+                }
+                Ok(parsed.0)
+            }
+            "kv_get" => {
+                let siblings = parse_get_response(reply)?;
+                self.record_get(process, key, &siblings);
+                Ok(siblings.iter().map(Sibling::to_value).collect())
+            }
+            _ => {
+                let state = self.key_states.entry(key.to_owned()).or_default();
+                if let Some(sibling) = Sibling::from_value(&op.value) {
+                    state.record_stored(&sibling.clock);
+                }
+                // The specification does not define the status of a resolve that leaves siblings.
+                match reply.get("status").and_then(Value::as_str) {
+                    Some("resolved") => {}
+                    Some("conflict") if state.stored.len() > 1 => {}
+                    _ => return Err("the status \"resolved\"".to_owned()),
+                }
+                Ok(json!({"status": "resolved"}))
+            }
+        }
+    }
+
+    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
+        let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+        if op.f == "kv_get" && error.code == Some(20) {
+            self.record_get(process, key, &[]);
+        } else if op.f == "kv_put"
+            && error.code.is_none()
+            && let Some(sibling) = Sibling::from_value(&op.value)
+        {
+            // The put may have been applied, so later clocks should account for it.
+            let state = self.key_states.entry(key.to_owned()).or_default();
+            state.record_stored(&sibling.clock);
+        }
+    }
+
+    /// Treats an error response to a put as a rejection, unless its code rules that out. The
+    /// specification does not define a code for rejections.
+    fn interpret_response(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        match reply.error_code() {
+            Some(code) if op.f == "kv_put" && is_rejection_code(code) => {
+                let text = reply
+                    .get("text")
+                    .and_then(Value::as_str)
+                    .unwrap_or_default();
+                let error = OpError {
+                    code: Some(code),
+                    name: "rejected".to_owned(),
+                    text: text.to_owned(),
+                };
+                self.on_op_error(process, op, &error);
+                OpOutcome::Fail(error)
+            }
+            _ => default_interpret_response(self, process, op, reply),
+        }
+    }
+}
+
+/// Parses the response to a put. Returns its value for the history, and whether the put was stored.
+fn parse_put_response(reply: &Reply) -> Result<(Value, bool), String> {
+    let status = reply
+        .get("status")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
+    match status {
+        "written" => Ok((json!({"status": "written"}), true)),
+        "conflict" => {
+            let siblings = reply.get_integer("siblings", number::to_u64)?;
+            Ok((json!({"status": "conflict", "siblings": siblings}), true))
+        }
+        _ if status.contains("stale") || status.starts_with("reject") => {
+            Ok((json!({"status": status}), false))
+        }
+        _ => Err("a `status`: written, conflict, rejected or stale".to_owned()),
+    }
+}
+
+fn parse_get_response(reply: &Reply) -> Result<Vec<Sibling>, String> {
+    let siblings = reply
+        .get_list("values")?
+        .iter()
+        .map(Sibling::from_value)
+        .collect();
+    Option::ok_or_else(siblings, || {
+        "a `value` and a `clock` in each of the values".to_owned()
+    })
+}
+
+fn write_op(
+    f: &'static str,
+    reply_kind: &'static str,
+    key: &str,
+    value: &str,
+    clock: &VectorClock,
+) -> GeneratedOp {
+    let sibling = Sibling {
+        value: value.into(),
+        clock: clock.clone(),
+    };
+    let request = Request::new(f).with("key", key).with("value", value);
+    GeneratedOp {
+        f,
+        key: Some(key.into()),
+        value: sibling.to_value(),
+        request: request.with("clock", clock.0.clone()),
+        reply_kind,
+        is_read_only: false,
+    }
+}
+
+fn get_op(key: &str) -> GeneratedOp {
+    GeneratedOp {
+        f: "kv_get",
+        key: Some(key.into()),
+        value: Value::Null,
+        request: Request::new("kv_get").with("key", key),
+        reply_kind: "kv_get_ok",
+        is_read_only: true,
+    }
+}

@@ -1,0 +1,35 @@
+//! The `vector-kv` workload: a key-value store with vector clocks, which keeps concurrent values as
+//! siblings.
+
+mod anomalies;
+mod clocks;
+mod convergence;
+mod generator;
+mod keys;
+mod siblings;
+mod wire;
+
+use checker::history::Invocation;
+use serde_json::Value;
+
+use crate::client::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
+
+/// The monitors of this workload, by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
+    ("vector-kv/siblings", |setup| {
+        Box::new(siblings::SiblingsCheck::new(setup.final_read_nodes()))
+    }),
+    ("vector-kv/convergence", |setup| {
+        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
+    }),
+];
+
+/// The constructor of this workload's generator.
+pub(crate) const NEW_GENERATOR: GeneratorFactory =
+    |setup| Box::new(generator::VectorKvGenerator::new(setup));
+
+/// Returns the key of an operation, or an empty string if it has none.
+fn op_key(op: &Invocation) -> &str {
+    op.key.as_ref().and_then(Value::as_str).unwrap_or_default()
+}

@@ -1,0 +1,351 @@
+//! Parses a campaign file and expands its matrix into cells.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::Verdict;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::controls::{default_control, reference_bugs, reference_program};
+use super::plan::{Campaign, MatrixCell, ProgramSpec};
+use crate::loader::WorkloadResolver;
+use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
+use crate::random::Seed;
+use crate::syntax::pattern::raw::one_or_many;
+use crate::syntax::pattern::to_plain_string;
+use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
+
+/// Maximum number of runs in a campaign.
+const MAX_RUNS: u32 = 10_000_000;
+const MAX_CELLS: usize = 100_000;
+/// Maximum number of option combinations that one `[[run]]` table may expand to.
+const MAX_VARIANTS: usize = 1000;
+/// Number of seeds per cell if the campaign sets no budget.
+const DEFAULT_SEEDS: u32 = 10;
+/// Maximum number of seeds per cell if the campaign sets only a time budget.
+const MAX_TIMED_SEEDS: u32 = 100_000;
+/// Maximum number of seeds per control if the campaign has a time budget.
+const MAX_TIMED_CONTROL_SEEDS: u32 = 20;
+/// Options whose value is itself a list. They are not expanded into combinations.
+const LIST_OPTIONS: [&str; 2] = ["nemesis", "without"];
+
+#[derive(Deserialize, JsonSchema)]
+#[schemars(title = "Splitbrain campaign")]
+struct CampaignFile {
+    campaign: CampaignSection,
+    #[serde(default)]
+    program: Vec<ProgramSpec>,
+    run: Vec<RunMatrix>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct CampaignSection {
+    /// The campaign's name, used in tables and directory names.
+    #[schemars(example = &"nightly")]
+    name: String,
+    /// Number of seeds for each combination of program and options.
+    #[schemars(range(min = 1, max = MAX_RUNS))]
+    seeds: Option<u32>,
+    /// Total number of runs, divided evenly among the combinations.
+    #[schemars(range(min = 1, max = MAX_RUNS))]
+    runs: Option<u32>,
+    /// Time budget in minutes. No new run starts after it expires.
+    #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
+    minutes: Option<f64>,
+    /// Fraction of runs that may fail for each combination of program and options.
+    #[schemars(range(min = 0, max = 1))]
+    max_failure_rate: Option<f64>,
+    /// Whether to shrink failing runs.
+    #[serde(default)]
+    shrink: bool,
+    /// Whether each run enables a random subset of the faults in `nemesis` (swarm testing).
+    /// Defaults to true. If false, every run uses all of them.
+    swarm: Option<bool>,
+    /// Whether to also test every buggy node from the zoo.
+    #[serde(default)]
+    zoo: bool,
+    /// The known-bad program for the self-check. Defaults to a buggy node from the zoo.
+    must_fail: Option<String>,
+    /// The known-good program for the self-check. Defaults to the reference node.
+    must_pass: Option<String>,
+}
+
+/// A `[[run]]` table. It takes the options of `splitbrain test`, each of which may be a list of
+/// values to try.
+#[derive(Deserialize)]
+struct RunMatrix(BTreeMap<String, Value>);
+
+impl JsonSchema for RunMatrix {
+    fn schema_name() -> Cow<'static, str> {
+        "Runs".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let mut options = strict_schema::<RunOptions>()["properties"].take();
+        let all = options.as_object_mut().into_iter().flatten();
+        for (_, property) in all.filter(|(key, _)| !LIST_OPTIONS.contains(&key.as_str())) {
+            let list = json!({"type": "array", "minItems": 1});
+            *property = json!({"description": property["description"], "anyOf": [property, list], "items": property});
+        }
+        schemars::json_schema!({"type": "object", "properties": options, "required": ["workload"]})
+    }
+}
+
+/// Returns the JSON Schema of campaign files, for use in editors.
+#[must_use]
+pub fn schema() -> Value {
+    strict_schema::<CampaignFile>()
+}
+
+impl Campaign {
+    /// Parses a campaign file. `find` resolves a workload name or path.
+    ///
+    /// # Errors
+    ///
+    /// Returns all errors in the file, ordered by line.
+    pub fn parse(text: &str, seed: Seed, find: WorkloadResolver<'_>) -> Result<Self, FileErrors> {
+        TomlFile::parse(text, |file, raw: CampaignFile| {
+            let runs = raw.run.iter().enumerate();
+            let variants = runs
+                .flat_map(|(at, runs)| runs.expand(&mut file.cursor(&format!("run.{at}")), find));
+            let variants = label_variants(variants.collect());
+            raw.validate_names(file, &variants);
+            let (mut cells, section) = (raw.build_cells(&variants), &raw.campaign);
+            section.allocate_runs(&mut file.cursor("campaign"), &mut cells);
+            add_controls(&mut cells);
+            Self {
+                name: section.name.clone(),
+                seed,
+                time_limit_minutes: section.minutes,
+                shrink_failures: section.shrink,
+                cells,
+            }
+        })
+    }
+}
+
+impl RunMatrix {
+    /// Returns the options for every combination in the Cartesian product of the lists.
+    fn expand(&self, at: &mut TableCursor<'_, '_>, find: WorkloadResolver<'_>) -> Vec<RunOptions> {
+        let mut product = vec![Map::new()];
+        for (key, value) in &self.0 {
+            let choices = if LIST_OPTIONS.contains(&key.as_str()) {
+                std::slice::from_ref(value)
+            } else {
+                one_or_many(value)
+            };
+            if product.len() * choices.len() > MAX_VARIANTS {
+                at.error(
+                    key,
+                    format!("the lists expand to more than {MAX_VARIANTS} combinations"),
+                );
+                return Vec::new();
+            }
+            let add_choice = |(prefix, choice): (&Map<_, _>, &Value)| {
+                prefix
+                    .clone()
+                    .into_iter()
+                    .chain([(key.clone(), choice.clone())])
+                    .collect()
+            };
+            product = product
+                .iter()
+                .flat_map(|prefix| std::iter::repeat(prefix).zip(choices))
+                .map(add_choice)
+                .collect();
+        }
+        let parsed = product.into_iter().filter_map(|fields| {
+            let given = serde_json::from_value::<RunOptions>(fields.into());
+            let given = given
+                .map_err(|error| at.error("", error.to_string()))
+                .ok()?;
+            let workload = find(&given.workload)
+                .map_err(|error| at.error("workload", error))
+                .ok()?;
+            if workload.is_http() {
+                at.error(
+                    "workload",
+                    "campaigns do not support HTTP cluster workloads",
+                );
+            }
+            workload
+                .validate_check_names(&given.without)
+                .unwrap_or_else(|error| at.error("without", error));
+            Some(given.resolve(at, &workload.options))
+        });
+        parsed.collect()
+    }
+}
+
+/// Removes duplicates, and labels each set of options with the values that distinguish it from
+/// others with the same workload.
+fn label_variants(mut all: Vec<RunOptions>) -> Vec<(RunOptions, String)> {
+    let mut seen = BTreeSet::new();
+    all.retain(|options| seen.insert(json!(options).to_string()));
+    let fields: Vec<Value> = all.iter().map(|options| json!(options)).collect();
+    let label = |own: &Value| {
+        let siblings: Vec<&Value> = fields
+            .iter()
+            .filter(|other| other["workload"] == own["workload"])
+            .collect();
+        let differing = own
+            .as_object()
+            .into_iter()
+            .flatten()
+            .filter(|(key, value)| siblings.iter().any(|other| other[key] != **value));
+        let assignments = differing.map(|(key, value)| {
+            let values: Vec<String> = one_or_many(value).iter().map(to_plain_string).collect();
+            format!("{key}={}", values.join(",").trim_end_matches(".0"))
+        });
+        assignments.collect::<Vec<_>>().join(" ")
+    };
+    all.into_iter().zip(fields.iter().map(label)).collect()
+}
+
+impl CampaignFile {
+    fn validate_names(&self, file: &mut TomlFile<'_>, variants: &[(RunOptions, String)]) {
+        let (section, mut names) = (&self.campaign, BTreeSet::new());
+        let workloads: BTreeSet<&str> = variants
+            .iter()
+            .map(|(options, _)| options.workload.as_str())
+            .collect();
+        for (number, program) in self.program.iter().enumerate() {
+            let at = &mut file.cursor(&format!("program.{number}"));
+            if !names.insert(program.name.as_str()) {
+                at.error("name", format!("duplicate program name `{}`", program.name));
+            }
+            for name in program
+                .workloads
+                .iter()
+                .filter(|name| !workloads.contains(name.as_str()))
+            {
+                at.error(
+                    "workloads",
+                    unknown_name_message("[[run]] workload", name, workloads.iter().copied()),
+                );
+            }
+        }
+        for (key, name) in [
+            ("must_fail", &section.must_fail),
+            ("must_pass", &section.must_pass),
+        ] {
+            match name.as_deref() {
+                Some(name) if !names.contains(name) => file.cursor("campaign").error(
+                    key,
+                    unknown_name_message("program", name, names.iter().copied()),
+                ),
+                Some(_) if section.must_fail == section.must_pass => file.cursor("campaign").error(
+                    "must_pass",
+                    "`must_pass` and `must_fail` must name different programs",
+                ),
+                _ => {}
+            }
+        }
+    }
+
+    fn build_cells(&self, variants: &[(RunOptions, String)]) -> Vec<MatrixCell> {
+        let section = &self.campaign;
+        let cell = |(mut program, (options, variant)): (ProgramSpec, &(RunOptions, String))| {
+            let mut controls = [
+                (&section.must_fail, Verdict::Invalid),
+                (&section.must_pass, Verdict::Valid),
+            ]
+            .into_iter();
+            let control = controls
+                .find(|(name, _)| name.as_ref() == Some(&program.name))
+                .map(|(_, expected)| expected);
+            program.max_failure_rate = program.max_failure_rate.or(section.max_failure_rate);
+            MatrixCell {
+                program,
+                options: options.clone(),
+                variant: variant.clone(),
+                control,
+                swarm_testing: section.swarm != Some(false),
+                planned_runs: 0,
+            }
+        };
+        let own = self
+            .program
+            .iter()
+            .flat_map(|program| std::iter::repeat(program.clone()).zip(variants));
+        let own = own.filter(|(program, (options, _))| {
+            program.workloads.is_empty() || program.workloads.contains(&options.workload)
+        });
+        let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
+            reference_bugs(&variant.0)
+                .map(move |bug| (reference_program(bug.node, Some(bug.name)), variant))
+        });
+        let mut cells: Vec<MatrixCell> = own
+            .chain(buggy_nodes)
+            .take(MAX_CELLS + 1)
+            .map(cell)
+            .collect();
+        cells.sort_by_key(|cell| cell.control.is_some());
+        cells
+    }
+}
+
+impl CampaignSection {
+    /// Sets the number of runs of each cell according to the campaign's budget.
+    fn allocate_runs(&self, at: &mut TableCursor<'_, '_>, cells: &mut [MatrixCell]) {
+        let count = cells.iter().filter(|cell| cell.control.is_none()).count() as u32;
+        if count == 0 {
+            return at.error_if_first(
+                "nothing to test: add a [[program]] that is not used for the \
+                                      self-check",
+            );
+        }
+        let (per_cell, remainder) = match (self.seeds, self.runs, self.minutes) {
+            (Some(_), Some(_), _) => {
+                return at.error("runs", "`seeds` and `runs` cannot be used together");
+            }
+            (Some(seeds), ..) => (seeds, 0),
+            (_, Some(runs), _) => (runs / count, runs % count),
+            (.., Some(_)) => (MAX_TIMED_SEEDS.min(MAX_RUNS / count), 0),
+            _ => (DEFAULT_SEEDS, 0),
+        };
+        if per_cell == 0 {
+            at.error(
+                "runs",
+                format!(
+                    "`runs` must be at least {count}, the number of combinations of programs \
+                         and options"
+                ),
+            );
+        } else if per_cell.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
+            at.error(
+                "seeds",
+                format!("a campaign is limited to {MAX_CELLS} combinations and {MAX_RUNS} runs"),
+            );
+        }
+        for (number, cell) in (0..).zip(cells) {
+            cell.planned_runs = match cell.control.and(self.minutes) {
+                Some(_) => per_cell.min(MAX_TIMED_CONTROL_SEEDS),
+                None => per_cell + u32::from(number < remainder),
+            };
+        }
+    }
+}
+
+/// Adds a default known-bad and known-good control for each workload that lacks one.
+fn add_controls(cells: &mut Vec<MatrixCell>) {
+    let mut existing: BTreeSet<_> = cells
+        .iter()
+        .map(|cell| (cell.options.workload.clone(), cell.control))
+        .collect();
+    for index in 0..cells.len() {
+        for expected in [Verdict::Invalid, Verdict::Valid] {
+            let given = &cells[index].options;
+            let mut is_new =
+                |options: &RunOptions| existing.insert((options.workload.clone(), Some(expected)));
+            let control = is_new(given)
+                .then(|| default_control(given, expected))
+                .flatten();
+            let control = control
+                .filter(|own| own.options.workload == given.workload || is_new(&own.options));
+            cells.extend(control);
+        }
+    }
+}

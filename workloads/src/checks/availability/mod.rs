@@ -1,0 +1,275 @@
+//! The `availability` check: nodes complete nearly all requests of each kind.
+//!
+//! A request is *completed* if it succeeds or gets a legitimate refusal, such as a failed
+//! compare-and-set. The workload's [`AvailabilityRule`] applies to the requests that `scope`
+//! selects. `--availability` replaces it with Maelstrom's rule: a minimum fraction of all requests.
+
+mod scope;
+mod tally;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use checker::history::Operation;
+use checker::report::{Anomaly, CheckResult};
+
+use crate::checks::maelstrom;
+use crate::event::Event;
+use crate::monitor::Monitor;
+use crate::options::{Availability, RunOptions};
+use crate::workload::{AvailabilityRule, TXN_CONFLICT, Workload};
+use scope::{AvailabilityScope, FaultState};
+pub(crate) use tally::RequestTally;
+
+/// The name of the check.
+const AVAILABILITY: &str = "availability";
+
+/// The fraction of each kind of request that a program must complete to pass with `--lenient`.
+const LENIENT_THRESHOLD: f64 = 0.5;
+
+/// Returns the check for a run, or `None` if it is turned off.
+pub(super) fn new_monitor(workload: &Workload, options: &RunOptions) -> Option<Box<dyn Monitor>> {
+    let rule = workload.availability.clone();
+    match options.availability {
+        _ if !options.is_check_enabled(AVAILABILITY) => None,
+        Some(Availability(share)) => Some(Box::new(OverallMonitor {
+            threshold: share,
+            rule,
+            tally: RequestTally::default(),
+            is_interrupted: false,
+        })),
+        None if rule.threshold == 0.0 => None,
+        None => Some(Box::new(PerKindMonitor {
+            scope: AvailabilityScope::new(&rule, options),
+            rule,
+            is_lenient: options.lenient,
+            is_maelstrom_workload: maelstrom::has_workload(workload),
+            by_node: BTreeMap::new(),
+            by_kind: BTreeMap::new(),
+            without_faults: BTreeMap::new(),
+            all: RequestTally::default(),
+            blocked: RequestTally::default(),
+            outages: BTreeMap::new(),
+        })),
+    }
+}
+
+fn error_name(op: &Operation) -> Option<&str> {
+    op.completion.error.as_ref().map(|error| &*error.name)
+}
+
+/// Checks the workload's availability rule. Takes `O(log n)` time per operation and `O(n)` memory,
+/// for `n` pairs of a node and a kind of request.
+struct PerKindMonitor {
+    rule: AvailabilityRule,
+    scope: AvailabilityScope,
+    is_lenient: bool,
+    is_maelstrom_workload: bool,
+    /// The counts by kind of request and node.
+    by_node: BTreeMap<(String, String), RequestTally>,
+    by_kind: BTreeMap<String, RequestTally>,
+    /// The counts by kind of request, for requests that overlap no fault.
+    without_faults: BTreeMap<String, RequestTally>,
+    all: RequestTally,
+    /// Timeouts during faults. Each one blocks a client for seconds, so their number understates
+    /// the outage and none is tolerated.
+    blocked: RequestTally,
+    /// The failures of each node since its last completed request.
+    outages: BTreeMap<String, Outage>,
+}
+
+/// The failed requests of a node since its last completed request.
+#[derive(Default)]
+struct Outage {
+    tally: RequestTally,
+    /// Whether the node completed any request before.
+    has_served: bool,
+}
+
+impl PerKindMonitor {
+    fn record(&mut self, op: &Operation) {
+        // `crash` and `protocol` report these, and the end of the run is not the node's fault.
+        let is_reported_elsewhere = match error_name(op) {
+            Some("node-down" | "node-lost" | "interrupted") => true,
+            Some("malformed-reply") => !self.is_lenient,
+            _ => false,
+        };
+        if is_reported_elsewhere {
+            return;
+        }
+        let is_completed = self.rule.is_completed(op);
+        let outage = self.outages.entry(op.invocation.node.clone()).or_default();
+        if is_completed {
+            (outage.tally, outage.has_served) = (RequestTally::default(), true);
+        }
+        let Some(conditions) = self.scope.classify(op, is_completed) else {
+            return;
+        };
+        if !is_completed {
+            outage.tally.record(op, false);
+        }
+        let (kind, node) = (&op.invocation.f, &op.invocation.node);
+        let tallies = [
+            self.by_node
+                .entry((kind.clone(), node.clone()))
+                .or_default(),
+            self.by_kind.entry(kind.clone()).or_default(),
+            &mut self.all,
+        ];
+        for tally in tallies {
+            tally.record(op, is_completed);
+        }
+        match conditions {
+            FaultState::Healthy => {
+                let tally = self.without_faults.entry(kind.clone()).or_default();
+                tally.record(op, is_completed);
+            }
+            FaultState::Faulty if error_name(op) == Some("timeout") => {
+                self.blocked.record(op, false);
+            }
+            FaultState::Faulty => {}
+        }
+    }
+
+    /// Returns an anomaly if too many of these requests failed.
+    fn violation(&self, tally: &RequestTally, requests: &str) -> Option<Anomaly> {
+        let healthy: u64 = self.without_faults.values().map(RequestTally::failed).sum();
+        let conditions = match healthy == self.all.failed() {
+            true => " with no fault active",
+            false => "",
+        };
+        tally.violation(self.rule.threshold, requests, conditions)
+    }
+
+    /// Returns the violations at the most informative level: by kind, by node, or in total.
+    fn violations(&self) -> Vec<Anomaly> {
+        let by_kind = self.by_kind.iter();
+        let mut found: Vec<Anomaly> = by_kind
+            .filter_map(|(kind, tally)| self.violation(tally, &format!("{kind} requests")))
+            .collect();
+        if found.is_empty() {
+            found.extend(self.by_node.iter().filter_map(|((kind, node), tally)| {
+                self.violation(tally, &format!("{kind} requests to {node}"))
+            }));
+        }
+        if found.is_empty() {
+            found.extend(self.violation(&self.all, "requests"));
+        }
+        if found.is_empty() && self.blocked.failed() > 0 {
+            found.push(self.blocked.to_anomaly(
+                "Unavailable: requests timed out during a fault, but this workload requires every \
+                 running node to respond even when it cannot reach the others.",
+            ));
+        }
+        if found.is_empty() {
+            found.extend(self.unresponsive_nodes());
+        }
+        found
+    }
+
+    /// Returns an anomaly for each node that hangs. Its clients are blocked, so they send too few
+    /// requests to exceed the slack. A node that responded at first only fails if the workload
+    /// promises availability under faults.
+    fn unresponsive_nodes(&self) -> impl Iterator<Item = Anomaly> {
+        self.outages.iter().filter_map(|(node, outage)| {
+            let headline = match (outage.has_served, outage.tally.failed()) {
+                (false, 1..) => format!("Unavailable: {node} did not complete any requests."),
+                (true, 2..) if self.rule.under_faults => {
+                    format!("Unavailable: {node} stopped completing requests.")
+                }
+                _ => return None,
+            };
+            Some(outage.tally.to_anomaly(&headline))
+        })
+    }
+
+    fn meets_lenient_threshold(&self) -> bool {
+        let mut tallies = self.without_faults.values();
+        // Maelstrom requires one success of each kind, with or without faults.
+        let has_success = |tally: &RequestTally| tally.failed() < tally.total();
+        self.by_kind.values().all(has_success)
+            && tallies.all(|tally| tally.failed() <= tally.allowed_failures(LENIENT_THRESHOLD))
+    }
+}
+
+impl Monitor for PerKindMonitor {
+    fn name(&self) -> &'static str {
+        AVAILABILITY
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Invoke(op) => self.scope.on_invoke(op),
+            Event::Complete(op) => self.record(op),
+            Event::Fault(fault) => self.scope.on_fault(fault),
+            Event::Message(_) | Event::Node(_) => {}
+        }
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let pass_summary = "Nearly all requests of each type completed.";
+        let result = CheckResult::from_anomalies(AVAILABILITY, self.violations(), pass_summary)
+            .with_stat("ok_share", self.all.completed_fraction());
+        match self.is_maelstrom_workload
+            && self.rule.threshold < 1.0
+            && self.meets_lenient_threshold()
+        {
+            true => result.with_stat(maelstrom::PASS_REASON_KEY, "it tolerates failed requests"),
+            false => result,
+        }
+    }
+}
+
+/// Checks the `--availability` rule: a minimum fraction of all requests must complete, regardless
+/// of faults.
+struct OverallMonitor {
+    threshold: f64,
+    rule: AvailabilityRule,
+    tally: RequestTally,
+    /// Whether the run was stopped early, so that the fraction is not final.
+    is_interrupted: bool,
+}
+
+impl Monitor for OverallMonitor {
+    fn name(&self) -> &'static str {
+        AVAILABILITY
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        if error_name(op) == Some("interrupted") {
+            self.is_interrupted = true;
+            return;
+        }
+        // As in Maelstrom, an aborted transaction counts against the share.
+        let code = op.completion.error.as_ref().and_then(|error| error.code);
+        let is_completed = self.rule.is_completed(op) && code != Some(TXN_CONFLICT);
+        self.tally.record(op, is_completed);
+    }
+
+    fn on_interrupt(&mut self) {
+        self.is_interrupted = true;
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let (total, failed) = (self.tally.total(), self.tally.failed());
+        let share = self.tally.completed_fraction();
+        let text = format!(
+            "{} of {total} operations succeeded ({:.1}%), expected at least {:.1}%.",
+            total - failed,
+            100.0 * share,
+            100.0 * self.threshold,
+        );
+        let is_certain = self.threshold == 1.0 && failed > 0;
+        let result = if self.is_interrupted && !is_certain {
+            CheckResult::unknown(AVAILABILITY, format!("The run was stopped early. {text}"))
+        } else if share < self.threshold {
+            CheckResult::from_anomalies(AVAILABILITY, vec![self.tally.to_anomaly(&text)], "")
+        } else {
+            CheckResult::valid(AVAILABILITY, text)
+        };
+        result
+            .require_coverage(total, "no request was sent")
+            .with_stat("ok_share", share)
+    }
+}

@@ -1,0 +1,125 @@
+//! Counts of completed and failed requests, with the evidence for a report.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use checker::history::{OpError, Operation};
+use checker::report::Anomaly;
+
+/// Number of failed requests that are tolerated in addition to the threshold, so that a leader
+/// change does not fail a short run.
+const SLACK: u64 = 2;
+
+/// Maximum number of characters that are quoted from the text of an error.
+const MAX_ERROR_CHARS: usize = 100;
+
+/// Completion and error counts for a group of requests.
+#[derive(Debug, Default)]
+pub(crate) struct RequestTally {
+    total: u64,
+    /// The number of failed requests and the first error, by error name.
+    errors: BTreeMap<String, (u64, OpError)>,
+    /// The failed request that was sent first.
+    first_failure: Option<Operation>,
+}
+
+impl RequestTally {
+    /// Counts a request, and records its error unless it was completed.
+    pub(crate) fn record(&mut self, op: &Operation, is_completed: bool) {
+        self.total += 1;
+        let Some(error) = op.completion.error.as_ref().filter(|_| !is_completed) else {
+            return;
+        };
+        let entry = self.errors.entry(error.name.clone());
+        entry.or_insert_with(|| (0, error.clone())).0 += 1;
+        let is_earlier = |first: &Operation| op.invocation.index < first.invocation.index;
+        if self.first_failure.as_ref().is_none_or(is_earlier) {
+            self.first_failure = Some(op.clone());
+        }
+    }
+
+    /// Returns the number of requests.
+    pub(super) fn total(&self) -> u64 {
+        self.total
+    }
+
+    /// Returns the number of requests that were not completed.
+    pub(super) fn failed(&self) -> u64 {
+        self.errors.values().map(|(count, _)| count).sum()
+    }
+
+    /// Returns the fraction of requests that were completed, or 1 if there were none.
+    pub(super) fn completed_fraction(&self) -> f64 {
+        match self.total {
+            0 => 1.0,
+            total => (total - self.failed()) as f64 / total as f64,
+        }
+    }
+
+    /// Returns the number of requests that may fail. A threshold of 1 has no slack.
+    pub(super) fn allowed_failures(&self, threshold: f64) -> u64 {
+        match threshold < 1.0 {
+            true => SLACK + self.total - (self.total as f64 * threshold).ceil() as u64,
+            false => 0,
+        }
+    }
+
+    /// Returns an anomaly if too many requests failed. `requests` names the group, and
+    /// `conditions` follows the word "failed".
+    pub(crate) fn violation(
+        &self,
+        threshold: f64,
+        requests: &str,
+        conditions: &str,
+    ) -> Option<Anomaly> {
+        let (failed, total) = (self.failed(), self.total);
+        let allowed = self.allowed_failures(threshold);
+        (failed > allowed).then(|| {
+            self.to_anomaly(&format!(
+                "Unavailable: {failed} of {total} {requests} failed{conditions}, expected at most \
+                 {allowed}."
+            ))
+        })
+    }
+
+    /// Builds an anomaly whose summary is `headline`, the error counts (most common first), and the
+    /// first failed request.
+    pub(super) fn to_anomaly(&self, headline: &str) -> Anomaly {
+        let mut errors: Vec<_> = self.errors.values().collect();
+        errors.sort_by_key(|(count, _)| Reverse(*count));
+        let counts: Vec<String> = errors
+            .iter()
+            .map(|(count, error)| format!("{count} x {}", describe_error(error)))
+            .collect();
+        let mut anomaly = Anomaly::new("unavailable", headline);
+        if let Some(first) = &self.first_failure {
+            let request = &first.invocation;
+            let error = first.completion.error.as_ref();
+            anomaly.summary += &format!(
+                " Errors: {}. First failure: op {}, {} on {} at {:.3} s ({}).",
+                counts.join(", "),
+                request.index + 1,
+                request.f,
+                request.node,
+                request.time_ns as f64 / 1e9,
+                error.map_or("", |error| &error.name),
+            );
+            anomaly = anomaly.with_op(first);
+        }
+        anomaly
+    }
+}
+
+/// Formats an error as `error 11 (temporarily-unavailable) "no leader"`.
+fn describe_error(error: &OpError) -> String {
+    let OpError { code, name, text } = error;
+    // An error with a code comes from the node and is quoted as it is.
+    let text = code.map_or_else(|| checker::report::display_text(text), |_| text.into());
+    let text: String = text.chars().take(MAX_ERROR_CHARS).collect();
+    match (code, text.is_empty()) {
+        (Some(code), true) => format!("error {code} ({name})"),
+        (Some(code), false) => format!("error {code} ({name}) {text:?}"),
+        (None, true) => name.clone(),
+        (None, false) => format!("{name} ({text})"),
+    }
+}

@@ -1,0 +1,206 @@
+//! The availability rule on synthetic runs: three nodes, 100 requests per second.
+
+use checker::history::{Completion, Invocation, OpError};
+use checker::{EventKind, Verdict};
+use serde_json::Value;
+
+use super::*;
+use crate::event::FaultEvent;
+use crate::loader::registry::{load_workload, workload_by_name};
+use crate::options::Fault;
+
+const STEP_NS: u64 = 10_000_000;
+/// A sentinel error code that represents a timeout.
+const TIMEOUT: i64 = -1;
+
+struct TestRun {
+    workload: &'static Workload,
+    options: RunOptions,
+    /// A fault on n0, with the indices of the requests at which it starts and ends.
+    fault: Option<(Fault, u64, u64)>,
+}
+
+impl TestRun {
+    fn from_name(workload: &str) -> Self {
+        Self::new(workload_by_name(workload).expect("a workload"))
+    }
+
+    fn new(workload: &'static Workload) -> Self {
+        Self {
+            workload,
+            options: RunOptions::default(),
+            fault: None,
+        }
+    }
+
+    fn with_fault(self, fault: Fault, from: u64, to: u64) -> Self {
+        let fault = Some((fault, from, to));
+        Self { fault, ..self }
+    }
+
+    /// Checks 2,000 requests of one kind. Request `n` goes to node `n % 3` and gets `error(n)`.
+    fn check(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> CheckResult {
+        let mut check = new_monitor(self.workload, &self.options).expect("a check");
+        for n in 0..2000 {
+            if let Some((fault, from, _)) = self.fault.filter(|f| n == f.1 || n == f.2) {
+                check.on_event(&Event::Fault(FaultEvent {
+                    time_ns: n * STEP_NS,
+                    fault,
+                    is_start: n == from,
+                    description: String::new(),
+                    nodes: vec!["n0".to_owned()],
+                }));
+            }
+            let op = operation(n, kind, error(n));
+            check.on_event(&Event::Invoke(Box::new(op.invocation.clone())));
+            check.on_event(&Event::Complete(Box::new(op)));
+        }
+        check.finish()
+    }
+
+    fn passes(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> bool {
+        self.check(kind, error).verdict == Verdict::Valid
+    }
+}
+
+fn operation(n: u64, kind: &str, code: Option<i64>) -> Operation {
+    let error = code.map(|code| OpError {
+        code: (code != TIMEOUT).then_some(code),
+        name: protocol::error_by_code(code)
+            .map_or("timeout", |def| def.name)
+            .to_owned(),
+        text: String::new(),
+    });
+    Operation {
+        invocation: Invocation {
+            index: 2 * n,
+            time_ns: n * STEP_NS,
+            process: n % 3,
+            f: kind.to_owned(),
+            key: None,
+            value: Value::Null,
+            node: format!("n{}", n % 3),
+            message: None,
+            is_final: false,
+        },
+        completion: Completion {
+            index: 2 * n + 1,
+            time_ns: n * STEP_NS + 1,
+            kind: code.map_or(EventKind::Ok, |_| EventKind::Fail),
+            value: Value::Null,
+            message: None,
+            error,
+        },
+    }
+}
+
+#[test]
+fn tolerates_few_failures_but_not_many() {
+    for (workload, kind) in [("lin-kv", "write"), ("g-counter", "add")] {
+        let run = TestRun::from_name(workload);
+        assert!(run.passes(kind, |n| (700..705).contains(&n).then_some(TIMEOUT)));
+        assert!(!run.passes(kind, |n| (n % 5 == 4).then_some(11)));
+    }
+}
+
+#[test]
+fn single_unavailable_node_is_detected() {
+    let result = TestRun::from_name("lin-kv").check("write", |n| (n % 15 == 14).then_some(11));
+    assert_eq!(result.anomalies.len(), 1);
+    assert_eq!(result.anomalies[0].nodes, ["n2"]);
+    assert_eq!(result.anomalies[0].ops, [28], "the first failed request");
+}
+
+#[test]
+fn hung_node_fails_despite_few_requests() {
+    let workload = workload_by_name("unique-ids").expect("a workload");
+    for (timeouts, is_valid) in [(&[2][..], false), (&[5, 8], false), (&[5], true)] {
+        let mut check = new_monitor(workload, &RunOptions::default()).expect("a check");
+        let last = timeouts[timeouts.len() - 1];
+        for n in (0..300).filter(|n| n % 3 != 2 || *n <= last) {
+            let op = operation(n, "generate", timeouts.contains(&n).then_some(TIMEOUT));
+            check.on_event(&Event::Complete(Box::new(op)));
+        }
+        assert_eq!(check.finish().verdict == Verdict::Valid, is_valid);
+    }
+}
+
+#[test]
+fn only_legitimate_refusals_count_as_completed() {
+    for (workload, kind, code, is_legitimate) in [
+        ("lin-kv", "cas", 22, true),
+        ("lin-kv", "cas", 20, true),
+        ("lin-kv", "write", 22, false),
+        ("g-counter", "add", 30, false),
+        ("g-counter", "read", 20, false),
+        ("lww-kv", "kv_read", 20, true),
+        ("lww-kv", "write", 20, false),
+        ("unique-ids", "generate", 21, false),
+        ("txn-list-append", "txn", 30, true),
+    ] {
+        let passes = TestRun::from_name(workload).passes(kind, |n| (n % 2 == 1).then_some(code));
+        assert_eq!(passes, is_legitimate, "{workload} {kind} {code}");
+    }
+}
+
+#[test]
+fn startup_grace_period_is_ten_seconds() {
+    let run = TestRun::from_name("lin-kv");
+    assert!(run.passes("write", |n| (n < 900).then_some(11)));
+    assert!(!run.passes("write", |n| (n < 1500).then_some(11)));
+    assert!(!run.passes("write", |n| (n < 900 && n % 3 > 0).then_some(11)));
+    assert!(!TestRun::from_name("g-counter").passes("add", |n| (n < 900).then_some(11)));
+}
+
+#[test]
+fn fault_grace_period_is_ten_seconds() {
+    let run = TestRun::from_name("lin-kv").with_fault(Fault::Partition, 100, 200);
+    assert!(run.passes("write", |n| (100..1200).contains(&n).then_some(11)));
+    assert!(!run.passes("write", |n| (n >= 100).then_some(11)));
+}
+
+#[test]
+fn availability_under_faults_exempts_only_stopped_nodes() {
+    let hangs = |at: u64| move |n| (n == at).then_some(TIMEOUT);
+    let partition = TestRun::from_name("g-counter").with_fault(Fault::Partition, 100, 200);
+    assert!(!partition.passes("add", hangs(150)));
+    assert!(partition.passes("add", hangs(250)));
+    let pause = TestRun::from_name("g-counter").with_fault(Fault::Pause, 100, 200);
+    assert!(pause.passes("add", hangs(150)));
+    assert!(!pause.passes("add", hangs(151)));
+}
+
+#[test]
+fn lenient_mode_requires_half_of_requests_to_complete() {
+    let is_warning = |every: u64| {
+        let result =
+            TestRun::from_name("g-counter").check("add", |n| (n % 4 < every).then_some(11));
+        assert_eq!(result.verdict, Verdict::Invalid);
+        result.figures.contains_key(maelstrom::PASS_REASON_KEY)
+    };
+    assert!(is_warning(1));
+    assert!(!is_warning(3));
+}
+
+#[test]
+fn workload_file_sets_or_disables_threshold() {
+    let load = |threshold: &str| {
+        let text =
+            format!("[workload]\nextends = 'lin-kv'\n[availability]\nthreshold = {threshold}");
+        load_workload("own.toml", &text).expect("a workload")
+    };
+    assert!(TestRun::new(load("0.5")).passes("write", |n| (n % 5 == 4).then_some(11)));
+    assert!(!TestRun::new(load("1")).passes("write", |n| (n == 77).then_some(11)));
+    assert!(new_monitor(load("0"), &RunOptions::default()).is_none());
+}
+
+#[test]
+fn total_availability_allows_failed_cas_but_not_aborted_txn() {
+    let total = |workload| {
+        let mut run = TestRun::from_name(workload);
+        run.options.availability = Some(Availability(1.0));
+        run
+    };
+    assert!(total("lin-kv").passes("cas", |n| (n == 5).then_some(22)));
+    assert!(!total("txn-rw-register").passes("txn", |n| (n == 5).then_some(30)));
+}

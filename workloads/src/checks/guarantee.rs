@@ -1,0 +1,174 @@
+//! Checks the history of a run against the workload's guarantee, as `splitbrain check` does for a
+//! history file.
+
+use std::borrow::Cow;
+
+use checker::history::{HistoryBuilder, Invocation, Operation};
+use checker::report::CheckResult;
+use checker::{Budget, Guarantee, Level, Settings, Verdict};
+
+use crate::checks::maelstrom;
+use crate::monitor::Monitor;
+use crate::options::RunOptions;
+use crate::workload::GuaranteeSpec;
+
+/// Maximum number of steps for one check, which corresponds to a few seconds. Unlike a time limit,
+/// a step limit gives the same result on every machine.
+pub(crate) const MAX_STEPS: u64 = 1_000_000_000;
+/// Number of operations at which the history is first checked during the run. It is rechecked
+/// whenever it has grown by an eighth, so for a linear-time checker all checks together take at
+/// most nine times as long as the last.
+const FIRST_CHECK_OPS: usize = 16;
+
+/// Records the history of a run and checks it against a guarantee.
+pub(crate) struct GuaranteeMonitor {
+    name: &'static str,
+    guarantee: Guarantee,
+    /// Additional consistency levels that must hold.
+    extra_levels: Vec<Level>,
+    settings: Settings,
+    /// Pairs of a function name in the history and the model's name for it. Operations with other
+    /// functions are not checked.
+    functions: Vec<(&'static str, &'static str)>,
+    history: HistoryBuilder,
+    /// The invocation index of each operation, with the message IDs of its request and response.
+    messages: Vec<(u64, [Option<u64>; 2])>,
+    /// The number of operations at which the next early check runs. `None` unless a violation stops
+    /// the run.
+    next_check_ops: Option<usize>,
+    is_violated: bool,
+    is_maelstrom_workload: bool,
+}
+
+impl GuaranteeMonitor {
+    pub(super) fn new(
+        name: &'static str,
+        spec: &GuaranteeSpec,
+        options: &RunOptions,
+        is_maelstrom_workload: bool,
+    ) -> Self {
+        let Guarantee { model, level } = spec.guarantee;
+        let requested = options.consistency_models.iter();
+        let requested = requested.filter(|_| model.is_transactional());
+        let mut levels =
+            requested.flat_map(|all| all.levels().iter().copied().map(Level::Isolation));
+        let level = levels.next().unwrap_or(level);
+        let mut history = HistoryBuilder::default();
+        Self {
+            name,
+            guarantee: Guarantee { model, level },
+            extra_levels: levels.collect(),
+            settings: spec.settings(history.values_mut()),
+            functions: spec.functions.clone(),
+            history,
+            messages: Vec::new(),
+            next_check_ops: options.stop_on_violation.then_some(FIRST_CHECK_OPS),
+            is_violated: false,
+            is_maelstrom_workload,
+        }
+    }
+
+    /// Returns the invocation with its function renamed for the model, or `None` if the function is
+    /// not checked.
+    fn translate<'a>(&self, op: &'a Invocation) -> Option<Cow<'a, Invocation>> {
+        let found = self.functions.iter().find(|(name, _)| *name == op.f);
+        match found {
+            Some((name, function)) if name != function => Some(Cow::Owned(Invocation {
+                f: (*function).to_owned(),
+                ..op.clone()
+            })),
+            _ => found.map(|_| Cow::Borrowed(op)),
+        }
+    }
+
+    /// Checks every level and returns the first result with the worst verdict.
+    fn check(&self) -> CheckResult {
+        let others = self
+            .extra_levels
+            .iter()
+            .map(|level| self.check_level(*level));
+        others.fold(self.check_level(self.guarantee.level), |worst, other| {
+            std::cmp::max_by_key(other, worst, |result| result.verdict)
+        })
+    }
+
+    fn check_level(&self, level: Level) -> CheckResult {
+        let (history, model) = (self.history.history(), self.guarantee.model);
+        let guarantee = Guarantee { model, level };
+        let check = |budget: &Budget<'_>| guarantee.check(&self.settings, history, budget);
+        match Budget::DEFAULT.with_step_limit(MAX_STEPS, check) {
+            Ok(report) => report.into_check_result(self.name, history),
+            Err(error) => CheckResult::unknown(self.name, error.to_string()),
+        }
+    }
+}
+
+impl Monitor for GuaranteeMonitor {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn on_invoke(&mut self, op: &Invocation) {
+        let Some(translated) = self.translate(op) else {
+            return;
+        };
+        let result = self.history.invoke(&translated);
+        result.expect("a process has one pending operation");
+        self.messages.push((op.index, [op.message, None]));
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        let Some(invocation) = self.translate(&op.invocation) else {
+            return;
+        };
+        let result = match invocation {
+            Cow::Borrowed(_) => self.history.complete(op),
+            Cow::Owned(invocation) => self.history.complete(&Operation {
+                invocation,
+                completion: op.completion.clone(),
+            }),
+        };
+        result.expect("a completion follows its invocation");
+        let index = op.invocation.index;
+        if let Ok(at) = self
+            .messages
+            .binary_search_by_key(&index, |(index, _)| *index)
+        {
+            self.messages[at].1[1] = op.completion.message;
+        }
+        let count = self.messages.len();
+        // Final reads are retried until the nodes converge, so an early mismatch is not a
+        // violation.
+        if !op.invocation.is_final && self.next_check_ops.is_some_and(|due| count >= due) {
+            self.next_check_ops = Some(count + count / 8);
+            self.is_violated |= self.check().verdict == Verdict::Invalid;
+        }
+    }
+
+    fn is_violated(&self) -> bool {
+        self.is_violated
+    }
+
+    fn has_converged(&self) -> bool {
+        self.guarantee
+            .has_converged(&self.settings, self.history.history())
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let mut result = self.check();
+        if self.is_maelstrom_workload && result.verdict == Verdict::Invalid {
+            let history = self.history.history();
+            let reason = maelstrom::history_pass_reason(self.guarantee, &self.settings, history);
+            let stat = reason.map(|reason| (maelstrom::PASS_REASON_KEY.to_owned(), reason.into()));
+            result.figures.extend(stat);
+        }
+        for anomaly in &mut result.anomalies {
+            for op in &anomaly.ops {
+                let at = self.messages.binary_search_by_key(op, |(index, _)| *index);
+                let messages = at.map_or([None; 2], |at| self.messages[at].1);
+                anomaly.messages.extend(messages.into_iter().flatten());
+            }
+        }
+        result
+    }
+}

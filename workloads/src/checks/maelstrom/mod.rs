@@ -1,0 +1,147 @@
+//! Detects failures that Maelstrom would accept, in order to mention that in the report and to
+//! implement `--lenient`.
+//!
+//! Maelstrom's rules are applied to the same run, and only after one of Splitbrain's checks has
+//! failed.
+
+mod histories;
+#[cfg(test)]
+mod tests;
+
+use checker::history::History;
+use checker::report::{Anomaly, CheckResult};
+use checker::{Guarantee, ModelKind, Settings, Verdict};
+
+use crate::checks::Stats;
+use crate::checks::side_channel::SIDE_CHANNEL;
+use crate::workload::Workload;
+
+/// The names of Maelstrom's workloads.
+const WORKLOADS: [&str; 10] = [
+    "broadcast",
+    "echo",
+    "g-counter",
+    "g-set",
+    "kafka",
+    "lin-kv",
+    "pn-counter",
+    "txn-list-append",
+    "txn-rw-register",
+    "unique-ids",
+];
+
+/// The statistics key that marks a failed check as one that Maelstrom would pass. Its value is the
+/// reason, phrased to follow "because".
+pub const PASS_REASON_KEY: &str = "maelstrom_passes";
+
+/// The name of the transaction check. Lenient mode makes it unknown instead of valid, because
+/// cycles were not checked.
+const ISOLATION: &str = "isolation";
+
+/// Returns whether `workload` is one of Maelstrom's workloads or extends one.
+pub(crate) fn has_workload(workload: &Workload) -> bool {
+    workload.base.is_some_and(|base| WORKLOADS.contains(&base))
+}
+
+/// Returns the reason that Maelstrom accepts a history that violates `guarantee`, or `None` if
+/// Maelstrom also rejects it.
+pub(crate) fn history_pass_reason(
+    guarantee: Guarantee,
+    settings: &Settings,
+    history: &History,
+) -> Option<&'static str> {
+    match guarantee.model {
+        ModelKind::GSet => histories::passes_set_full(history)
+            .then_some("it only requires each element to appear in the last read across all nodes"),
+        ModelKind::Counter => histories::has_valid_final_sums(history)
+            .then_some("it checks only final reads and treats every error as a timeout"),
+        ModelKind::Kv => histories::passes_without_null_reads(guarantee, settings, history)
+            .then_some("it ignores reads that return null or error 20"),
+        _ => None,
+    }
+}
+
+/// Returns the reason that Maelstrom accepts a run in which `check` failed, or `None` if Maelstrom
+/// also rejects it.
+fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<String> {
+    let has_only = |kinds: &[&str]| {
+        let mut anomalies = check.anomalies.iter();
+        anomalies.all(|anomaly| kinds.contains(&anomaly.kind.as_str()))
+    };
+    // Maelstrom's `stats` check requires one success per function. Only `echo` requires a response
+    // to every request.
+    let may_time_out = workload != "echo" && stats.by_f.values().all(|f| f.ok > 0);
+    let malformed_kinds = [
+        "missing-in-reply-to",
+        "bad-in-reply-to",
+        "reply-to-nobody",
+        "malformed-reply",
+    ];
+    let reason = match check.name.as_str() {
+        "protocol" if has_only(&malformed_kinds) => "it treats a malformed response as no response",
+        "progress" if may_time_out && has_only(&["no-answer", "stuck"]) => {
+            "it requires only one response to each kind of request"
+        }
+        SIDE_CHANNEL => "it allows nodes to share files",
+        super::CAS_CHECK_NAME => "it ignores failed operations",
+        "committed-offsets" => "its clients never use committed offsets",
+        ISOLATION if workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
+            "it allows a register read to return any value, such as 0 instead of null"
+        }
+        _ => check.figures.get(PASS_REASON_KEY)?.as_str()?,
+    };
+    Some(reason.to_owned())
+}
+
+/// Downgrades a message storm to `unknown`. Maelstrom allows storms, but they end a virtual-time
+/// run early.
+fn downgrade_message_storm(check: &mut CheckResult) {
+    let is_storm = |anomaly: &Anomaly| anomaly.kind == "message-storm";
+    if !check.anomalies.is_empty() && check.anomalies.iter().all(is_storm) {
+        (check.verdict, check.anomalies) = (Verdict::Unknown, Vec::new());
+        check.summary += " Maelstrom has no such limit. Use --time real to complete the run.";
+    }
+}
+
+/// Marks the failed checks that Maelstrom would pass.
+///
+/// With `--lenient`, these failures become warnings. Otherwise, if no other check failed, their
+/// summaries note that Maelstrom would pass the run.
+pub(crate) fn apply_rules(
+    checks: &mut [CheckResult],
+    workload: &str,
+    is_lenient: bool,
+    stats: &Stats,
+) {
+    if is_lenient {
+        checks.iter_mut().for_each(downgrade_message_storm);
+    }
+    let failed = checks.iter_mut().filter(|c| c.verdict == Verdict::Invalid);
+    let failed: Vec<_> = failed
+        .map(|check| (pass_reason(check, workload, stats), check))
+        .collect();
+    let passes_all = failed.iter().all(|(why, _)| why.is_some());
+    for (reason, check) in failed {
+        let Some(reason) = reason else { continue };
+        if is_lenient {
+            check.summary = format!(
+                "Warning: {} Maelstrom accepts this because {reason}. Use --strict to treat it as a \
+                 failure.",
+                check.summary
+            );
+            (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());
+            if check.name == ISOLATION {
+                check.verdict = Verdict::Unknown;
+                check.summary.insert_str(0, "Cycles were not checked. ");
+            }
+        } else if passes_all {
+            check.summary += &format!(
+                " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's \
+                 rules."
+            );
+        }
+        check
+            .figures
+            .insert(PASS_REASON_KEY.to_owned(), reason.into());
+    }
+}

@@ -1,0 +1,205 @@
+//! Checks a whole run. Combines the standard checks, the workload's checks and the run's
+//! statistics.
+
+pub(crate) mod maelstrom;
+pub(crate) mod side_channel;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use checker::Verdict;
+use checker::report::CheckResult;
+
+use crate::client::generator::RunSetup;
+use crate::event::{Event, ProblemCategory};
+use crate::monitor::Monitor;
+use crate::options::RunOptions;
+use crate::rules::RulesMonitor;
+use crate::workload::{self, Workload};
+use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
+
+pub(crate) mod availability;
+mod causes;
+mod deadline;
+mod guarantee;
+mod guard;
+mod limits;
+mod problems;
+mod progress;
+mod stale_responses;
+mod stats;
+
+pub use stats::{Stats, StatsCollector};
+
+use causes::CauseAnalyzer;
+use deadline::RecoveryDeadline;
+use guarantee::GuaranteeMonitor;
+pub(crate) use guarantee::MAX_STEPS;
+use guard::PanicGuard;
+use stale_responses::StaleResponses;
+
+/// The name of the check for wrongly rejected compare-and-set operations.
+pub(crate) const CAS_CHECK_NAME: &str = "cas";
+
+/// All checks of one run. If a check panics, its verdict becomes `unknown` and the others continue.
+pub struct RunChecks {
+    checks: Vec<PanicGuard>,
+    availability: Option<PanicGuard>,
+    rules: PanicGuard<Vec<CheckResult>>,
+    side_channel: Option<PanicGuard<SideChannelResult>>,
+    causes: Option<CauseAnalyzer>,
+    stale_answers: StaleResponses,
+    deadline: RecoveryDeadline,
+    stats: StatsCollector,
+    options: RunOptions,
+    /// The name of the corresponding Maelstrom workload, if there is one.
+    maelstrom: Option<&'static str>,
+}
+
+/// The check results and statistics of a finished run.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RunReport {
+    /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
+    /// `availability` if it failed or was requested, and `limits` if any were set.
+    pub checks: Vec<CheckResult>,
+    /// Counts and latencies.
+    pub stats: Stats,
+}
+
+impl RunChecks {
+    /// Creates the checks for a run of `workload`.
+    #[must_use]
+    pub fn new(workload: &Workload, setup: &RunSetup<'_>) -> Self {
+        let options = setup.options;
+        let mut checks: Vec<Box<dyn Monitor>> = vec![
+            Box::new(problems::ProblemCheck::new(
+                "protocol",
+                ProblemCategory::Protocol,
+            )),
+            Box::new(problems::ProblemCheck::new("crash", ProblemCategory::Crash)),
+            Box::new(progress::ProgressCheck::new(workload, options)),
+        ];
+        let maelstrom = workload.base.filter(|_| maelstrom::has_workload(workload));
+        let mut rules = Vec::new();
+        for check in workload
+            .checks
+            .iter()
+            .filter(|check| options.is_check_enabled(check.name))
+        {
+            match &check.kind {
+                workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
+                workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
+                workload::CheckKind::Guarantee(guarantee) => {
+                    let monitor =
+                        GuaranteeMonitor::new(check.name, guarantee, options, maelstrom.is_some());
+                    checks.push(Box::new(monitor));
+                }
+            }
+        }
+        Self {
+            checks: checks.into_iter().map(PanicGuard::new).collect(),
+            availability: availability::new_monitor(workload, options).map(PanicGuard::new),
+            rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
+            side_channel: SideChannelMonitor::new(workload, setup.node_ids)
+                .filter(|_| options.is_check_enabled(SIDE_CHANNEL))
+                .map(|monitor| PanicGuard::new(Box::new(monitor))),
+            causes: CauseAnalyzer::new(workload, setup),
+            stale_answers: StaleResponses::default(),
+            deadline: RecoveryDeadline::new(options),
+            stats: StatsCollector::default(),
+            options: options.clone(),
+            maelstrom,
+        }
+    }
+
+    /// Passes the next event to all checks.
+    pub fn on_event(&mut self, event: &Event) {
+        self.stats.on_event(event);
+        self.stale_answers.on_event(event);
+        self.deadline.on_event(event);
+        if let Some(causes) = &mut self.causes {
+            causes.on_event(event);
+        }
+        self.rules.on_event(event);
+        if let Some(monitor) = &mut self.side_channel {
+            monitor.on_event(event);
+        }
+        for check in self.checks.iter_mut().chain(&mut self.availability) {
+            check.on_event(event);
+        }
+    }
+
+    /// Returns whether a violation is already certain. Always false for a Maelstrom workload in
+    /// lenient mode, because Maelstrom's verdict is only known at the end.
+    #[must_use]
+    pub fn is_violated(&self) -> bool {
+        if self.options.lenient && self.maelstrom.is_some() {
+            return false;
+        }
+        self.checks.iter().any(PanicGuard::is_violated)
+            || self.rules.is_violated()
+            || self.side_channel.iter().any(PanicGuard::is_violated)
+    }
+
+    /// Returns whether waiting longer would leave all results unchanged. See
+    /// [`Monitor::has_converged`].
+    #[must_use]
+    pub fn has_converged(&self) -> bool {
+        self.checks.iter().all(PanicGuard::has_converged)
+    }
+
+    /// Returns whether a rule is still waiting for a required message.
+    #[must_use]
+    pub fn is_awaiting_message(&self) -> bool {
+        !self.rules.has_converged()
+    }
+
+    /// Notifies the checks that the run was stopped early. Call this before [`Self::finish`].
+    pub fn on_interrupt(&mut self) {
+        self.rules.on_interrupt();
+        for check in self.checks.iter_mut().chain(&mut self.availability) {
+            check.on_interrupt();
+        }
+    }
+
+    /// Finishes all checks and returns their results.
+    #[must_use]
+    pub fn finish(self) -> RunReport {
+        let stats = self.stats.finish();
+        let finish = |check: PanicGuard| check.finish().unwrap_or_else(|unknown| unknown);
+        let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
+        checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
+        let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
+        let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
+        checks.extend(self.side_channel.and_then(|monitor| {
+            match monitor.finish() {
+                Ok(outcome) => (outcome.is_certain || all_passed || is_valid(&outcome.result))
+                    .then_some(outcome.result),
+                Err(unknown) => Some(unknown),
+            }
+        }));
+        if let Some(causes) = &self.causes {
+            // A panic while explaining an anomaly must not lose the verdict.
+            let _ = catch_unwind(AssertUnwindSafe(|| causes.explain(&mut checks)));
+        }
+        // Skip `protocol`, `crash` and `progress`, whose failures a stale response cannot explain.
+        for check in &mut checks[3..] {
+            self.stale_answers.explain(check);
+        }
+        for check in &mut checks {
+            self.deadline.explain(check);
+        }
+        let is_requested = self.options.availability.is_some();
+        let availability = self.availability.map(finish);
+        checks.extend(availability.filter(|check| is_requested || !is_valid(check)));
+        checks.extend(limits::check(&self.options, &stats, &checks));
+        if let Some(workload) = self.maelstrom {
+            maelstrom::apply_rules(&mut checks, workload, self.options.lenient, &stats);
+        }
+        // A skipped `progress` check still reports a run that tested nothing.
+        checks.retain(|check| self.options.is_check_enabled(&check.name) || !is_valid(check));
+        RunReport { checks, stats }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,178 @@
+//! The `protocol` and `crash` checks, which report protocol violations and unexpected node exits.
+
+use std::collections::BTreeMap;
+
+use checker::report::{Anomaly, AnomalyCollector, CheckResult, display_text};
+
+use crate::event::{Event, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent};
+use crate::monitor::Monitor;
+
+/// Maximum number of messages, and of operations, that are kept as evidence for one problem.
+const MAX_EVIDENCE: usize = 5;
+
+/// Collects the problems of one category. Problems of the same kind on the same node are reported
+/// once.
+#[derive(Debug)]
+pub(super) struct ProblemLog {
+    category: ProblemCategory,
+    group_indices: BTreeMap<(Problem, String), usize>,
+    groups: Vec<ProblemGroup>,
+}
+
+/// The problems of one kind on one node.
+#[derive(Debug)]
+struct ProblemGroup {
+    anomaly: Anomaly,
+    repeats: u64,
+}
+
+impl ProblemLog {
+    pub(super) fn new(category: ProblemCategory) -> Self {
+        Self {
+            category,
+            group_indices: BTreeMap::new(),
+            groups: Vec::new(),
+        }
+    }
+
+    pub(super) fn on_event(&mut self, event: &Event) {
+        if let Some((node, problem)) = as_problem(event)
+            && problem.problem.def().category == self.category
+        {
+            self.add(&node.node, problem);
+        }
+    }
+
+    fn add(&mut self, node: &str, event: &ProblemEvent) {
+        let key = (event.problem, node.to_owned());
+        let group = match self.group_indices.get(&key) {
+            Some(position) => {
+                let group = &mut self.groups[*position];
+                group.repeats += 1;
+                group
+            }
+            None => {
+                self.group_indices.insert(key, self.groups.len());
+                let mut anomaly = Anomaly::new(event.problem.def().name, describe(event));
+                anomaly.nodes.push(node.to_owned());
+                self.groups.push(ProblemGroup {
+                    anomaly,
+                    repeats: 0,
+                });
+                let last = self.groups.len() - 1;
+                &mut self.groups[last]
+            }
+        };
+        let Anomaly { messages, ops, .. } = &mut group.anomaly;
+        messages.extend(event.message.filter(|_| messages.len() < MAX_EVIDENCE));
+        ops.extend(event.op.filter(|_| ops.len() < MAX_EVIDENCE));
+    }
+
+    /// Removes and returns the anomalies, in order of first occurrence.
+    pub(super) fn take_anomalies(&mut self) -> AnomalyCollector {
+        let mut anomalies = AnomalyCollector::new();
+        for group in self.groups.drain(..) {
+            anomalies.push(group.into_anomaly());
+        }
+        anomalies
+    }
+}
+
+impl ProblemGroup {
+    fn into_anomaly(self) -> Anomaly {
+        let mut anomaly = self.anomaly;
+        if self.repeats > 0 {
+            anomaly.summary += &format!(" ({} more like this)", self.repeats);
+        }
+        anomaly
+    }
+}
+
+/// Returns the description of the problem, followed by the hint if there is one.
+fn describe(event: &ProblemEvent) -> String {
+    let description = display_text(&event.description);
+    if event.hint.is_empty() {
+        description.into_owned()
+    } else {
+        format!("{description} {}", display_text(&event.hint))
+    }
+}
+
+fn as_problem(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
+    match event {
+        Event::Node(node) => match &node.kind {
+            NodeEventKind::Problem(problem) => Some((node, problem)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// The monitor for the `protocol` or `crash` check.
+#[derive(Debug)]
+pub(super) struct ProblemCheck {
+    name: &'static str,
+    log: ProblemLog,
+    /// The number of occurrences of each kind of note. Only the `protocol` check collects notes.
+    notes: BTreeMap<Problem, u64>,
+}
+
+impl ProblemCheck {
+    pub(super) fn new(name: &'static str, category: ProblemCategory) -> Self {
+        Self {
+            name,
+            log: ProblemLog::new(category),
+            notes: BTreeMap::new(),
+        }
+    }
+
+    fn pass_summary(&self) -> String {
+        let mut text = match self.log.category {
+            ProblemCategory::Crash => "No crashes.",
+            _ => "No protocol violations.",
+        }
+        .to_owned();
+        for (problem, count) in &self.notes {
+            let times = if *count == 1 {
+                "once"
+            } else {
+                &format!("{count} times")
+            };
+            text += &format!(" Note (seen {times}): {}", problem.def().doc);
+        }
+        text
+    }
+}
+
+impl Monitor for ProblemCheck {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        self.log.on_event(event);
+        let Some((_, problem)) =
+            as_problem(event).filter(|_| self.log.category == ProblemCategory::Protocol)
+        else {
+            return;
+        };
+        if problem.problem.def().category == ProblemCategory::Note {
+            *self.notes.entry(problem.problem).or_default() += 1;
+        }
+    }
+
+    fn is_violated(&self) -> bool {
+        !self.log.groups.is_empty()
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let mut result = self
+            .log
+            .take_anomalies()
+            .into_result(self.name, &self.pass_summary());
+        for (problem, count) in &self.notes {
+            result = result.with_stat(problem.def().name, *count);
+        }
+        result
+    }
+}

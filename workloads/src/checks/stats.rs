@@ -1,0 +1,148 @@
+//! Statistics of a run: operation counts, message counts and latencies.
+
+use std::collections::BTreeMap;
+
+use checker::EventKind;
+use checker::history::Operation;
+use checker::report::{LatencyMs, MessageCounts, OpCounts};
+use hdrhistogram::Histogram;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use crate::event::{Event, MessageEvent, MessageEventKind};
+
+/// Maximum recorded latency in microseconds. Longer latencies are clamped to it.
+const MAX_LATENCY_US: u64 = 3_600_000_000;
+
+/// The statistics of a run.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Stats {
+    /// The counts of all client operations.
+    pub ops: OpCounts,
+    /// The counts of client operations for each function.
+    pub by_f: BTreeMap<String, OpCounts>,
+    /// The number of client operations that were pending while a fault was active.
+    pub during_faults: u64,
+    /// The message counts.
+    pub messages: MessageCounts,
+    /// Latencies of successful operations.
+    pub latency_ms: LatencyMs,
+}
+
+/// Accumulates statistics from a stream of events. Memory use does not grow with the length of the
+/// run.
+#[derive(Debug)]
+pub struct StatsCollector {
+    ops: OpCounts,
+    by_f: FxHashMap<String, OpCounts>,
+    messages: MessageCounts,
+    latency_us: Option<Histogram<u64>>,
+    /// The number of active faults.
+    active_faults: u64,
+    during_faults: u64,
+    /// The processes whose pending operation has not overlapped a fault yet.
+    unaffected: FxHashSet<u64>,
+}
+
+impl Default for StatsCollector {
+    fn default() -> Self {
+        Self {
+            ops: OpCounts::default(),
+            by_f: FxHashMap::default(),
+            messages: MessageCounts::default(),
+            // Three significant digits, up to one hour. These bounds are valid, so this cannot
+            // fail.
+            latency_us: Histogram::new_with_max(MAX_LATENCY_US, 3).ok(),
+            active_faults: 0,
+            during_faults: 0,
+            unaffected: FxHashSet::default(),
+        }
+    }
+}
+
+impl StatsCollector {
+    /// Updates the statistics with the next event.
+    pub fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Invoke(invocation) => {
+                self.count(&invocation.f, EventKind::Invoke);
+                self.unaffected.insert(invocation.process);
+                self.count_fault_overlaps();
+            }
+            Event::Complete(operation) => self.on_complete(operation),
+            Event::Message(message) => self.on_message(message),
+            Event::Fault(fault) if fault.is_start => {
+                self.active_faults += 1;
+                self.count_fault_overlaps();
+            }
+            Event::Fault(_) => self.active_faults = self.active_faults.saturating_sub(1),
+            Event::Node(_) => {}
+        }
+    }
+
+    /// Counts all pending operations in `during_faults` if a fault is active.
+    fn count_fault_overlaps(&mut self) {
+        if self.active_faults > 0 {
+            self.during_faults += self.unaffected.drain().count() as u64;
+        }
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        let kind = op.completion.kind;
+        self.unaffected.remove(&op.invocation.process);
+        self.count(&op.invocation.f, kind);
+        if let Some(latencies) = self.latency_us.as_mut().filter(|_| op.is_ok()) {
+            let latency_ns = op.completion.time_ns.saturating_sub(op.invocation.time_ns);
+            latencies.saturating_record(latency_ns / 1000);
+        }
+    }
+
+    fn count(&mut self, f: &str, kind: EventKind) {
+        self.ops.record(kind);
+        match self.by_f.get_mut(f) {
+            Some(counts) => counts.record(kind),
+            None => self.by_f.entry(f.to_owned()).or_default().record(kind),
+        }
+    }
+
+    fn on_message(&mut self, message: &MessageEvent) {
+        match message.kind {
+            MessageEventKind::Drop => self.messages.dropped += 1,
+            MessageEventKind::Deliver => {}
+            MessageEventKind::Send => {
+                self.messages.all += 1;
+                if message.is_internal {
+                    self.messages.servers += 1;
+                } else {
+                    self.messages.clients += 1;
+                }
+            }
+        }
+    }
+
+    /// Returns the statistics of all recorded events.
+    #[must_use]
+    pub fn finish(self) -> Stats {
+        let messages = MessageCounts {
+            per_op: self.messages.servers as f64 / self.ops.invoked.max(1) as f64,
+            ..self.messages
+        };
+        Stats {
+            ops: self.ops,
+            by_f: self.by_f.into_iter().collect(),
+            during_faults: self.during_faults,
+            messages,
+            latency_ms: self.latency_us.as_ref().map(quantiles).unwrap_or_default(),
+        }
+    }
+}
+
+fn quantiles(latencies_us: &Histogram<u64>) -> LatencyMs {
+    let ms = |us: u64| us as f64 / 1000.0;
+    let at = |quantile: f64| ms(latencies_us.value_at_quantile(quantile));
+    LatencyMs {
+        p50: at(0.5),
+        p95: at(0.95),
+        p99: at(0.99),
+        max: ms(latencies_us.max()),
+    }
+}

@@ -1,0 +1,414 @@
+//! Tests that run all checks on handwritten event sequences.
+
+use std::sync::Arc;
+
+use checker::Verdict;
+use checker::history::Operation;
+use checker::testing::{TestEvent, TestHistory};
+use protocol::RawValue;
+
+use super::*;
+use crate::event::{
+    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemEvent,
+};
+use crate::loader::registry::workload_by_name;
+use crate::options::{Availability, Fault};
+
+fn events(history: TestHistory) -> Vec<Event> {
+    let steps = history.into_events().into_iter();
+    steps
+        .map(|step| match step {
+            TestEvent::Invoke(invocation) => Event::Invoke(Box::new(invocation)),
+            TestEvent::Complete(operation) => Event::Complete(Box::new(operation)),
+        })
+        .collect()
+}
+
+fn echo_history() -> TestHistory {
+    let mut history = TestHistory::new();
+    history.ok("n0", "echo", "a", "a");
+    history
+}
+
+fn problem(node: &str, problem: Problem, message: u64) -> Event {
+    Event::Node(NodeEvent {
+        time_ns: 0,
+        node: node.into(),
+        kind: NodeEventKind::Problem(ProblemEvent {
+            problem,
+            description: format!("{node} did something."),
+            hint: "Do it otherwise.".to_owned(),
+            message: Some(message),
+            op: None,
+        }),
+    })
+}
+
+fn message(step: MessageEventKind, between_nodes: bool, kind: &str) -> Event {
+    let body =
+        RawValue::from_string(format!("{{\"type\":\"{kind}\"}}")).expect("the body is valid JSON");
+    Event::Message(MessageEvent {
+        time_ns: 0,
+        id: 0,
+        kind: step,
+        src: "n0".into(),
+        dest: "n1".into(),
+        is_internal: between_nodes,
+        body: Arc::from(body),
+        note: None,
+    })
+}
+
+fn check_with(options: &RunOptions, events: &[Event]) -> RunReport {
+    let node_ids = options.node_ids();
+    let setup = RunSetup {
+        options,
+        node_ids: &node_ids,
+    };
+    let workload = workload_by_name("echo").expect("the workload is built in");
+    let mut checks = RunChecks::new(workload, &setup);
+    for event in events {
+        checks.on_event(event);
+    }
+    checks.finish()
+}
+
+fn check_events(events: &[Event]) -> RunReport {
+    check_with(&RunOptions::default(), events)
+}
+
+fn find_check<'a>(report: &'a RunReport, name: &str) -> &'a CheckResult {
+    let found = report.checks.iter().find(|check| check.name == name);
+    found.unwrap_or_else(|| panic!("no check {name}"))
+}
+
+#[test]
+fn valid_run_passes_all_checks_in_fixed_order() {
+    let report = check_events(&events(echo_history()));
+    let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
+    assert_eq!(names, ["protocol", "crash", "progress", "echo"]);
+    let verdict = Verdict::merge(report.checks.iter().map(|c| c.verdict));
+    assert_eq!(verdict, Verdict::Valid);
+}
+
+#[test]
+fn run_without_requests_is_unknown() {
+    let report = check_events(&[]);
+    let progress = find_check(&report, "progress");
+    assert_eq!(progress.verdict, Verdict::Unknown);
+    assert!(progress.summary.contains("no node became ready"));
+    let ready = Event::Node(NodeEvent {
+        time_ns: 0,
+        node: "n0".into(),
+        kind: NodeEventKind::Ready,
+    });
+    let report = check_events(&[ready]);
+    assert!(
+        find_check(&report, "progress")
+            .summary
+            .contains("Increase the rate")
+    );
+}
+
+#[test]
+fn run_without_acknowledgements_fails() {
+    let mut history = TestHistory::new();
+    history.info("n0", "echo", "a");
+    history.fail("n0", "echo", "b");
+    let report = check_events(&events(history));
+    let progress = find_check(&report, "progress");
+    assert_eq!(progress.anomalies[0].kind, "no-answer");
+    assert!(
+        progress.summary.contains("2 sent: 1 node-down, 1 timeout"),
+        "{}",
+        progress.summary
+    );
+}
+
+#[test]
+fn uninvoked_function_is_not_reported_with_unacknowledged_one() {
+    let mut history = TestHistory::new();
+    history.fail("n0", "read", "a");
+    let options = RunOptions::default();
+    let mut checks = RunChecks::new(
+        workload_by_name("g-counter").expect("a workload"),
+        &RunSetup {
+            options: &options,
+            node_ids: &options.node_ids(),
+        },
+    );
+    for event in events(history) {
+        checks.on_event(&event);
+    }
+    let report = checks.finish();
+    let progress = find_check(&report, "progress");
+    let kinds: Vec<&str> = progress.anomalies.iter().map(|a| a.kind.as_str()).collect();
+    assert_eq!(kinds, ["no-answer"]);
+}
+
+#[test]
+fn high_message_volume_adds_overload_hint() {
+    let mut history = echo_history();
+    history.start_final_phase();
+    history.fail("n1", "echo", "c");
+    let mut run = events(history);
+    let quiet = check_events(&run);
+    assert!(!find_check(&quiet, "progress").summary.contains("messages"));
+    run.extend((0..1_000).map(|_| message(MessageEventKind::Send, true, "gossip")));
+    let busy = check_events(&run);
+    assert!(
+        find_check(&busy, "progress")
+            .summary
+            .contains("500 messages per operation")
+    );
+}
+
+#[test]
+fn note_is_reported_without_failing() {
+    let mut run = events(echo_history());
+    run.push(problem("n0", Problem::DuplicateReply, 0));
+    run.push(problem("n0", Problem::DuplicateReply, 1));
+    let report = check_events(&run);
+    let protocol = find_check(&report, "protocol");
+    assert_eq!(protocol.verdict, Verdict::Valid);
+    assert_eq!(
+        protocol.summary,
+        "No protocol violations. Note (seen 2 times): A request received more than one response."
+    );
+}
+
+#[test]
+fn reports_node_unresponsive_in_final_phase() {
+    let mut history = echo_history();
+    history.start_final_phase();
+    history.ok("n0", "echo", "b", "b");
+    history.fail("n1", "echo", "c");
+    let report = check_events(&events(history));
+    let progress = find_check(&report, "progress");
+    assert_eq!(progress.anomalies.len(), 1);
+    assert_eq!(progress.anomalies[0].nodes, ["n1"]);
+    assert_eq!(progress.anomalies[0].ops, [4]);
+}
+
+#[test]
+fn recovered_node_is_not_unresponsive() {
+    let mut history = echo_history();
+    history.start_final_phase();
+    history.fail("n0", "echo", "b");
+    history.ok("n0", "echo", "b", "b");
+    let report = check_events(&events(history));
+    assert_eq!(find_check(&report, "progress").verdict, Verdict::Valid);
+}
+
+#[test]
+fn untested_run_is_unknown_when_progress_is_skipped() {
+    let options = RunOptions {
+        without: vec!["progress".to_owned(), "availability".to_owned()],
+        ..RunOptions::default()
+    };
+    let report = check_with(
+        &options,
+        &events_with_failure(TestHistory::new(), "timeout"),
+    );
+    assert_eq!(find_check(&report, "progress").verdict, Verdict::Unknown);
+    let report = check_with(&options, &events_with_failure(echo_history(), "timeout"));
+    let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
+    assert_eq!(names, ["protocol", "crash", "echo"]);
+}
+
+#[test]
+fn problems_are_grouped_by_kind_and_node() {
+    let mut run = events(echo_history());
+    run.extend((0..42).map(|n| problem("n1", Problem::NotJson, n)));
+    run.push(problem("n2", Problem::NotJson, 50));
+    run.push(problem("n2", Problem::Exited, 51));
+    run.push(problem("n2", Problem::LateReply, 52));
+    let report = check_events(&run);
+    let protocol = find_check(&report, "protocol");
+    assert_eq!(protocol.anomalies.len(), 2);
+    assert_eq!(
+        protocol.anomalies[0].summary,
+        "n1 did something. Do it otherwise. (41 more like this)"
+    );
+    assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
+    assert_eq!(protocol.figures["late-reply"], 1);
+    let crash = find_check(&report, "crash");
+    assert_eq!(crash.anomalies[0].kind, "exited");
+    assert_eq!(find_check(&report, "echo").verdict, Verdict::Valid);
+}
+
+#[test]
+fn unavailability_under_faults_is_unknown() {
+    for (error, has_fault, expected) in [
+        ("temporarily-unavailable", true, Verdict::Unknown),
+        ("temporarily-unavailable", false, Verdict::Invalid),
+        ("not-supported", true, Verdict::Invalid),
+    ] {
+        let mut run = events_with_failure(TestHistory::new(), error);
+        let fault = Event::Fault(FaultEvent {
+            time_ns: 0,
+            fault: Fault::Partition,
+            is_start: true,
+            description: String::new(),
+            nodes: Vec::new(),
+        });
+        run.extend(has_fault.then_some(fault));
+        assert_eq!(
+            find_check(&check_events(&run), "progress").verdict,
+            expected,
+            "{error}"
+        );
+    }
+}
+
+/// Returns the events of `history`, followed by an echo that fails with `error`.
+fn events_with_failure(mut history: TestHistory, error: &str) -> Vec<Event> {
+    history.fail("n0", "echo", "b");
+    let mut run = events(history);
+    if let Some(Event::Complete(last)) = run.last_mut() {
+        last.completion.error = Some(checker::history::OpError {
+            code: None,
+            name: error.to_owned(),
+            text: String::new(),
+        });
+    }
+    run
+}
+
+#[test]
+fn availability_is_checked_when_requested() {
+    let mut history = echo_history();
+    history.info("n0", "echo", "b");
+    let run = events(history);
+    let demand = |share: f64| RunOptions {
+        availability: Some(Availability(share)),
+        ..RunOptions::default()
+    };
+    let half = check_with(&demand(0.5), &run);
+    assert_eq!(find_check(&half, "availability").verdict, Verdict::Valid);
+    let total = check_with(&demand(1.0), &run);
+    let total = find_check(&total, "availability");
+    assert_eq!(total.verdict, Verdict::Invalid);
+    assert_eq!(total.figures["ok_share"], 0.5);
+    assert_eq!(total.anomalies[0].ops, [2]);
+}
+
+#[test]
+fn interrupted_operation_does_not_count_as_unavailable() {
+    let run = events_with_failure(echo_history(), "interrupted");
+    let options = RunOptions {
+        availability: Some(Availability(1.0)),
+        ..RunOptions::default()
+    };
+    let report = check_with(&options, &run);
+    assert_eq!(
+        find_check(&report, "availability").verdict,
+        Verdict::Unknown
+    );
+}
+
+#[test]
+fn limits_are_checked_when_set() {
+    let mut run = events(echo_history());
+    run.extend((0..3).map(|_| message(MessageEventKind::Send, true, "gossip")));
+    run.push(message(MessageEventKind::Send, false, "echo"));
+    run.push(message(MessageEventKind::Drop, true, "gossip"));
+    let options = RunOptions {
+        max_msgs_per_op: Some(2.5),
+        max_latency_max: Some(5.0),
+        ..RunOptions::default()
+    };
+    let report = check_with(&options, &run);
+    let limits = find_check(&report, "limits");
+    assert_eq!(limits.anomalies.len(), 1);
+    assert_eq!(
+        limits.summary,
+        "Inter-node messages per operation: 3.0 (limit: 2.5)."
+    );
+    let messages = &report.stats.messages;
+    assert_eq!(
+        (messages.all, messages.servers, messages.clients),
+        (4, 3, 1)
+    );
+    assert_eq!(messages.dropped, 1);
+    assert!((0.999..1.01).contains(&report.stats.latency_ms.max));
+}
+
+#[test]
+fn unmeasured_limit_is_unknown() {
+    let mut history = TestHistory::new();
+    history.fail("n0", "echo", "b");
+    let options = RunOptions {
+        max_latency_median: Some(5.0),
+        ..RunOptions::default()
+    };
+    let report = check_with(&options, &events(history));
+    assert_eq!(find_check(&report, "limits").verdict, Verdict::Unknown);
+}
+
+/// A monitor that panics on the first completion.
+struct PanickingMonitor;
+
+impl Monitor for PanickingMonitor {
+    fn name(&self) -> &'static str {
+        "faulty"
+    }
+
+    fn on_complete(&mut self, _: &Operation) {
+        panic!("divided by zero");
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        CheckResult::valid("faulty", "")
+    }
+}
+
+#[test]
+fn panicking_check_is_unknown() {
+    let mut guarded = PanicGuard::new(Box::new(PanickingMonitor));
+    for event in events(echo_history()) {
+        guarded.on_event(&event);
+    }
+    let result = guarded.finish().expect_err("it panicked");
+    assert_eq!(result.verdict, Verdict::Unknown);
+    assert!(
+        result.summary.contains("divided by zero"),
+        "{}",
+        result.summary
+    );
+}
+
+#[test]
+fn counts_operations_that_overlap_faults() {
+    let fault = |begins| {
+        Event::Fault(FaultEvent {
+            time_ns: 0,
+            fault: Fault::Partition,
+            is_start: begins,
+            description: String::new(),
+            nodes: Vec::new(),
+        })
+    };
+    let mut history = TestHistory::new();
+    history.ok("n0", "echo", "a", "a");
+    let [invoke, complete] = &events(history)[..] else {
+        panic!("two events");
+    };
+    // Four operations: before the fault, across its start, across its end, and after it.
+    let all = [
+        invoke,
+        complete,
+        invoke,
+        &fault(true),
+        complete,
+        invoke,
+        &fault(false),
+        complete,
+        invoke,
+        complete,
+    ];
+    let mut collector = stats::StatsCollector::default();
+    all.into_iter().for_each(|event| collector.on_event(event));
+    let stats = collector.finish();
+    assert_eq!((stats.ops.invoked, stats.during_faults), (4, 2));
+}

@@ -1,0 +1,237 @@
+//! The `Generator` trait, which produces client operations and interprets the responses.
+
+use checker::EventKind;
+use checker::history::OpError;
+use protocol::{Body, Reply, Request, error_by_code};
+use serde_json::{Map, Value};
+
+use crate::options::RunOptions;
+use crate::random::RandomStream;
+
+/// A function that creates the generator for a run.
+pub(crate) type GeneratorFactory = fn(&RunSetup<'_>) -> Box<dyn Generator>;
+
+/// The configuration of a run, from which generators and monitors are created.
+#[derive(Debug, Clone, Copy)]
+pub struct RunSetup<'a> {
+    /// The options of the run.
+    pub options: &'a RunOptions,
+    /// The IDs of all nodes, in index order.
+    pub node_ids: &'a [String],
+}
+
+impl RunSetup<'_> {
+    /// Returns the number of clients that read in the final phase: one for each node that has a
+    /// client.
+    #[must_use]
+    pub fn reader_count(&self) -> usize {
+        self.options.client_count().min(self.node_ids.len())
+    }
+
+    /// Returns a map from each node ID to the IDs of its neighbours.
+    #[must_use]
+    pub fn topology(&self) -> Map<String, Value> {
+        let ids = self.node_ids;
+        let neighbours = self.options.topology.neighbours(ids.len());
+        let named = neighbours.iter().zip(ids).map(|(neighbours, id)| {
+            let names: Vec<Value> = neighbours.iter().map(|n| ids[*n].as_str().into()).collect();
+            (id.clone(), Value::from(names))
+        });
+        named.collect()
+    }
+
+    /// Returns the IDs of the nodes that are read in the final phase.
+    #[must_use]
+    pub fn final_read_nodes(&self) -> &[String] {
+        &self.node_ids[..self.reader_count()]
+    }
+}
+
+/// The information about a client that is available to a generator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ClientContext {
+    /// The zero-based index of the client. Unlike the process number in the history, it does not
+    /// change after an indeterminate operation.
+    pub slot: usize,
+    /// The index of the node that the client is bound to: `slot` modulo the number of nodes.
+    pub node: usize,
+    /// Whether any node has sent a message to another node so far in this run.
+    pub nodes_communicate: bool,
+}
+
+/// An operation that a client is about to invoke.
+#[derive(Debug, Clone, PartialEq)]
+pub struct GeneratedOp {
+    /// The function name, such as `read` or `add` (Jepsen's `:f`).
+    pub f: &'static str,
+    /// The key, if the workload has several independent objects.
+    pub key: Option<Value>,
+    /// The argument, as it is recorded in the history.
+    pub value: Value,
+    /// The request to send to the node.
+    pub request: Request,
+    /// The message type of a successful response, such as `add_ok`.
+    pub reply_kind: &'static str,
+    /// Whether the operation has no side effects. If so, a timeout or an indefinite error is
+    /// recorded as `fail` rather than `info`.
+    pub is_read_only: bool,
+}
+
+/// The outcome of an operation, as determined from its response.
+#[derive(Debug, Clone, PartialEq)]
+pub enum OpOutcome {
+    /// The operation took effect and returned this result.
+    Ok(Value),
+    /// The operation definitely did not take effect.
+    Fail(OpError),
+    /// The operation may or may not have taken effect.
+    Info(OpError),
+    /// The response violates the protocol. Holds a phrase that completes "expected ...".
+    Malformed(String),
+}
+
+impl OpOutcome {
+    /// Builds the error that is recorded for a malformed response. `expected` completes "expected
+    /// ...".
+    #[must_use]
+    pub fn malformed_error(expected: &str) -> OpError {
+        OpError {
+            code: None,
+            name: "malformed-reply".to_owned(),
+            text: format!("expected {expected}"),
+        }
+    }
+
+    /// Returns the type of the completion in the history. A malformed response is indeterminate.
+    #[must_use]
+    pub fn kind(&self) -> EventKind {
+        match self {
+            Self::Ok(_) => EventKind::Ok,
+            Self::Fail(_) => EventKind::Fail,
+            Self::Info(_) | Self::Malformed(_) => EventKind::Info,
+        }
+    }
+}
+
+/// Generates client operations and interprets their responses.
+///
+/// Implementations must be deterministic state machines whose only source of randomness is the
+/// stream passed in. The j-th call of [`Generator::next`] for a slot must not depend on the
+/// activity of other slots, except through the responses received.
+pub trait Generator: Send {
+    /// Returns the address of the client in `slot`. Defaults to `c1`, `c2` and so on.
+    fn client_name(&self, slot: usize) -> String {
+        format!("c{}", slot + 1)
+    }
+
+    /// Returns extra fields for the `init` request of the node with this index.
+    fn init_fields(&self, node: usize) -> Body {
+        let _ = node;
+        Body::new()
+    }
+
+    /// Returns the requests that a node must respond to after every `init`, before it receives
+    /// operations. Each is paired with its expected response type.
+    fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
+        let _ = node;
+        Vec::new()
+    }
+
+    /// Returns a client's next operation in the main phase, or `None` to skip this turn.
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp>;
+
+    /// Returns a client's operation for one round of the final phase, which starts after all faults
+    /// are healed.
+    ///
+    /// The final phase consists of passes, and each pass of rounds. All clients finish a round
+    /// before the next one starts. A pass ends with the first round in which no client has an
+    /// operation.
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
+        let _ = (pass, round, process);
+        None
+    }
+
+    /// Returns a follow-up request if `reply` indicates that the operation is still in progress.
+    fn follow_up_request(&mut self, process: ClientContext, reply: &Reply) -> Option<Request> {
+        let _ = (process, reply);
+        None
+    }
+
+    /// Returns the expiry of a lease that the client was just granted: an operation that takes
+    /// effect without a message, and its delay in nanoseconds after the lease was requested.
+    fn lease_expiry(&mut self, process: ClientContext) -> Option<(GeneratedOp, u64)> {
+        let _ = process;
+        None
+    }
+
+    /// Extracts the result to record in the history from a successful response, whose type is
+    /// `op.reply_kind`.
+    ///
+    /// # Errors
+    ///
+    /// If the response is malformed, returns a phrase that completes "expected ...".
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String>;
+
+    /// Notifies the generator that a client's operation ended without a successful response.
+    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
+        let _ = (process, op, error);
+    }
+
+    /// Determines the outcome of an operation from its response. By default, successful responses
+    /// go through [`Generator::extract_result`], and errors are classified as definite or
+    /// indefinite by their code.
+    fn interpret_response(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        default_interpret_response(self, process, op, reply)
+    }
+}
+
+/// The default implementation of [`Generator::interpret_response`], for use by generators that
+/// override it.
+pub(crate) fn default_interpret_response<G: Generator + ?Sized>(
+    generator: &mut G,
+    process: ClientContext,
+    op: &GeneratedOp,
+    reply: &Reply,
+) -> OpOutcome {
+    if let Some(code) = reply.error_code() {
+        let text = reply
+            .get("text")
+            .and_then(Value::as_str)
+            .unwrap_or_default();
+        let def = error_by_code(code);
+        let name = def.map_or("unknown-error", |d| d.name);
+        let error = OpError {
+            code: Some(code),
+            name: name.to_owned(),
+            text: text.to_owned(),
+        };
+        generator.on_op_error(process, op, &error);
+        return match def {
+            Some(def) if def.definite => OpOutcome::Fail(error),
+            _ if op.is_read_only => OpOutcome::Fail(error),
+            _ => OpOutcome::Info(error),
+        };
+    }
+    if reply.kind() != op.reply_kind {
+        return OpOutcome::Malformed(format!("an answer of type `{}`", op.reply_kind));
+    }
+    match generator.extract_result(process, op, reply) {
+        Ok(value) => OpOutcome::Ok(value),
+        Err(expected) => OpOutcome::Malformed(expected),
+    }
+}

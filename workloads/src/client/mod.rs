@@ -1,0 +1,8 @@
+//! The client side of a workload: generating operations and recording their outcomes.
+
+pub(crate) mod generator;
+pub(crate) mod key_pool;
+pub(crate) mod operations;
+pub(crate) mod recorder;
+pub(crate) mod rounds;
+pub(crate) mod values;

@@ -1,0 +1,406 @@
+//! The generator for all workloads with declarative operations.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use checker::history::OpError;
+use protocol::{Body, Reply, Request};
+use serde_json::Value;
+
+use super::definition::{FinalMode, OpDef, Operations};
+use super::exchange::ResponseKind;
+use super::functions::ValueShape;
+use super::sources::{ValueSampler, ValueSource, canonical_name};
+use crate::client::generator::{
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, default_interpret_response,
+};
+use crate::random::{RandomStream, Seed};
+use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
+
+/// Generates client requests from operation definitions and interprets the responses.
+pub(crate) struct TemplateGenerator {
+    operations: &'static Operations,
+    node_ids: Vec<String>,
+    readers: usize,
+    /// The values of `{nodes}` and `{topology}`.
+    builtins: OwnedBindings,
+    sampler: ValueSampler,
+    slots: Vec<ClientState>,
+    /// The keys used so far, by their string form.
+    keys: BTreeMap<String, Value>,
+    /// The random stream for final reads and lease expiries, which have no client stream.
+    fallback_random: RandomStream,
+    /// The number of further drain operations allowed. Each call to `next` adds one.
+    drain_budget: u64,
+}
+
+/// The index of an operation definition, and the values of its variables.
+type BoundOp = (usize, OwnedBindings);
+
+/// The state of one client.
+#[derive(Default)]
+struct ClientState {
+    name: String,
+    pending: Option<BoundOp>,
+    /// Whether the pending request should be sent again after it succeeds.
+    should_resend: bool,
+    has_resent: bool,
+    /// The variables inherited from the operations that the pending one follows.
+    inherited: OwnedBindings,
+    /// The last successful operation, which may have a follow-up operation.
+    last_ok: Option<BoundOp>,
+    /// The remaining operations of the current final pass. `None` before the final phase.
+    final_ops: Option<VecDeque<BoundOp>>,
+}
+
+impl TemplateGenerator {
+    pub(crate) fn new(operations: &'static Operations, setup: &RunSetup<'_>) -> Self {
+        let clients = setup.options.client_count();
+        let nodes = setup
+            .node_ids
+            .iter()
+            .chain(operations.peer_clients.iter().take(clients));
+        let slot = |slot: usize| ClientState {
+            name: operations
+                .peer_clients
+                .get(slot)
+                .cloned()
+                .unwrap_or(format!("c{}", slot + 1)),
+            ..ClientState::default()
+        };
+        Self {
+            operations,
+            node_ids: setup.node_ids.to_vec(),
+            readers: setup.reader_count(),
+            builtins: OwnedBindings::from_iter([
+                ("nodes", nodes.cloned().collect()),
+                ("topology", setup.topology().into()),
+            ]),
+            sampler: ValueSampler::new(clients, setup.options.key_count),
+            slots: (0..clients).map(slot).collect(),
+            keys: BTreeMap::new(),
+            // The values sampled in the final phase do not affect the verdict, so a fixed seed is
+            // fine.
+            fallback_random: Seed(0).stream("workload-file/final"),
+            drain_budget: 0,
+        }
+    }
+
+    /// Returns the operations that client `slot` may invoke after operation `after`. With `None`,
+    /// returns those that have no predecessor.
+    fn candidates(
+        &self,
+        after: Option<usize>,
+        slot: usize,
+    ) -> impl Iterator<Item = (usize, &OpDef)> {
+        let is_allowed = move |op: &OpDef| {
+            op.client_names.is_empty() || op.client_names.contains(&self.slots[slot].name)
+        };
+        let ops = self.operations.ops.iter().enumerate();
+        ops.filter(move |(_, op)| op.after == after && op.share > 0.0 && is_allowed(op))
+    }
+
+    /// Picks a candidate, weighted by share, given a random number from 0 to 1.
+    fn choose(&self, after: Option<usize>, slot: usize, mut unit: f64) -> Option<usize> {
+        let chosen = self.candidates(after, slot).find(|(_, op)| {
+            unit -= op.share;
+            unit < 0.0
+        });
+        Some(chosen?.0)
+    }
+
+    /// Starts an operation, sampling the variables that are not yet bound. Returns `None` if it
+    /// needs a value that no response has provided yet.
+    fn start_op(
+        &mut self,
+        (index, mut bindings): BoundOp,
+        inherited: OwnedBindings,
+        view: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let op = &self.operations.ops[index];
+        for name in &op.variables.builtins {
+            bindings.set(
+                name,
+                match *name {
+                    "client" => self.client_name(view.slot).into(),
+                    "node" => self.node_ids[view.node].as_str().into(),
+                    other => self.builtins.get_or_null(other).clone(),
+                },
+            );
+        }
+        let mut recalled = Vec::new();
+        for (name, source) in &op.variables.sources {
+            let value = match source {
+                _ if bindings.contains(name) => continue,
+                ValueSource::Inherited => Some(
+                    inherited
+                        .get(name)
+                        .or(inherited.get(canonical_name(name)))?
+                        .clone(),
+                ),
+                _ => self
+                    .sampler
+                    .sample(source, (view.slot, name), &bindings, random),
+            };
+            match value {
+                Some(value) => bindings.set(name, value),
+                None => recalled.push(*name),
+            }
+        }
+        if !recalled.is_empty() {
+            let record = self.sampler.sample_record(&recalled, &bindings, random)?;
+            recalled.iter().for_each(|name| {
+                bindings.set(name, record.get_or_null(canonical_name(name)).clone())
+            });
+        }
+        let key = bindings.get("key").cloned();
+        self.keys
+            .extend(key.clone().map(|key| (to_plain_string(&key), key)));
+        let client_op = GeneratedOp {
+            f: op.f,
+            key,
+            value: op.argument.fill(&bindings),
+            request: build_request(&op.exchange.invoke, &bindings),
+            reply_kind: op.exchange.reply_kind(),
+            is_read_only: op.is_read_only,
+        };
+        let slot = &mut self.slots[view.slot];
+        (slot.should_resend, slot.has_resent) =
+            (op.resend > 0.0 && random.random_bool(op.resend), false);
+        (slot.pending, slot.inherited) = (Some((index, bindings)), inherited);
+        Some(client_op)
+    }
+
+    /// Starts a follow-up to the client's last operation, if one is chosen. The final phase always
+    /// runs the follow-up.
+    fn start_follow_up(
+        &mut self,
+        view: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let (last, inherited) = self.slots[view.slot].last_ok.take()?;
+        let (first, _) = self.candidates(Some(last), view.slot).next()?;
+        let index = match self.slots[view.slot].final_ops {
+            Some(_) => first,
+            None => self.choose(Some(last), view.slot, random.next_f64())?,
+        };
+        self.start_op((index, OwnedBindings::default()), inherited, view, random)
+    }
+
+    /// Returns a client's operations for one final pass. The first client of each node reads every
+    /// key.
+    fn final_ops(&self, slot: usize) -> VecDeque<BoundOp> {
+        let mut finals = VecDeque::new();
+        for (index, op) in self.operations.ops.iter().enumerate() {
+            let for_key = |key: &Value| (index, OwnedBindings::from_iter([("key", key.clone())]));
+            match op.has_key() {
+                _ if slot >= self.readers
+                    || op.final_mode == FinalMode::Skip
+                    || !op.client_names.is_empty() => {}
+                true => finals.extend(self.keys.values().map(for_key)),
+                false => finals.push_back((index, OwnedBindings::default())),
+            }
+        }
+        finals
+    }
+
+    /// Records a successful operation and returns its outcome.
+    fn complete_op(
+        &mut self,
+        slot: usize,
+        (index, mut bindings): BoundOp,
+    ) -> Result<OpOutcome, String> {
+        let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
+        let result = op.completion_value(&bindings, &self.node_ids)?;
+        let keep_draining =
+            op.final_mode == FinalMode::Drain && !result.is_null() && self.drain_budget > 0;
+        if let Some(finals) = slot.final_ops.as_mut().filter(|_| keep_draining) {
+            self.drain_budget -= 1;
+            let key = bindings
+                .get("key")
+                .filter(|_| op.has_key())
+                .map(|key| ("key", key.clone()));
+            finals.push_front((index, key.into_iter().collect()));
+        }
+        bindings.retain(|name, value| {
+            !(value.is_null() || name == "value" && op.shape() == ValueShape::List)
+        });
+        self.sampler.record(index, bindings.clone());
+        bindings.inherit(std::mem::take(&mut slot.inherited));
+        slot.last_ok = Some((index, bindings));
+        Ok(OpOutcome::Ok(result))
+    }
+
+    fn node_bindings(&self, node: usize) -> OwnedBindings {
+        let mut bindings = self.builtins.clone();
+        bindings.set("node", self.node_ids[node].as_str().into());
+        bindings
+    }
+
+    /// Schedules a failed `release` to be retried. A client holds its lock until a release may have
+    /// taken effect.
+    fn retry_release(&mut self, slot: usize, index: usize) {
+        let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
+        if op.is_function("release") && slot.final_ops.is_none() {
+            slot.last_ok = op.after.map(|before| (before, slot.inherited.clone()));
+        }
+    }
+}
+
+fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
+    match template.fill(bindings) {
+        Value::Object(body) => Request { body },
+        _ => Request::new(""),
+    }
+}
+
+impl Generator for TemplateGenerator {
+    fn client_name(&self, slot: usize) -> String {
+        self.slots[slot].name.clone()
+    }
+
+    fn init_fields(&self, node: usize) -> Body {
+        let init = self.operations.init.as_ref();
+        let mut body = init.map_or_else(Body::new, |init| {
+            build_request(init, &self.node_bindings(node)).body
+        });
+        if !self.operations.peer_clients.is_empty() {
+            body.insert(
+                "node_ids".to_owned(),
+                self.builtins.get_or_null("nodes").clone(),
+            );
+        }
+        body
+    }
+
+    fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
+        let setup = self.operations.setup.iter();
+        setup
+            .map(|one| {
+                (
+                    build_request(&one.invoke, &self.node_bindings(node)),
+                    one.reply_kind(),
+                )
+            })
+            .collect()
+    }
+
+    fn next(&mut self, view: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        self.drain_budget += 1;
+        self.start_follow_up(view, random).or_else(|| {
+            let shares = || self.candidates(None, view.slot).map(|(_, op)| op.share);
+            let unit = if shares().count() > 1 {
+                random.next_f64()
+            } else {
+                0.0
+            };
+            let index = self.choose(None, view.slot, unit * shares().sum::<f64>())?;
+            self.start_op(
+                (index, OwnedBindings::default()),
+                OwnedBindings::default(),
+                view,
+                random,
+            )
+        })
+    }
+
+    fn next_final_op(&mut self, _: u32, round: u32, view: ClientContext) -> Option<GeneratedOp> {
+        if round == 0 {
+            self.slots[view.slot].final_ops = Some(self.final_ops(view.slot));
+        }
+        let mut random = self.fallback_random.clone();
+        let mut op = self.start_follow_up(view, &mut random);
+        while op.is_none() {
+            let bound_op = self.slots[view.slot].final_ops.as_mut()?.pop_front()?;
+            op = self.start_op(bound_op, OwnedBindings::default(), view, &mut random);
+        }
+        self.fallback_random = random;
+        op
+    }
+
+    fn follow_up_request(&mut self, view: ClientContext, reply: &Reply) -> Option<Request> {
+        let slot = &mut self.slots[view.slot];
+        let (index, bindings) = slot.pending.as_mut()?;
+        let op = &self.operations.ops[*index];
+        if !slot.should_resend {
+            op.exchange.patterns(ResponseKind::NotYet).next()?;
+        }
+        match op.match_response(&reply.clone(), bindings).ok()?? {
+            (ResponseKind::NotYet, mut captured) => {
+                // Keep only the variables that the poll uses, such as a job ID. Others, such as a
+                // queue position, may change.
+                let poll = op.poll.as_ref().unwrap_or(&op.exchange.invoke);
+                captured.retain(|name, _| poll.variables().contains(name));
+                bindings.inherit(captured);
+                Some(build_request(poll, bindings))
+            }
+            (ResponseKind::Ok, _) if slot.should_resend => {
+                (slot.should_resend, slot.has_resent) = (false, true);
+                Some(build_request(&op.exchange.invoke, bindings))
+            }
+            _ => None,
+        }
+    }
+
+    fn lease_expiry(&mut self, view: ClientContext) -> Option<(GeneratedOp, u64)> {
+        let (last, _) = self.slots[view.slot].last_ok.as_ref()?;
+        let mut ops = self.operations.ops.iter().enumerate();
+        let (index, op) = ops.find(|(_, op)| op.after == Some(*last) && op.expires_ns.is_some())?;
+        let (_, inherited) = self.slots[view.slot].last_ok.take()?;
+        self.start_op(
+            (index, OwnedBindings::default()),
+            inherited,
+            view,
+            &mut self.fallback_random.clone(),
+        )
+        .zip(op.expires_ns)
+    }
+
+    fn extract_result(
+        &mut self,
+        _: ClientContext,
+        op: &GeneratedOp,
+        _: &Reply,
+    ) -> Result<Value, String> {
+        Ok(op.value.clone())
+    }
+
+    fn on_op_error(&mut self, view: ClientContext, _: &GeneratedOp, error: &OpError) {
+        let pending = self.slots[view.slot].pending.take();
+        if let Some((index, _)) = pending.filter(|_| error.name == "node-down") {
+            self.retry_release(view.slot, index);
+        }
+    }
+
+    fn interpret_response(
+        &mut self,
+        view: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        let Some((index, bindings)) = self.slots[view.slot].pending.take() else {
+            return default_interpret_response(self, view, op, reply);
+        };
+        let refused = || OpError {
+            code: reply.error_code(),
+            name: "refused".to_owned(),
+            text: reply.get("text").map(to_plain_string).unwrap_or_default(),
+        };
+        let meaning = self.operations.ops[index].match_response(reply, &bindings);
+        let outcome = meaning.and_then(|meaning| match meaning {
+            Some((ResponseKind::Ok, captured)) => self.complete_op(view.slot, (index, captured)),
+            Some((ResponseKind::Fail, _)) => Ok(OpOutcome::Fail(refused())),
+            Some(_) => Ok(OpOutcome::Info(refused())),
+            None => Ok(default_interpret_response(self, view, op, reply)),
+        });
+        match outcome.unwrap_or_else(OpOutcome::Malformed) {
+            // The resend failed, but the original request took effect.
+            OpOutcome::Fail(error) if self.slots[view.slot].has_resent => OpOutcome::Info(error),
+            OpOutcome::Fail(error) => {
+                self.retry_release(view.slot, index);
+                OpOutcome::Fail(error)
+            }
+            answer => answer,
+        }
+    }
+}

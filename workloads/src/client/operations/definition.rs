@@ -1,0 +1,165 @@
+//! Validated operation definitions, with the defaults of their models applied.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::ModelKind;
+use serde_json::Value;
+
+use super::exchange::Exchange;
+use super::functions::{ModelFunction, ValueShape};
+use super::sources::ValueSource;
+use crate::syntax::pattern::{Pattern, VarName};
+
+/// Built-in variables, which Splitbrain provides.
+pub(super) const BUILTIN_VARIABLES: [VarName; 4] = ["client", "node", "nodes", "topology"];
+
+/// All requests that the clients of a workload send.
+#[derive(Debug)]
+pub(crate) struct Operations {
+    /// Additional fields for the `init` message.
+    pub(crate) init: Option<Pattern>,
+    /// Requests that every node must respond to after `init`.
+    pub(super) setup: Vec<Exchange>,
+    /// The names of the clients that act as peer nodes.
+    pub(crate) peer_clients: Vec<String>,
+    pub(crate) ops: Vec<OpDef>,
+}
+
+/// The definition of a client operation.
+#[derive(Debug)]
+pub(crate) struct OpDef {
+    /// The operation's name in the workload file.
+    pub(crate) name: &'static str,
+    /// The function name recorded in histories.
+    pub(crate) f: &'static str,
+    pub(super) doc: &'static str,
+    /// The model that the operation acts on. This and `function` are `None` if no model checks it.
+    pub(crate) model: Option<ModelKind>,
+    pub(crate) function: Option<ModelFunction>,
+    /// The template for the invocation value in histories.
+    pub(super) argument: Pattern,
+    /// The template for the completion value in histories.
+    pub(super) result: Pattern,
+    pub(crate) exchange: Exchange,
+    /// The request to send after a `not_yet` response, if it differs from the original request.
+    pub(super) poll: Option<Pattern>,
+    pub(super) variables: Variables,
+    /// Example variable values for documentation.
+    pub(super) example: BTreeMap<String, Value>,
+    /// The names of the clients that may invoke the operation. Empty means any client.
+    pub(super) client_names: Vec<String>,
+    /// The index of the operation that this one follows.
+    pub(super) after: Option<usize>,
+    /// The operation's share of all operations. With `after`, the probability that it follows its
+    /// predecessor.
+    pub(super) share: f64,
+    /// The fraction of requests that are sent twice.
+    pub(super) resend: f64,
+    /// For a lease release: the time from the invocation of the previous operation until the lease
+    /// expires. No message is sent.
+    pub(super) expires_ns: Option<u64>,
+    pub(super) final_mode: FinalMode,
+    pub(super) is_read_only: bool,
+    pub(super) is_required: bool,
+}
+
+/// The variables of an operation.
+#[derive(Debug, Default)]
+pub(super) struct Variables {
+    /// The variables that the client fills in. `key` comes first, because previously seen values
+    /// are looked up by key.
+    pub(super) sources: Vec<(VarName, ValueSource)>,
+    /// The built-in variables that the operation uses.
+    pub(super) builtins: Vec<VarName>,
+    /// Variables that are generated as numbers but are embedded in strings in responses.
+    pub(super) numbers_in_strings: BTreeSet<VarName>,
+}
+
+/// The behavior of an operation in the final phase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum FinalMode {
+    Skip,
+    /// Invoked once on every node, for every key.
+    Once,
+    /// Repeated until it returns nothing.
+    Drain,
+}
+
+/// A function that must succeed at least once for a run to pass.
+#[derive(Debug, Clone, Copy)]
+pub struct RequiredOp {
+    /// The function name recorded in histories.
+    pub f: &'static str,
+    /// The message type of its requests.
+    pub kind: &'static str,
+    /// A variable that must be captured from a response before the function can be invoked.
+    pub waits_for: Option<&'static str>,
+}
+
+impl OpDef {
+    pub(crate) fn has_key(&self) -> bool {
+        self.variables
+            .sources
+            .first()
+            .is_some_and(|(name, _)| *name == "key")
+    }
+
+    /// Returns whether requests carry data from earlier responses, other than the model's own
+    /// arguments.
+    pub(crate) fn forwards_response_data(&self) -> bool {
+        let is_model_argument =
+            |name| self.model.is_some() && ["key", "value", "from", "offset"].contains(name);
+        self.variables.sources.iter().any(|(name, source)| {
+            let all = match source {
+                ValueSource::Mostly(both) => &both[..],
+                one => std::slice::from_ref(one),
+            };
+            all.iter()
+                .any(|one| matches!(one, ValueSource::Seen | ValueSource::Inherited))
+                && !is_model_argument(name)
+        })
+    }
+
+    pub(super) fn shape(&self) -> ValueShape {
+        self.function
+            .map_or(ValueShape::Any, |function| function.shape)
+    }
+
+    pub(super) fn is_function(&self, f: &str) -> bool {
+        self.function.is_some_and(|function| function.f == f)
+    }
+}
+
+impl Operations {
+    /// Returns the models that the operations act on.
+    pub(crate) fn models(&self) -> BTreeSet<ModelKind> {
+        self.ops.iter().filter_map(|op| op.model).collect()
+    }
+
+    /// Returns the message types of either the read-only operations or all the others.
+    pub(crate) fn request_types(&self, is_read_only: bool) -> Vec<&str> {
+        let sent = self.ops.iter().filter(|op| op.expires_ns.is_none());
+        let ops = sent.filter(|op| op.is_read_only == is_read_only);
+        ops.filter_map(|op| op.exchange.invoke.message_type())
+            .collect()
+    }
+
+    /// Returns the functions that must succeed at least once, without duplicates.
+    pub(crate) fn required_ops(&'static self) -> Vec<RequiredOp> {
+        let mut all: Vec<RequiredOp> = Vec::new();
+        for op in self.ops.iter().filter(|op| op.is_required) {
+            let mut sources = op.variables.sources.iter();
+            let dependency = sources
+                .rfind(|(_, source)| matches!(source, ValueSource::Seen | ValueSource::Inherited));
+            if all.iter().all(|other| other.f != op.f) {
+                let kind = op.exchange.invoke.message_type().unwrap_or(op.f);
+                all.push(RequiredOp {
+                    f: op.f,
+                    kind,
+                    waits_for: dependency.map(|(name, _)| *name),
+                });
+            }
+        }
+        all
+    }
+}

@@ -1,0 +1,260 @@
+//! Generates values for the variables in requests.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use checker::ModelKind;
+use serde_json::{Value, json};
+
+use crate::client::values::{ValueGenerator, nth_key, random_phrase};
+use crate::random::RandomStream;
+use crate::syntax::pattern::{OwnedBindings, VarName, to_plain_string};
+
+/// The number of keys if `--key-count` is not set.
+const DEFAULT_KEY_COUNT: usize = 5;
+/// The number of responses to remember for each key and operation.
+const MAX_RECORDS: usize = 32;
+
+/// A way to generate the values of a variable.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) enum ValueSource {
+    /// Unique, unordered, widely spaced integers, including 0.
+    Number,
+    /// Unique strings, including quotes, spaces, non-ASCII letters and the empty string.
+    Text,
+    /// Longer strings that may repeat. Some contain line breaks, backslashes and markup.
+    Phrase,
+    /// A per-client counter that starts at 1.
+    Count,
+    /// A value from an earlier successful operation, usually the most recent one.
+    Seen,
+    /// The value from the operation that this one follows.
+    Inherited,
+    /// One of a small set of string keys.
+    Key,
+    /// One of a small set of integer keys.
+    Index,
+    Range(i64, i64),
+    OneOf(Vec<Value>),
+    Constant(Value),
+    /// The values in order, each for this many consecutive requests of a client.
+    Cycle(Vec<Value>, u64),
+    /// The first source with probability 15/16, and the second otherwise.
+    Mostly(Box<[Self; 2]>),
+}
+
+/// Returns the name under which a variable is recorded. The `from` and `to` of a compare-and-set
+/// both map to `value`.
+pub(super) fn canonical_name(name: VarName) -> VarName {
+    match name {
+        "from" | "to" => "value",
+        other => other,
+    }
+}
+
+impl ValueSource {
+    /// Parses a value source from a workload file.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message that describes the expected syntax.
+    pub(super) fn from_json(value: &Value) -> Result<Self, String> {
+        let text =
+            match (value, value.get("mostly"), value.get("seldom")) {
+                (Value::String(text), ..) => text.as_str(),
+                (Value::Array(all), ..) if !all.is_empty() => return Ok(Self::OneOf(all.clone())),
+                (Value::Array(_), ..) => return Err("the list of choices is empty".to_owned()),
+                _ if value.get("cycle").is_some() => return Self::parse_cycle(value),
+                (_, Some(mostly), Some(seldom)) => {
+                    return Ok(Self::Mostly(Box::new([
+                        Self::from_json(mostly)?,
+                        Self::from_json(seldom)?,
+                    ])));
+                }
+                (_, None, None) => return Ok(Self::Constant(value.clone())),
+                _ => return Err(
+                    "both `mostly` and `seldom` are required, as in { mostly = \"int\", seldom = \
+                     \"null\" }"
+                        .to_owned(),
+                ),
+            };
+        let range = text.split_once("..");
+        let range = range.and_then(|(low, high)| Some((low.parse().ok()?, high.parse().ok()?)));
+        match (text, range) {
+            ("int", _) => Ok(Self::Number),
+            ("text", _) => Ok(Self::Text),
+            ("phrase", _) => Ok(Self::Phrase),
+            ("count", _) => Ok(Self::Count),
+            ("seen", _) => Ok(Self::Seen),
+            ("index", _) => Ok(Self::Index),
+            ("null", _) => Ok(Self::Constant(Value::Null)),
+            (_, Some((low, high))) if low <= high => Ok(Self::Range(low, high)),
+            _ if text.contains('{') => Err(format!(
+                "a value source cannot contain variables: put \"{text}\" in the message instead"
+            )),
+            _ => Err(format!(
+                "unknown value source `{text}`: expected \"int\", \"text\", \"count\", \"seen\", \
+                 a range such as \"1..9\", or a list of choices such as [\"{text}\"]"
+            )),
+        }
+    }
+
+    fn parse_cycle(table: &Value) -> Result<Self, String> {
+        match (&table["cycle"], table["repeat"].as_u64()) {
+            (Value::Array(values), Some(repeat @ 1..)) if !values.is_empty() => {
+                Ok(Self::Cycle(values.clone(), repeat))
+            }
+            _ => Err(
+                "expected a list and a count, as in { cycle = [\"a\", \"b\"], repeat = 10 }"
+                    .to_owned(),
+            ),
+        }
+    }
+
+    /// Returns the source for a variable that the workload file does not configure.
+    pub(super) fn default_for(model: Option<ModelKind>, is_remove: bool, variable: &str) -> Self {
+        match (variable, model) {
+            ("key", _) => Self::Key,
+            ("value", Some(ModelKind::Counter)) => Self::Range(0, 9),
+            ("value", Some(ModelKind::Text)) => Self::Text,
+            // Elements must be added repeatedly, or a two-phase set would pass as an OR-set.
+            ("value", Some(ModelKind::OrSet)) if !is_remove => Self::Range(0, 60),
+            ("value" | "to", _) if !is_remove => Self::Number,
+            _ => Self::Seen,
+        }
+    }
+
+    /// Returns an example value for documentation, or `None` if the source only reuses earlier
+    /// values.
+    pub(super) fn example(&self) -> Option<Value> {
+        Some(match self {
+            Self::Seen | Self::Inherited => return None,
+            Self::Number => json!(17),
+            Self::Text => json!("v17"),
+            Self::Phrase => json!("Please echo 35"),
+            Self::Count => json!(1),
+            Self::Key => json!("a"),
+            Self::Index => json!(0),
+            Self::Range(_, high) => json!(high),
+            Self::OneOf(values) | Self::Cycle(values, _) => values[0].clone(),
+            Self::Constant(value) => value.clone(),
+            Self::Mostly(both) => both[0].example()?,
+        })
+    }
+
+    pub(super) fn is_number(&self) -> bool {
+        self.example().is_some_and(|value| value.is_number())
+    }
+}
+
+/// The state of all value sources in a run.
+pub(super) struct ValueSampler {
+    key_count: u64,
+    values: ValueGenerator,
+    /// The number of values sampled, by client and variable.
+    counts: BTreeMap<(usize, VarName), u64>,
+    /// The index and variables of recent successful operations, by key, oldest first.
+    seen: BTreeMap<String, VecDeque<(usize, OwnedBindings)>>,
+}
+
+fn key_string(bindings: &OwnedBindings) -> String {
+    bindings.get("key").map(to_plain_string).unwrap_or_default()
+}
+
+impl ValueSampler {
+    pub(super) fn new(clients: usize, keys: Option<usize>) -> Self {
+        Self {
+            key_count: keys.unwrap_or(DEFAULT_KEY_COUNT).max(1) as u64,
+            values: ValueGenerator::new(clients),
+            counts: BTreeMap::new(),
+            seen: BTreeMap::new(),
+        }
+    }
+
+    /// Samples a value for a client's variable. Returns `None` if the value must come from an
+    /// earlier operation.
+    pub(super) fn sample(
+        &mut self,
+        source: &ValueSource,
+        (slot, name): (usize, VarName),
+        bindings: &OwnedBindings,
+        random: &mut RandomStream,
+    ) -> Option<Value> {
+        Some(match source {
+            ValueSource::Seen | ValueSource::Inherited => return None,
+            ValueSource::Number => self.values.next_number(slot).into(),
+            ValueSource::Text => self.values.next_string(slot, &key_string(bindings)).into(),
+            ValueSource::Phrase => random_phrase(random).into(),
+            ValueSource::Count => self.next_count(slot, name).into(),
+            ValueSource::Cycle(values, repeat) => {
+                let round = (self.next_count(slot, name) - 1) / repeat;
+                values[(round % values.len() as u64) as usize].clone()
+            }
+            ValueSource::Key => nth_key(random.below(self.key_count) as usize).into(),
+            ValueSource::Index => random.below(self.key_count).into(),
+            ValueSource::Range(low, high) => {
+                let width = high.abs_diff(*low).saturating_add(1);
+                low.wrapping_add_unsigned(random.below(width)).into()
+            }
+            ValueSource::OneOf(values) => random.choose(values)?.clone(),
+            ValueSource::Constant(value) => value.clone(),
+            ValueSource::Mostly(both) => self.sample(
+                &both[usize::from(random.random_ratio(1, 16))],
+                (slot, name),
+                bindings,
+                random,
+            )?,
+        })
+    }
+
+    /// Increments and returns the counter of a client's variable. The first result is 1.
+    fn next_count(&mut self, slot: usize, name: VarName) -> u64 {
+        let count = self.counts.entry((slot, name)).or_default();
+        *count += 1;
+        *count
+    }
+
+    /// Records the variables of a successful operation.
+    pub(super) fn record(&mut self, op: usize, mut record: OwnedBindings) {
+        if let Some(to) = record.get("to").cloned() {
+            record.set("value", to);
+        }
+        let seen = self.seen.entry(key_string(&record)).or_default();
+        seen.push_back((op, record));
+        let oldest = (0..seen.len())
+            .rev()
+            .filter(|at| seen[*at].0 == op)
+            .nth(MAX_RECORDS);
+        oldest.and_then(|at| seen.remove(at));
+    }
+
+    /// Picks a recorded operation that has all of `names` and returns its variables. Usually picks
+    /// the most recent one.
+    pub(super) fn sample_record(
+        &self,
+        names: &[VarName],
+        bindings: &OwnedBindings,
+        random: &mut RandomStream,
+    ) -> Option<&OwnedBindings> {
+        let seen = match bindings.contains("key") {
+            true => self.seen.get(&key_string(bindings)),
+            false => self
+                .seen
+                .values()
+                .nth(random.below(self.seen.len() as u64) as usize),
+        };
+        let has_all = |record: &&OwnedBindings| {
+            names
+                .iter()
+                .all(|name| record.contains(canonical_name(name)))
+        };
+        let candidates: Vec<&OwnedBindings> = seen?
+            .iter()
+            .map(|(_, record)| record)
+            .filter(has_all)
+            .collect();
+        match random.random_ratio(3, 4) {
+            true => candidates.last().copied(),
+            false => random.choose(&candidates).copied(),
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Builds the checks of a workload file: guarantees, built-in monitors and message rules.
+
+use checker::{Guarantee, Level, ModelKind};
+
+use super::raw::WorkloadFile;
+use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, unique_ids, vector_kv};
+use crate::client::operations::Operations;
+use crate::options::unknown_name_message;
+use crate::rules::{Rule, parse_allowlist_rule};
+use crate::syntax::toml_file::{TableCursor, TomlFile, leak_unwrapped};
+use crate::workload::{CheckDef, CheckKind, GuaranteeSpec};
+
+/// The names of the checks that are available for every workload.
+pub(super) const COMMON_CHECKS: [&str; 6] = [
+    "protocol",
+    "crash",
+    "progress",
+    crate::checks::side_channel::SIDE_CHANNEL,
+    "availability",
+    "limits",
+];
+
+/// Returns a guarantee check for each model of the operations, followed by the monitors of the
+/// `[check.NAME]` tables.
+pub(super) fn build_checks(
+    file: &mut TomlFile<'_>,
+    raw: &WorkloadFile,
+    operations: &Operations,
+) -> Vec<CheckDef> {
+    let (header, mut checks) = (&raw.workload, Vec::new());
+    if header.level.is_some() && operations.models().is_empty() && !file.has_errors() {
+        let error = "`level` requires a model, such as model = \"kv\"";
+        file.cursor("workload").error("level", error);
+    }
+    let is_semaphore =
+        |model: &ModelKind| matches!(model, ModelKind::Semaphore | ModelKind::CountingSemaphore);
+    if header.permits.is_some()
+        && !operations.models().iter().any(is_semaphore)
+        && !file.has_errors()
+    {
+        let error = "`permits` applies only to semaphores: for other limits, use a rule with \
+                     `at_most`";
+        file.cursor("workload").error("permits", error);
+    }
+    for model in operations.models() {
+        let level = parse_level(&mut file.cursor("workload"), header.level.as_deref(), model);
+        let ops = operations.ops.iter().filter(|op| op.model == Some(model));
+        checks.push(CheckDef {
+            name: model.as_str(),
+            doc: leak_unwrapped(&format!("The {} is {}.", model.as_str(), level.adjective())),
+            kind: CheckKind::Guarantee(GuaranteeSpec {
+                guarantee: Guarantee { model, level },
+                functions: ops
+                    .filter_map(|op| Some((op.f, op.function?.checker_name(op.f))))
+                    .collect(),
+                initial: header.initial.clone(),
+                permits: header.permits.unwrap_or(1),
+            }),
+        });
+    }
+    apply_check_tables(file, raw, &mut checks);
+    checks
+}
+
+/// Applies the `[check.NAME]` tables, each of which adds a monitor or renames the check of a model.
+pub(super) fn apply_check_tables(
+    file: &mut TomlFile<'_>,
+    raw: &WorkloadFile,
+    checks: &mut Vec<CheckDef>,
+) {
+    let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
+    let monitors = [
+        echo::MONITORS,
+        unique_ids::MONITORS,
+        lin_tso::MONITORS,
+        kafka::MONITORS,
+        lww_kv::MONITORS,
+        vector_kv::MONITORS,
+        anti_entropy::MONITORS,
+        crate::builtin::raft::MONITORS,
+        crate::builtin::cas::MONITORS,
+        crate::builtin::exercises::MONITORS,
+    ];
+    for (name, check) in file.tables_in_order("check", &raw.check) {
+        let at = &mut file.cursor(&format!("check.{name}"));
+        let (name, doc) = (leak_unwrapped(name), leak_unwrapped(&check.doc));
+        match (&check.model, &check.monitor) {
+            (Some(model), None) => {
+                if let Some(index) = at.lookup("model", model, &models) {
+                    (checks[index].name, checks[index].doc) = (name, doc);
+                }
+            }
+            (None, Some(monitor)) => {
+                let kind = at
+                    .lookup("monitor", monitor, &monitors.concat())
+                    .map(CheckKind::Monitor);
+                checks.extend(kind.map(|kind| CheckDef { name, doc, kind }));
+            }
+            _ => at.error(
+                "",
+                "a check needs either `model` or `monitor`: to check messages, use [rule.NAME]",
+            ),
+        }
+    }
+}
+
+/// Parses the consistency level for `model`. Reports an error and returns the default level if it
+/// is missing or unsupported.
+fn parse_level(at: &mut TableCursor<'_, '_>, name: Option<&str>, model: ModelKind) -> Level {
+    let known = match model {
+        // Nodes choose the version of each write, but a linearizability check would need to know it
+        // at the invocation.
+        ModelKind::LwwRegister | ModelKind::MvRegister => &[Level::Eventual][..],
+        _ => Guarantee::supported_levels(model),
+    };
+    let (names, model) = (known.iter().map(|level| level.as_str()), model.as_str());
+    match (
+        name,
+        known.iter().find(|level| Some(level.as_str()) == name),
+    ) {
+        (_, Some(level)) => return *level,
+        (Some(name), _) => at.error(
+            "level",
+            unknown_name_message(&format!("{model} consistency level"), name, names),
+        ),
+        (None, _) => {
+            let error = format!(
+                "missing key `level`: set it to the weakest consistency level that a correct \
+                 {model} must provide ({})",
+                names.collect::<Vec<_>>().join(", ")
+            );
+            at.error("model", error);
+        }
+    }
+    Level::default()
+}
+
+/// Adds a check for `between_nodes` and for each `[rule.NAME]` table.
+pub(super) fn add_rules(file: &mut TomlFile<'_>, raw: &WorkloadFile, checks: &mut Vec<CheckDef>) {
+    let check = |name: &str, rule: Rule| CheckDef {
+        name: leak_unwrapped(name),
+        doc: leak_unwrapped(&format!("{}.", rule.title)),
+        kind: CheckKind::Rule(Box::leak(Box::new(rule))),
+    };
+    if let Some(messages) = &raw.workload.between_nodes {
+        checks.push(check(
+            "messages",
+            parse_allowlist_rule(&mut file.cursor("workload"), "between_nodes", messages),
+        ));
+    }
+    for (name, rule) in file.tables_in_order("rule", &raw.rule) {
+        let at = &mut file.cursor(&format!("rule.{name}"));
+        if COMMON_CHECKS.contains(&name) || checks.iter().any(|check| check.name == name) {
+            at.error(
+                "",
+                format!("a check named `{name}` already exists: rename this rule"),
+            );
+        }
+        checks.extend(rule.parse(at, name).map(|rule| check(name, rule)));
+    }
+}

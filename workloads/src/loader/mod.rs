@@ -1,0 +1,218 @@
+//! Parses workload files. Built-in and user-defined workloads use the same TOML format.
+//!
+//! ```text
+//! my.toml ─┬─► [op.*]        operations: requests, and the outcome of each response
+//!          ├─► model, level  guarantees
+//!          └─► [rule.*]      rules over messages
+//! ```
+
+mod availability;
+mod checks;
+pub(crate) mod raw;
+pub(crate) mod registry;
+mod requirements;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv};
+use crate::client::generator::GeneratorFactory;
+use crate::client::operations::Operations;
+use crate::options::{Concurrency, RunOptions};
+use crate::syntax::toml_file::{FileErrors, TomlFile, leak_unwrapped, strict_schema};
+use crate::workload::variant::VariantTables;
+use crate::workload::{Bug, Workload, variant};
+use raw::WorkloadFile;
+
+/// A function that resolves a workload by name or path. Its error lists the known workloads or
+/// describes the problems in the file.
+pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
+
+/// The generators that are written in Rust, by the names that the `clients` key uses.
+const CUSTOM_GENERATORS: [(&str, GeneratorFactory); 4] = [
+    ("kafka", kafka::GENERATOR),
+    ("lww-kv", lww_kv::GENERATOR),
+    ("vector-kv", vector_kv::NEW_GENERATOR),
+    ("anti-entropy", anti_entropy::GENERATOR),
+];
+
+/// Returns whether `text` is a workload file, rather than a suite or a scenario.
+#[must_use]
+pub fn is_workload_file(text: &str) -> bool {
+    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
+    let has = |name: &str| sections.get_ref().contains_key(name);
+    (has("workload") || has("op")) && !["suite", "scenario", "process"].into_iter().any(has)
+}
+
+/// Returns the JSON Schema of workload files, for use in editors.
+#[must_use]
+pub fn schema() -> Value {
+    strict_schema::<WorkloadFile>()
+}
+
+/// Parses and validates a workload file. `find` resolves the workload that it extends, if any.
+///
+/// # Errors
+///
+/// Returns all errors in the file, in line order.
+pub(crate) fn parse(
+    name: &str,
+    text: &str,
+    find: WorkloadResolver<'_>,
+) -> Result<Workload, FileErrors> {
+    TomlFile::parse(text, |file, raw: WorkloadFile| {
+        let header = &raw.workload;
+        let base = header
+            .extends
+            .as_ref()
+            .and_then(|base| resolve_base(file, base, find));
+        let mut workload = match base {
+            Some(base) => extend_base(file, base, &raw),
+            None => build_standalone(file, name, &raw),
+        };
+        workload.name = leak_unwrapped(name);
+        workload.text = text.to_owned().leak();
+        workload.title = header
+            .title
+            .as_deref()
+            .map_or(workload.title, leak_unwrapped);
+        workload.doc = header.doc.as_deref().map_or(workload.doc, leak_unwrapped);
+        checks::add_rules(file, &raw, &mut workload.checks);
+        workload.availability = raw
+            .availability
+            .apply(&mut file.cursor("availability"), &workload.availability);
+        workload.options = raw
+            .options
+            .clone()
+            .resolve(&mut file.cursor("options"), &workload.options);
+        for (name, bug) in file.tables_in_order("bug", &raw.bug) {
+            let fails = bug
+                .fails
+                .clone()
+                .filter(|check| !checks::COMMON_CHECKS.contains(&check.as_str()));
+            if let Err(error) = workload.validate_check_names(fails.as_slice()) {
+                file.cursor(&format!("bug.{name}")).error("fails", error);
+            }
+            let (node, name, doc) = (
+                workload.name,
+                leak_unwrapped(name),
+                leak_unwrapped(&bug.doc).to_owned(),
+            );
+            workload.bugs.push(Bug {
+                node,
+                name,
+                doc,
+                ..bug.clone()
+            });
+        }
+        requirements::add_requirements(file, &raw, &mut workload);
+        let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name).collect();
+        workload.variants = variant::resolve(file, raw.variant.clone(), &bugs, &[]);
+        if workload.is_http() {
+            validate_http(file, &workload);
+        }
+        workload
+    })
+}
+
+/// Returns the workload that the file extends. Reports an error for each key that an extension
+/// cannot override.
+fn resolve_base(
+    file: &mut TomlFile<'_>,
+    base: &str,
+    find: WorkloadResolver<'_>,
+) -> Option<&'static Workload> {
+    let fixed = [
+        "model", "level", "initial", "permits", "init", "setup", "clients",
+    ];
+    for (table, keys) in [("", &["op", "draw"][..]), ("workload", &fixed)] {
+        for key in keys {
+            if file.cursor(table).contains_key(key) {
+                let error = format!(
+                    "cannot override `{key}` of {base}: `extends` can only add rules and options. \
+                     To change it, edit a copy of the output of `splitbrain explain {base} \
+                     --file`"
+                );
+                file.cursor(table).error(key, error);
+            }
+        }
+    }
+    find(base)
+        .map_err(|error| file.cursor("workload").error("extends", error))
+        .ok()
+}
+
+/// Returns a copy of `base` with the monitors of the extending file. These come first, because they
+/// find the causes of the failures that the base checks report. A file that lists bugs has its own
+/// reference program, so it does not inherit any.
+fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> Workload {
+    let mut workload = base.clone();
+    let mut monitors = Vec::new();
+    checks::apply_check_tables(file, raw, &mut monitors);
+    workload.checks.splice(..0, monitors);
+    workload.bugs.retain(|_| raw.bug.is_empty());
+    workload
+}
+
+/// Builds a workload from the operations and guarantees of a file that has no `extends`.
+fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> Workload {
+    let header = &raw.workload;
+    let operations = Operations::parse(file, &header.common, &raw.op, &raw.draw);
+    let clients = header.clients.as_ref();
+    let clients = clients.and_then(|name| {
+        file.cursor("workload")
+            .lookup("clients", name, &CUSTOM_GENERATORS)
+    });
+    let transactions = operations.models().into_iter().find_map(txn::generator_for);
+    let is_changed =
+        ["invoke", "ok", "fail", "info"].map(|key| file.cursor("op.txn").contains_key(key));
+    if transactions.is_some()
+        && (raw.op.keys().any(|name| name != "txn") || is_changed.contains(&true))
+    {
+        let error = "transaction models support only Maelstrom's `txn` messages: remove the \
+                     [op.NAME] tables";
+        file.cursor("workload").error("model", error);
+    }
+    Workload {
+        name: "",
+        text: "",
+        title: leak_unwrapped(name),
+        doc: "",
+        // Use enough clients that requests often overlap, even with a single node.
+        options: RunOptions {
+            concurrency: match operations.peer_clients.len() {
+                0 => Concurrency::PerNode(2),
+                players => Concurrency::Total(players + 1),
+            },
+            rate: 50.0,
+            time_limit: 10.0,
+            ..RunOptions::default()
+        },
+        checks: checks::build_checks(file, raw, &operations),
+        bugs: Vec::new(),
+        requirements: Vec::new(),
+        variants: VariantTables::new(),
+        availability: availability::default_rule(&operations),
+        base: None,
+        operations: Box::leak(Box::new(operations)),
+        custom_generator: clients.or(transactions),
+    }
+}
+
+/// Validates an HTTP workload. Cluster clients can only read and write registers.
+fn validate_http(file: &mut TomlFile<'_>, workload: &Workload) {
+    let ops = &workload.operations.ops;
+    let has = |f| {
+        let mut registers = ops
+            .iter()
+            .filter(|op| op.model.is_some_and(|model| model.has_levels()));
+        registers.any(|op| op.f == f && op.exchange.is_http() && op.has_key())
+    };
+    if !(has("write") && has("read") && ops.len() == 2) || file.cursor("").contains_key("rule") {
+        let error = "an HTTP workload must use model = \"register\" and cannot have rules. It \
+            needs an [op.write] and an [op.read], each with a `path` and a {key}";
+        file.cursor(&format!("op.{}", ops[0].name))
+            .error("invoke", error);
+    }
+}

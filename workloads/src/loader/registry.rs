@@ -1,0 +1,115 @@
+//! The built-in workloads, and a cache of the workloads loaded from files.
+
+use std::sync::{Mutex, PoisonError};
+
+use crate::loader;
+use crate::options::{RunOptions, unknown_name_message};
+use crate::syntax::toml_file::FileErrors;
+use crate::workload::Workload;
+
+macro_rules! files {
+    ($($name:literal,)+) => {
+        /// The name and file contents of each built-in workload, in display order.
+        const FILES: &[(&str, &str)] = &[$(
+            ($name, include_str!(concat!("../../files/", $name, ".toml"))),
+        )+];
+    };
+}
+
+files! {
+    "echo",
+    "unique-ids",
+    "broadcast",
+    "g-set",
+    "g-counter",
+    "pn-counter",
+    "lin-kv",
+    "raft",
+    "kafka",
+    "txn-list-append",
+    "txn-rw-register",
+    "lww-kv",
+    "vector-kv",
+    "anti-entropy",
+    "seq-kv",
+    "lww-kv-service",
+    "lin-tso",
+    "lamport-clock",
+    "heartbeats",
+    "leader-election",
+    "lock",
+    "lease",
+    "two-phase-commit",
+    "saga",
+    "replicated-log",
+    "or-set",
+    "ack-queue",
+    "hash-ring",
+    "rate-limiter",
+}
+
+/// Returns the names of all built-in workloads.
+pub fn workload_names() -> impl Iterator<Item = &'static str> + Clone {
+    FILES.iter().map(|(name, _)| *name)
+}
+
+/// Returns all built-in workloads.
+pub fn built_in_workloads() -> impl Iterator<Item = &'static Workload> {
+    // A test ensures that the built-in files are valid, so nothing is filtered out.
+    workload_names().filter_map(|name| workload_by_name(name).ok())
+}
+
+/// Returns the built-in workload called `name`.
+///
+/// # Errors
+///
+/// Returns a message that suggests similar names if there is no such workload.
+pub fn workload_by_name(name: &str) -> Result<&'static Workload, String> {
+    match FILES.iter().find(|(other, _)| *other == name) {
+        Some((_, text)) => load_workload(name, text).map_err(|errors| errors.to_string()),
+        None => Err(unknown_name_message("workload", name, workload_names())),
+    }
+}
+
+/// Returns the workload that `options` selects, either built in or from a file.
+///
+/// # Errors
+///
+/// Fails if the name is unknown or the file is invalid.
+pub fn resolve_workload(options: &RunOptions) -> Result<&'static Workload, String> {
+    match &options.workload_text {
+        Some(text) => load_workload(&options.workload, text).map_err(|errors| errors.to_string()),
+        None => workload_by_name(&options.workload),
+    }
+}
+
+/// Parses the workload file at `path`, whose contents are `text`. The result is cached for the life
+/// of the process.
+///
+/// # Errors
+///
+/// Returns all errors in the file, in line order.
+pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileErrors> {
+    static CACHE: Mutex<Vec<&'static Workload>> = Mutex::new(Vec::new());
+    let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(cached) = cache()
+        .iter()
+        .find(|w| w.options.workload == path && w.text == text)
+    {
+        return Ok(cached);
+    }
+    let name = path
+        .rsplit('/')
+        .next()
+        .unwrap_or(path)
+        .trim_end_matches(".toml");
+    let mut workload = loader::parse(name, text, &workload_by_name)?;
+    workload.base = workload
+        .base
+        .or(workload_names().find(|name| *name == path));
+    workload.options.workload = path.to_owned();
+    workload.options.workload_text = (!FILES.contains(&(path, text))).then(|| text.into());
+    let workload = &*Box::leak(Box::new(workload));
+    cache().push(workload);
+    Ok(workload)
+}

@@ -1,0 +1,36 @@
+//! The requirements of a workload file. Each names the check that enforces it and, optionally, a
+//! bug that violates it.
+
+use super::checks::COMMON_CHECKS;
+use super::raw::WorkloadFile;
+use crate::syntax::toml_file::{TomlFile, leak_unwrapped};
+use crate::workload::{Requirement, Workload};
+
+/// Adds the `[requirement.NAME]` tables to a workload whose checks and bugs are complete. A
+/// requirement replaces an inherited one of the same name.
+pub(super) fn add_requirements(
+    file: &mut TomlFile<'_>,
+    raw: &WorkloadFile,
+    workload: &mut Workload,
+) {
+    let checks = workload
+        .checks
+        .iter()
+        .map(|check| check.name)
+        .chain(COMMON_CHECKS);
+    let checks: Vec<_> = checks.map(|name| (name, name)).collect();
+    let bugs: Vec<_> = workload.bugs.iter().map(|bug| (bug.name, bug)).collect();
+    for (name, requirement) in file.tables_in_order("requirement", &raw.requirement) {
+        let at = &mut file.cursor(&format!("requirement.{name}"));
+        let check = at.lookup("check", &requirement.check, &checks);
+        let bug = requirement.bug.as_ref();
+        let bug = bug.and_then(|bug| at.lookup("bug", bug, &bugs));
+        workload.requirements.retain(|other| other.name != name);
+        workload.requirements.extend(check.map(|check| Requirement {
+            name: leak_unwrapped(name),
+            text: leak_unwrapped(&requirement.text),
+            check,
+            bug: bug.cloned(),
+        }));
+    }
+}

@@ -1,0 +1,481 @@
+//! Run options, which come from the flags of `test` or the keys of a suite.
+
+mod consistency_models;
+mod range;
+mod topology;
+
+use std::borrow::Cow;
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Map, Value};
+
+pub use consistency_models::ConsistencyModels;
+pub use range::{
+    MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
+};
+
+/// The options of one run. Options that also exist in Maelstrom have the same names, meanings and
+/// defaults.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RunOptions {
+    /// The workload to run. See `splitbrain list workloads`.
+    pub workload: String,
+    /// The contents of a custom workload file. A run directory stores it next to the plan.
+    #[serde(skip)]
+    pub workload_text: Option<std::sync::Arc<str>>,
+    /// Number of nodes. Nodes are named n0, n1, and so on.
+    pub node_count: usize,
+    /// Number of clients, such as 10, or `2n` for two per node.
+    pub concurrency: Concurrency,
+    /// Total operations per second across all clients. 0 disables client operations.
+    pub rate: f64,
+    /// Duration of the workload, in seconds.
+    pub time_limit: f64,
+    /// Mean latency between nodes, in milliseconds. By default, each message has a random latency
+    /// of up to 10 ms, and each link delivers messages in order.
+    pub latency: Option<f64>,
+    /// Distribution of latencies around the mean.
+    pub latency_dist: LatencyDist,
+    /// The faults to inject.
+    pub nemesis: Vec<Fault>,
+    /// Mean time between fault transitions (a fault starting or ending), in seconds.
+    pub nemesis_interval: f64,
+    /// The network topology that the broadcast workload sends to the nodes.
+    pub topology: Topology,
+    /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
+    /// 0 to 1. Overrides the workload's availability rule.
+    pub availability: Option<Availability>,
+    /// Number of keys in use at a time, for workloads that have keys.
+    pub key_count: Option<usize>,
+    /// Maximum number of writes to each key in log and transaction workloads.
+    pub max_writes_per_key: u32,
+    /// Maximum number of micro-operations per transaction.
+    pub max_txn_length: u32,
+    /// The isolation levels that transactions must satisfy. Defaults to the workload's isolation
+    /// level.
+    pub consistency_models: Option<ConsistencyModels>,
+    /// Probability that a message between nodes is dropped.
+    pub loss: f64,
+    /// Probability that a message between nodes is delivered twice.
+    pub duplicate: f64,
+    /// Whether nodes may use the services (lin-kv, seq-kv, lww-kv, lin-tso). If false, sending a
+    /// message to a service fails the `protocol` check.
+    pub services: bool,
+    /// Probability that a request to a service is rejected, dropped, or left with an indeterminate
+    /// outcome.
+    pub service_failure: f64,
+    /// Client request timeout, in milliseconds.
+    pub timeout: u64,
+    /// Timeout for a node's response to `init`, in milliseconds.
+    pub init_timeout: u64,
+    /// Maximum time to wait for the nodes to converge at the end of the run, in seconds.
+    pub recovery: f64,
+    /// Maximum allowed number of inter-node messages per operation.
+    pub max_msgs_per_op: Option<f64>,
+    /// Maximum allowed median latency, in milliseconds.
+    pub max_latency_median: Option<f64>,
+    /// Maximum allowed latency, in milliseconds.
+    pub max_latency_max: Option<f64>,
+    /// Accept everything that Maelstrom accepts, and report non-message lines on stdout as warnings
+    /// instead of failures.
+    pub lenient: bool,
+    /// Replace fair thread scheduling with seeded random scheduling, which preempts a thread about
+    /// once every N system calls (virtual time only).
+    pub explore: Option<u32>,
+    /// Stop the run as soon as a violation is certain.
+    pub stop_on_violation: bool,
+    /// Checks to skip: `progress`, `availability`, `side-channel` or any workload-specific check.
+    pub without: Vec<String>,
+}
+
+impl Default for RunOptions {
+    fn default() -> Self {
+        Self {
+            workload: String::new(),
+            workload_text: None,
+            node_count: 5,
+            concurrency: Concurrency::PerNode(1),
+            rate: 5.0,
+            time_limit: 60.0,
+            latency: None,
+            latency_dist: LatencyDist::Constant,
+            nemesis: Vec::new(),
+            nemesis_interval: 10.0,
+            topology: Topology::Grid,
+            availability: None,
+            key_count: None,
+            max_writes_per_key: 16,
+            max_txn_length: 4,
+            consistency_models: None,
+            loss: 0.0,
+            duplicate: 0.0,
+            services: true,
+            service_failure: 0.0,
+            timeout: 5000,
+            init_timeout: 10_000,
+            recovery: 10.0,
+            max_msgs_per_op: None,
+            max_latency_median: None,
+            max_latency_max: None,
+            lenient: false,
+            explore: None,
+            stop_on_violation: false,
+            without: Vec::new(),
+        }
+    }
+}
+
+impl RunOptions {
+    /// Merges two sets of options. Keeps the options for which `is_set` returns true, and takes the
+    /// rest from `defaults`.
+    pub(crate) fn with_defaults(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
+        let fields = |options: &Self| match serde_json::to_value(options) {
+            Ok(Value::Object(fields)) => fields,
+            _ => Map::new(),
+        };
+        let given = fields(&self).into_iter().filter(|(key, _)| is_set(key));
+        let mut merged = fields(defaults);
+        merged.extend(given);
+        // JSON cannot represent infinity. In that case, return the options unmerged so that
+        // `validate` rejects them.
+        serde_json::from_value(merged.into()).unwrap_or(self)
+    }
+
+    /// Returns the node IDs: `n0`, `n1`, and so on.
+    #[must_use]
+    pub fn node_ids(&self) -> Vec<String> {
+        (0..self.node_count).map(|i| format!("n{i}")).collect()
+    }
+
+    /// Returns whether the check called `name` is enabled, meaning that it is not listed in
+    /// `without`.
+    #[must_use]
+    pub fn is_check_enabled(&self, name: &str) -> bool {
+        self.without.iter().all(|other| other != name)
+    }
+
+    /// Returns the total number of clients.
+    #[must_use]
+    pub fn client_count(&self) -> usize {
+        match self.concurrency {
+            Concurrency::Total(n) => n,
+            Concurrency::PerNode(n) => n.saturating_mul(self.node_count),
+        }
+    }
+}
+
+/// A number of clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(into = "String")]
+pub enum Concurrency {
+    /// The total number of clients.
+    Total(usize),
+    /// The number of clients per node, written as `2n`.
+    PerNode(usize),
+}
+
+impl fmt::Display for Concurrency {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Total(n) => write!(f, "{n}"),
+            Self::PerNode(n) => write!(f, "{n}n"),
+        }
+    }
+}
+
+impl FromStr for Concurrency {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (digits, per_node) = match text.strip_suffix('n') {
+            Some(rest) => (rest, true),
+            None => (text, false),
+        };
+        match digits.parse() {
+            Ok(0) | Err(_) => Err(format!(
+                "invalid number of clients `{text}`: expected a positive integer such as 10, or \
+                 2n for two per node"
+            )),
+            Ok(n) if per_node => Ok(Self::PerNode(n)),
+            Ok(n) => Ok(Self::Total(n)),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Concurrency {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserialize_string_or_number(deserializer)
+    }
+}
+
+impl JsonSchema for Concurrency {
+    fn schema_name() -> Cow<'static, str> {
+        "Concurrency".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "Number of clients, such as 10, or `2n` for two per node.",
+            "anyOf": [
+                {"type": "integer", "minimum": 1},
+                {"type": "string", "pattern": "^[1-9][0-9]*n?$"},
+            ],
+        })
+    }
+}
+
+impl From<Concurrency> for String {
+    fn from(concurrency: Concurrency) -> Self {
+        concurrency.to_string()
+    }
+}
+
+/// The fraction of operations that must succeed, from 0 to 1.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[serde(into = "String")]
+pub struct Availability(pub f64);
+
+impl FromStr for Availability {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let share = if text == "total" {
+            Some(1.0)
+        } else {
+            text.parse().ok()
+        };
+        match share {
+            Some(share) if (0.0..=1.0).contains(&share) => Ok(Self(share)),
+            _ => Err(format!(
+                "invalid availability `{text}`: expected `total` or a number from 0 to 1"
+            )),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Availability {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserialize_string_or_number(deserializer)
+    }
+}
+
+impl JsonSchema for Availability {
+    fn schema_name() -> Cow<'static, str> {
+        "Availability".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "Fraction of operations that must succeed.",
+            "anyOf": [{"const": "total"}, {"type": "number", "minimum": 0, "maximum": 1}],
+        })
+    }
+}
+
+impl From<Availability> for String {
+    fn from(availability: Availability) -> Self {
+        availability.0.to_string()
+    }
+}
+
+/// Deserializes a string or a number by parsing its string form.
+fn deserialize_string_or_number<'de, T, D>(deserializer: D) -> Result<T, D::Error>
+where
+    T: FromStr<Err = String>,
+    D: Deserializer<'de>,
+{
+    match Value::deserialize(deserializer)? {
+        Value::String(text) => text.parse().map_err(D::Error::custom),
+        other => other.to_string().parse().map_err(D::Error::custom),
+    }
+}
+
+/// Declares an enum of keywords, with `Display` and a `FromStr` that suggests similar keywords.
+macro_rules! keyword_enum {
+    ($(#[$doc:meta])* $name:ident, $noun:literal,
+     $($(#[doc = $vdoc:literal])+ $variant:ident = $as_str:literal,)+) => {
+        $(#[$doc])*
+        #[derive(
+            Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+        )]
+        pub enum $name {
+            $($(#[doc = $vdoc])+ #[serde(rename = $as_str)] $variant,)+
+        }
+
+        impl $name {
+            /// All variants, in documentation order.
+            pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
+
+            /// Returns the name used in flags and files.
+            #[must_use]
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $as_str,)+ }
+            }
+
+            /// Returns the variant's description.
+            #[must_use]
+            pub fn doc(self) -> &'static str {
+                match self { $(Self::$variant => concat!($($vdoc),+).trim_ascii(),)+ }
+            }
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.pad(self.as_str())
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = String;
+
+            fn from_str(text: &str) -> Result<Self, String> {
+                Self::ALL.iter().copied().find(|x| x.as_str() == text).ok_or_else(|| {
+                    crate::options::unknown_name_message($noun, text, Self::ALL.iter().map(|x| x.as_str()))
+                })
+            }
+        }
+    };
+}
+
+keyword_enum! {
+    /// A fault that the nemesis can inject.
+    Fault, "fault",
+    /// Splits the nodes into groups that cannot reach each other.
+    Partition = "partition",
+    /// Drops all messages in one direction on some links.
+    Oneway = "oneway",
+    /// Drops a fraction of the messages.
+    Loss = "loss",
+    /// Delivers a fraction of the messages twice.
+    Duplicate = "duplicate",
+    /// Delays a fraction of the messages so that later messages overtake them.
+    Reorder = "reorder",
+    /// Adds latency to links.
+    Delay = "delay",
+    /// Kills a node with SIGKILL and restarts it later.
+    Kill = "kill",
+    /// Suspends a node and resumes it later.
+    Pause = "pause",
+    /// Shifts a node's wall clock or makes its clocks run fast or slow (virtual time only).
+    Skew = "skew",
+    /// Isolates one node from all others during the middle half of the run.
+    Isolate = "isolate",
+}
+
+keyword_enum! {
+    /// The distribution of message latencies.
+    LatencyDist, "latency distribution",
+    /// Every message has the mean latency.
+    Constant = "constant",
+    /// Uniform distribution between 0 and twice the mean.
+    Uniform = "uniform",
+    /// Exponential distribution with the given mean.
+    Exponential = "exponential",
+}
+
+keyword_enum! {
+    /// The topology that determines each node's neighbors.
+    Topology, "topology",
+    /// A square grid, with up to four neighbors per node.
+    Grid = "grid",
+    /// A line, with up to two neighbors per node.
+    Line = "line",
+    /// A fully connected network.
+    Total = "total",
+    /// A tree with two children per node.
+    Tree = "tree",
+    /// Alias for `tree`.
+    Tree2 = "tree2",
+    /// A tree with three children per node.
+    Tree3 = "tree3",
+    /// A tree with four children per node.
+    Tree4 = "tree4",
+}
+
+/// Formats an error message for an unknown name. Suggests similar names from `known`, or lists them
+/// all if none is similar.
+#[must_use]
+pub fn unknown_name_message<'a>(
+    noun: &str,
+    text: &str,
+    known: impl Iterator<Item = &'a str>,
+) -> String {
+    let known: Vec<&str> = known.collect();
+    let near = similar_names(text, &known);
+    if near.is_empty() {
+        format!(
+            "unknown {noun} `{text}`: expected one of {}",
+            known.join(", ")
+        )
+    } else {
+        format!(
+            "unknown {noun} `{text}`: did you mean {}?",
+            near.join(" or ")
+        )
+    }
+}
+
+/// Returns up to three names from `known` that resemble `text`, ordered by decreasing Jaro-Winkler
+/// similarity.
+#[must_use]
+pub fn similar_names<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
+    let mut scored: Vec<(f64, &str)> = known
+        .iter()
+        .map(|word| (strsim::jaro_winkler(text, word), *word))
+        .collect();
+    scored.sort_by(|a, b| b.0.total_cmp(&a.0));
+    scored
+        .into_iter()
+        .filter(|(score, _)| *score > 0.75)
+        .take(3)
+        .map(|(_, word)| word)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_keyword_suggests_similar_name() {
+        let error = "partitions".parse::<Fault>().expect_err("unknown");
+        assert_eq!(error, "unknown fault `partitions`: did you mean partition?");
+        let error = "xyzzy".parse::<Topology>().expect_err("unknown");
+        assert!(
+            error.contains("expected one of grid, line, total"),
+            "{error}"
+        );
+    }
+
+    #[test]
+    fn parses_total_and_per_node_concurrency() {
+        assert_eq!("10".parse(), Ok(Concurrency::Total(10)));
+        assert_eq!("2n".parse(), Ok(Concurrency::PerNode(2)));
+        assert!("0".parse::<Concurrency>().is_err());
+        let options = RunOptions {
+            concurrency: Concurrency::PerNode(2),
+            ..Default::default()
+        };
+        assert_eq!(options.client_count(), 10);
+    }
+
+    #[test]
+    fn deserializes_from_number_or_string() {
+        let read = |text| toml::from_str::<RunOptions>(text);
+        let numbers = read("concurrency = 10\navailability = 0.5").expect("options");
+        let strings = read("concurrency = '10'\navailability = '0.5'").expect("options");
+        assert_eq!(numbers, strings);
+        let serialized = serde_json::to_string(&numbers).expect("json");
+        assert_eq!(
+            serde_json::from_str::<RunOptions>(&serialized).expect("options"),
+            numbers
+        );
+        assert!(read("concurrency = 1.5").is_err());
+        assert!(read("availability = true").is_err());
+    }
+}

@@ -1,0 +1,96 @@
+//! Conditions on the traffic that crossed the links of a cluster.
+
+use std::fmt;
+
+use regex::Regex;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::names::validate_process_name;
+use super::{ExpectedText, Scenario};
+use crate::syntax::toml_file::TableCursor;
+
+/// A condition that traffic crossed at least one link from a process in `from` to a process in
+/// `to`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TrafficCondition {
+    from: Vec<String>,
+    to: Vec<String>,
+    /// A pattern that must match a request with a 2xx response. If absent, any data in any protocol
+    /// counts.
+    pub request: Option<ExpectedText>,
+}
+
+impl TrafficCondition {
+    /// Returns whether traffic on this link counts.
+    #[must_use]
+    pub fn includes(&self, (from, to): (&str, &str)) -> bool {
+        self.from.iter().any(|name| name == from) && self.to.iter().any(|name| name == to)
+    }
+}
+
+impl fmt::Display for TrafficCondition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = match self.request {
+            Some(_) => "acknowledged request",
+            None => "data",
+        };
+        if self.from == self.to {
+            return write!(f, "{kind} between {}", checker::format_list(&self.from));
+        }
+        let (from, to) = (self.from.join(" or "), self.to.join(" or "));
+        write!(f, "{kind} from {from} to {to}")
+    }
+}
+
+/// Traffic on at least one of the links from `from` to `to`.
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct RawTraffic {
+    /// The processes that open the connections.
+    #[schemars(length(min = 1), extend("examples" = [["peer0"]]))]
+    from: Vec<String>,
+    /// The processes that accept the connections.
+    #[schemars(length(min = 1), extend("examples" = [["peer1"]]))]
+    to: Vec<String>,
+    /// A regular expression that must match a request with a 2xx response. It is matched against
+    /// "METHOD PATH", a newline and the body. If omitted, any data in any protocol counts.
+    request: Option<String>,
+}
+
+impl RawTraffic {
+    /// Validates the table and converts it to a traffic condition. Reports errors through `at`.
+    pub(super) fn resolve(
+        self,
+        at: &mut TableCursor<'_, '_>,
+        scenario: &Scenario,
+    ) -> TrafficCondition {
+        for name in self.from.iter().chain(&self.to) {
+            validate_process_name(at, "traffic", name, scenario);
+        }
+        let traffic = TrafficCondition {
+            from: self.from,
+            to: self.to,
+            request: compile_request_pattern(at, "traffic", self.request.as_deref()),
+        };
+        if !scenario.links().any(|link| traffic.includes(link)) {
+            let message = format!(
+                "no link can carry {traffic}: check the `needs` of these \
+                                   processes"
+            );
+            at.error("traffic", message);
+        }
+        traffic
+    }
+}
+
+/// Compiles the regular expression of a `request` key, and reports an invalid one at `key`.
+pub(super) fn compile_request_pattern(
+    at: &mut TableCursor<'_, '_>,
+    key: &str,
+    pattern: Option<&str>,
+) -> Option<ExpectedText> {
+    Regex::new(pattern?)
+        .map(ExpectedText::Matches)
+        .map_err(|error| at.error(key, format!("invalid regular expression: {error}")))
+        .ok()
+}

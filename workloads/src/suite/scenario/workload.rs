@@ -1,0 +1,120 @@
+//! Validation of the `[workload]` and `[[client]]` tables of a scenario.
+
+use super::Scenario;
+use super::names::validate_process_name;
+use crate::builtin::quorum_kv::{ClientSetup, NAME, Settings};
+use crate::syntax::toml_file::{TableCursor, TomlFile};
+use crate::workload::{CheckKind, Workload};
+
+/// Validates a scenario that has no workload: it must have checks, and no `[workload]` or
+/// `[[client]]` tables. Always returns `None`.
+pub(super) fn validate_without_workload(file: &mut TomlFile<'_>) -> Option<Settings> {
+    let root = file.cursor("");
+    let [workload, client, check] =
+        ["workload", "client", "check"].map(|key| root.contains_key(key));
+    let head = &mut file.cursor("scenario");
+    if workload || client {
+        let message = format!("clients need a workload: add workload = \"{NAME}\"");
+        head.error("workload", message);
+    }
+    if !check {
+        let message = "nothing to check: add a [[check]] or a `workload`";
+        head.error("workload", message);
+    }
+    None
+}
+
+/// Validates the workload settings and the clients, and fills in their defaults.
+pub(super) fn resolve_workload(
+    file: &mut TomlFile<'_>,
+    mut settings: Settings,
+    mut clients: Vec<ClientSetup>,
+    scenario: &Scenario,
+) -> Settings {
+    settings.mapping.validate(file);
+    let root = file.cursor("");
+    let has_faults = root.contains_key("cut") || root.contains_key("fault");
+    let at = &mut file.cursor("workload");
+    if has_faults && !at.contains_key("availability") {
+        settings.availability = 0.0;
+    }
+    for name in &settings.may_refuse {
+        validate_process_name(at, "may_refuse", name, scenario);
+    }
+    for i in 0..clients.len() {
+        let at = &mut file.cursor(&format!("client.{i}"));
+        let (earlier, rest) = clients.split_at_mut(i);
+        validate_client(at, &rest[0], earlier, scenario);
+        if !at.contains_key("reads") {
+            rest[0].reads = settings.read_share;
+        }
+    }
+    if clients.is_empty() {
+        let background = scenario.processes.iter().filter(|p| p.is_background);
+        let background: Vec<String> = background.map(|process| process.name.clone()).collect();
+        clients = settings.default_clients(&background);
+    }
+    let any_client = |predicate: fn(&ClientSetup) -> bool| clients.iter().any(predicate);
+    if clients.is_empty() {
+        let message = "clients have no process to connect to: set ports = 1 on a process, or list \
+                       it in the `to` of a [[client]]";
+        file.cursor("scenario").error("workload", message);
+    } else if !any_client(|client| client.reads > 0.0) || !any_client(|client| client.reads < 1.0) {
+        let message = "the workload needs both reads and writes: check `to` and `reads` in \
+                       [[client]]";
+        file.cursor("scenario").error("workload", message);
+    }
+    settings.clients = clients;
+    settings
+}
+
+/// Copies the request mappings and the consistency level from a workload file, unless the scenario
+/// overrides them.
+pub(super) fn apply_workload_file(
+    file: &mut TomlFile<'_>,
+    settings: &mut Settings,
+    workload: &Workload,
+) {
+    if !workload.is_http() {
+        let error = "this workload does not use HTTP (its requests have no `path`): run it with \
+                     `splitbrain test`";
+        return file.cursor("scenario").error("workload", error);
+    }
+    let at = file.cursor("workload");
+    for op in workload
+        .operations
+        .ops
+        .iter()
+        .filter(|op| !at.contains_key(op.f))
+    {
+        match op.f {
+            "write" => settings.mapping.write = op.exchange.clone(),
+            _ => settings.mapping.read = op.exchange.clone(),
+        }
+    }
+    if let (CheckKind::Guarantee(spec), false) =
+        (&workload.checks[0].kind, at.contains_key("level"))
+    {
+        settings.level = spec.guarantee.level;
+    }
+}
+
+fn validate_client(
+    at: &mut TableCursor<'_, '_>,
+    client: &ClientSetup,
+    earlier: &[ClientSetup],
+    scenario: &Scenario,
+) {
+    let name = &client.name;
+    if earlier.iter().any(|other| other.name == *name) || scenario.process(name).is_some() {
+        let message = format!("duplicate client or process name `{name}`");
+        at.error("name", message);
+    }
+    for to in &client.to {
+        validate_process_name(at, "to", to, scenario);
+        if scenario.process(to).is_some_and(|p| !p.is_background) {
+            let message = format!("clients cannot connect to foreground process `{to}`");
+            at.error("to", message);
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! Field-level differences between an actual and an expected line.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::syntax::pattern::FieldComparison;
+
+/// A field in which an actual line differs from the expected line.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Difference {
+    /// The dotted path of the field, such as `body.value`. Empty for the whole line.
+    pub path: String,
+    /// The expected value, as JSON.
+    pub expected: String,
+    /// The actual value as JSON, or `None` if the field is missing.
+    pub got: Option<String>,
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let path = if self.path.is_empty() {
+            "the line"
+        } else {
+            &self.path
+        };
+        match &self.got {
+            Some(got) => write!(f, "{path}: expected {}, got {got}", self.expected),
+            None => write!(f, "{path}: expected {}, but it is missing", self.expected),
+        }
+    }
+}
+
+/// Returns a difference for each expected field that is missing or does not match.
+pub(super) fn differences(fields: &[FieldComparison]) -> Vec<Difference> {
+    let mismatched = fields.iter().filter(|field| !field.is_match).cloned();
+    mismatched
+        .map(
+            |FieldComparison {
+                 path,
+                 expected,
+                 actual: got,
+                 ..
+             }| Difference {
+                path,
+                expected,
+                got,
+            },
+        )
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{ActualLine, Case};
+    use super::*;
+    use crate::syntax::pattern::OwnedBindings;
+
+    fn diff(expected: &str, actual: &str, strict: bool) -> Vec<String> {
+        let case = Case::parse("", expected).expect("the case is valid");
+        differences(&case.expected[0].compare(
+            &ActualLine::new(actual),
+            strict,
+            &OwnedBindings::default(),
+        ))
+        .iter()
+        .map(ToString::to_string)
+        .collect()
+    }
+
+    #[test]
+    fn difference_has_path_and_values() {
+        let expected = r#"{"dest":"c1","body":{"type":"read_ok","value":5,"ts":1.5}}"#;
+        let actual = r#"{"dest":"c1","body":{"type":"read_ok","value":3},"src":"n1"}"#;
+        assert_eq!(
+            diff(expected, actual, false),
+            [
+                "body.ts: expected 1.5, but it is missing",
+                "body.value: expected 5, got 3"
+            ]
+        );
+    }
+
+    #[test]
+    fn numbers_compare_by_value_and_lists_exactly() {
+        assert!(diff(r#"{"a":[1,2]}"#, r#"{"a":[1.0,2e0],"b":1}"#, false).is_empty());
+        assert_eq!(
+            diff(r#"{"a":[1]}"#, r#"{"a":[1,2]}"#, false),
+            ["a: expected [1], got [1,2]"]
+        );
+        // Objects inside a list may not have extra fields either.
+        let more = diff(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1,"y":2}]}"#, false);
+        assert_eq!(more.len(), 1);
+    }
+
+    #[test]
+    fn msg_id_is_compared_only_when_strict() {
+        let expected = r#"{"body":{"in_reply_to":1,"msg_id":0}}"#;
+        let actual = r#"{"body":{"in_reply_to":1,"msg_id":7}}"#;
+        assert!(diff(expected, actual, false).is_empty());
+        assert_eq!(
+            diff(expected, actual, true),
+            ["body.msg_id: expected 0, got 7"]
+        );
+        // The same holds for a body without an envelope.
+        assert!(
+            diff(
+                r#"{"in_reply_to":1,"msg_id":0}"#,
+                r#"{"in_reply_to":1}"#,
+                false
+            )
+            .is_empty()
+        );
+        // It also holds for a message that is not a response.
+        let (expected, actual) = (r#"{"body":{"msg_id":0}}"#, r#"{"body":{"msg_id":1}}"#);
+        assert!(diff(expected, actual, false).is_empty());
+        assert_eq!(diff(expected, actual, true).len(), 1);
+    }
+
+    #[test]
+    fn bare_body_matches_inside_envelope() {
+        let expected = r#"{"type":"read_ok","value":5}"#;
+        let message = |value: u8| {
+            format!(r#"{{"src":"n1","dest":"c1","body":{{"type":"read_ok","value":{value}}}}}"#)
+        };
+        assert!(diff(expected, &message(5), true).is_empty());
+        assert_eq!(
+            diff(expected, &message(3), false),
+            ["value: expected 5, got 3"]
+        );
+        // A line that is not a message may have its own `body` field.
+        let page = r#"{"status":200,"body":{"status":404}}"#;
+        assert!(diff(r#"{"status":200}"#, page, false).is_empty());
+    }
+
+    #[test]
+    fn object_does_not_match_other_types() {
+        assert_eq!(diff("{}", "[]", false), ["the line: expected {}, got []"]);
+        assert_eq!(
+            diff(r#"{"body":{}}"#, r#"{"body":null}"#, false),
+            ["body: expected {}, got null"]
+        );
+    }
+}

@@ -1,0 +1,273 @@
+//! Parses an expected line and matches it against actual lines.
+
+use std::collections::BTreeSet;
+
+use regex::Regex;
+use serde_json::Value;
+
+use crate::syntax::pattern::{FieldComparison, OwnedBindings, Pattern, VarName};
+
+/// Maximum number of variable bindings that are enumerated for one line.
+const MAX_BINDINGS: usize = 1000;
+
+/// A line that must appear on the program's stdout.
+#[derive(Debug, Clone)]
+pub struct ExpectedLine {
+    /// The line as written in the suite, without surrounding whitespace.
+    pub text: String,
+    pub(super) matcher: LineMatcher,
+}
+
+/// The error for an invalid expected line.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("the expected line {line} {reason}")]
+pub struct ExpectedLineError {
+    /// The text of the line.
+    pub line: String,
+    /// The problem, as a phrase that follows the line, such as "is not valid JSON".
+    pub reason: String,
+}
+
+/// The method by which an expected line is matched.
+#[derive(Debug, Clone)]
+pub(super) enum LineMatcher {
+    /// An object matches if the line contains all of its fields. Any other value must be equal. The
+    /// first pattern ignores a literal `msg_id`, and the second is for strict mode.
+    Json(Value, Box<[Pattern; 2]>),
+    /// The line must equal the text, ignoring surrounding whitespace.
+    Text,
+    /// The regular expression must match somewhere in the line.
+    Regex(Regex),
+}
+
+/// A line of the program's output.
+#[derive(Debug, Clone)]
+pub(super) struct ActualLine {
+    pub(super) text: String,
+    pub(super) json: Option<Value>,
+}
+
+impl ActualLine {
+    pub(super) fn new(line: &str) -> Self {
+        Self {
+            text: line.trim_end().to_owned(),
+            json: serde_json::from_str(line).ok(),
+        }
+    }
+}
+
+impl ExpectedLine {
+    /// Parses an expected line. `is_literal` selects the JSON values that are matched literally
+    /// instead of as patterns.
+    pub(super) fn parse(
+        line: &str,
+        is_literal: &dyn Fn(&Value) -> bool,
+    ) -> Result<Self, ExpectedLineError> {
+        let text = line.trim().to_owned();
+        let between_slashes = text.strip_prefix('/').and_then(|t| t.strip_suffix('/'));
+        let form = if let Some(pattern) = between_slashes {
+            LineMatcher::Regex(Regex::new(pattern).map_err(|e| regex_error(&text, &e))?)
+        } else if let Ok(value) = serde_json::from_str::<Value>(&text) {
+            let pattern = |value| {
+                let to_error = |error| ExpectedLineError {
+                    line: text.clone(),
+                    reason: format!("is invalid: {error}"),
+                };
+                Pattern::parse_with_literals(value, is_literal).map_err(to_error)
+            };
+            // Programs choose their own message IDs.
+            let mut without_msg_id = value.clone();
+            let body = if value.get("body").is_some() {
+                &mut without_msg_id["body"]
+            } else {
+                &mut without_msg_id
+            };
+            if let Value::Object(body) = body {
+                body.retain(|name, value| name != "msg_id" || !is_literal(value));
+            }
+            let patterns = Box::new([pattern(&without_msg_id)?, pattern(&value)?]);
+            LineMatcher::Json(value, patterns)
+        } else {
+            LineMatcher::Text
+        };
+        Ok(Self {
+            text,
+            matcher: form,
+        })
+    }
+
+    /// Validates the line's use of variables.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a condition refers to a variable that is not in `bound` or captured earlier in the
+    /// line. Also fails if a literal string looks like a placeholder, unless the input contains it
+    /// for the program to echo.
+    pub(super) fn validate(
+        self,
+        input: &[String],
+        bound: &mut BTreeSet<VarName>,
+    ) -> Result<Self, ExpectedLineError> {
+        let LineMatcher::Json(_, patterns) = &self.matcher else {
+            return Ok(self);
+        };
+        let free = patterns[1].first_unbound_operand(bound);
+        let mut reason =
+            free.map(|name| format!("refers to `{name}`, which no earlier line captures"));
+        patterns[1].visit(&mut |part| {
+            if let Pattern::Literal(value) = part
+                && let Some(text) = find_placeholder(value)
+                && !input.iter().any(|line| line.contains(text))
+            {
+                reason = Some(format!(
+                    "contains {text:?}, which is matched literally: use \"{{_}}\" for any value, \
+                     or \"{{_: /regex/}}\""
+                ));
+            }
+        });
+        match reason {
+            Some(reason) => Err(ExpectedLineError {
+                line: self.text,
+                reason,
+            }),
+            None => Ok(self),
+        }
+    }
+
+    /// Returns the line as written, if it is JSON.
+    pub(super) fn json(&self) -> Option<&Value> {
+        match &self.matcher {
+            LineMatcher::Json(value, _) => Some(value),
+            _ => None,
+        }
+    }
+
+    pub(super) fn variables(&self) -> BTreeSet<VarName> {
+        match &self.matcher {
+            LineMatcher::Json(_, patterns) => patterns[1].variables(),
+            _ => BTreeSet::new(),
+        }
+    }
+
+    /// Returns whether this line is the response to `init`.
+    #[must_use]
+    pub fn is_init_ok(&self) -> bool {
+        self.json()
+            .is_some_and(|value| message_body(value)["type"] == "init_ok")
+    }
+
+    /// Returns whether the line has `dest` and `in_reply_to`, which identify it regardless of its
+    /// position.
+    pub(super) fn is_response(&self) -> bool {
+        self.json().and_then(response_key).is_some()
+    }
+
+    /// Returns the pattern and the JSON value to match it against. An expected body without an
+    /// envelope is matched against the body of the actual message.
+    fn pattern_and_target<'a>(
+        &self,
+        actual: &'a ActualLine,
+        strict: bool,
+    ) -> Option<(&Pattern, &'a Value)> {
+        let (LineMatcher::Json(value, patterns), Some(json)) = (&self.matcher, &actual.json) else {
+            return None;
+        };
+        let is_bare = ["src", "dest", "body"].map(|field| value.get(field)) == [None; 3];
+        let body = json
+            .get("body")
+            .filter(|body| body.is_object() && is_bare && json.get("dest").is_some());
+        Some((&patterns[usize::from(strict)], body.unwrap_or(json)))
+    }
+
+    /// Returns whether `actual` matches this line, given the variables in `bindings`.
+    pub(super) fn matches(
+        &self,
+        actual: &ActualLine,
+        strict: bool,
+        bindings: &OwnedBindings,
+    ) -> bool {
+        match &self.matcher {
+            LineMatcher::Json(..) => self
+                .pattern_and_target(actual, strict)
+                .is_some_and(|(pattern, json)| pattern.is_match(json, bindings)),
+            LineMatcher::Text => self.text == actual.text.trim_start(),
+            LineMatcher::Regex(pattern) => pattern.is_match(&actual.text),
+        }
+    }
+
+    /// Returns every extension of `bindings` under which `actual` matches, up to `MAX_BINDINGS`.
+    pub(super) fn all_bindings(
+        &self,
+        actual: &ActualLine,
+        strict: bool,
+        bindings: &OwnedBindings,
+    ) -> Vec<OwnedBindings> {
+        let mut solutions = Vec::new();
+        if let Some((pattern, json)) = self.pattern_and_target(actual, strict) {
+            pattern.search(json, &mut bindings.clone(), &mut |found| {
+                solutions.push(found.clone().into_owned());
+                solutions.len() == MAX_BINDINGS
+            });
+        }
+        solutions
+    }
+
+    /// Compares the lines field by field, or as a whole if either is not JSON.
+    pub(super) fn compare(
+        &self,
+        actual: &ActualLine,
+        strict: bool,
+        bindings: &OwnedBindings,
+    ) -> Vec<FieldComparison> {
+        match self.pattern_and_target(actual, strict) {
+            Some((pattern, json)) => pattern.compare(json, bindings),
+            None => vec![FieldComparison {
+                path: String::new(),
+                expected: self.text.clone(),
+                actual: Some(actual.text.clone()),
+                is_match: self.matches(actual, strict, bindings),
+            }],
+        }
+    }
+}
+
+/// Returns the `body` of a message, or the value itself if it has no envelope.
+pub(super) fn message_body(value: &Value) -> &Value {
+    value.get("body").unwrap_or(value)
+}
+
+/// Returns the `dest` and `in_reply_to` of a message, if it has both.
+pub(super) fn response_key(value: &Value) -> Option<(&Value, &Value)> {
+    Some((value.get("dest")?, message_body(value).get("in_reply_to")?))
+}
+
+fn regex_error(line: &str, error: &regex::Error) -> ExpectedLineError {
+    let reason = error.to_string();
+    let reason = reason.lines().last().unwrap_or_default();
+    let reason = reason.strip_prefix("error: ").unwrap_or(reason);
+    ExpectedLineError {
+        line: line.to_owned(),
+        reason: format!("is enclosed in slashes but is not a valid regular expression: {reason}"),
+    }
+}
+
+/// Returns the first string in `value` that looks like a placeholder, such as `.*`, `{id}` or
+/// `{...}`.
+fn find_placeholder(value: &Value) -> Option<&str> {
+    match value {
+        Value::String(text) => Some(text.as_str()).filter(|text| looks_like_placeholder(text)),
+        Value::Array(items) => items.iter().find_map(find_placeholder),
+        Value::Object(fields) => fields.values().find_map(find_placeholder),
+        _ => None,
+    }
+}
+
+fn looks_like_placeholder(text: &str) -> bool {
+    let name = text.strip_prefix('{').and_then(|t| t.strip_suffix('}'));
+    let is_name = |name: &str| {
+        name.chars()
+            .all(|c| c.is_alphanumeric() || "_-. ".contains(c))
+    };
+    name.is_some_and(|name| !name.is_empty() && is_name(name))
+        || [".*", ".+"].iter().any(|any| text.contains(any))
+}

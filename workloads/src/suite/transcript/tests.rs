@@ -1,0 +1,129 @@
+//! Tests for variables, conditions and line counts in transcript cases.
+
+use checker::Verdict;
+
+use super::*;
+use crate::syntax::toml_file::TomlFile;
+
+fn case(input: &str, output: &str, more: &str) -> Result<Case, String> {
+    let text = format!("input = '''{input}'''\noutput = '''{output}'''\n{more}");
+    let parsed = TomlFile::parse(&text, |file, raw: RawCase| {
+        raw.resolve(&mut file.cursor(""))
+    });
+    parsed.map_err(|errors| errors.to_string())
+}
+
+#[test]
+fn variable_is_captured_compared_and_substituted() {
+    let input = "{\"msg_id\":1}\n{\"msg_id\":2,\"path\":\"/{id}\",\"v\":\"{id}\"}";
+    let output = "{\"in_reply_to\":1,\"v\":\"{id}\"}\n{\"in_reply_to\":2,\"v\":\"{_: > id}\"}";
+    let case = case(input, output, "").expect("the case is valid");
+    let first = r#"{"in_reply_to":1,"v":7}"#;
+    assert_eq!(case.input_line::<&str>(1, &[]), None);
+    assert_eq!(
+        case.input_line(1, &[first]).as_deref(),
+        Some(r#"{"msg_id":2,"path":"/7","v":7}"#)
+    );
+    assert_eq!(
+        case.check(&[first, r#"{"in_reply_to":2,"v":8}"#]).verdict,
+        Verdict::Valid
+    );
+    assert_eq!(
+        case.check(&[first, r#"{"in_reply_to":2,"v":7}"#]).note,
+        "expected line 2 of 2, v: expected {_: > id} (id is 7), got 7"
+    );
+}
+
+#[test]
+fn echoed_braces_are_literal() {
+    for text in ["{id}", "{_}", "{...}", "hello {name}", "{n: > 3}"] {
+        let line = |number: &str, text: &str| format!(r#"{{"{number}":1,"echo":["{text}"]}}"#);
+        let case =
+            case(&line("msg_id", text), &line("in_reply_to", text), "").expect("the case is valid");
+        assert_eq!(case.input_line::<&str>(0, &[]), Some(line("msg_id", text)));
+        assert_eq!(
+            case.check(&[line("in_reply_to", text)]).verdict,
+            Verdict::Valid
+        );
+        assert_eq!(
+            case.check(&[line("in_reply_to", "hello you")]).verdict,
+            Verdict::Invalid
+        );
+    }
+}
+
+#[test]
+fn variable_binding_backtracks() {
+    let case = case("", "{\"a\":\"{x}\"}\n{\"b\":\"{x}\"}", "").expect("the case is valid");
+    let verdict = |last| case.check(&[r#"{"a":1}"#, r#"{"a":2}"#, last]).verdict;
+    assert_eq!(verdict(r#"{"b":2}"#), Verdict::Valid);
+    assert_eq!(verdict(r#"{"b":3}"#), Verdict::Invalid);
+}
+
+#[test]
+fn checks_counted_and_forbidden_lines() {
+    let more = "never = '{\"n\":\"{x: > 5}\"}'\ncount = [{ line = { n = 1 }, times = '2..3' }]";
+    let case = case("", "", more).expect("the case is valid");
+    let note = |all: &[u8]| {
+        case.check(
+            &all.iter()
+                .map(|n| format!("{{\"n\":{n}}}"))
+                .collect::<Vec<_>>(),
+        )
+        .note
+    };
+    assert_eq!(note(&[1, 5, 1]), "");
+    assert_eq!(
+        note(&[1]),
+        r#"expected 2 to 3 lines matching {"n":1}, got 1"#
+    );
+    assert_eq!(
+        note(&[1; 4]),
+        r#"expected 2 to 3 lines matching {"n":1}, got 4"#
+    );
+    assert_eq!(
+        note(&[1, 1, 6]),
+        r#"line 3 of stdout, `{"n":6}`, matches the forbidden pattern {"n":"{x: > 5}"}"#
+    );
+}
+
+#[test]
+fn weak_case_lists_blind_spots() {
+    let case = case(r#"{"type":"add","msg_id":2}"#, r#"{"type":"init_ok"}"#, "")
+        .expect("the case is valid");
+    let expected = "weakly checked: expects only init_ok, so it cannot catch a wrong or missing \
+                    response to add";
+    assert_eq!(case.weakness().as_deref(), Some(expected));
+}
+
+#[test]
+fn reports_invalid_cases() {
+    for (output, more, expected) in [
+        (r#"{"a":"{_: about 3}"}"#, "", "invalid condition `about 3`"),
+        (
+            r#"{"a":"{_: > x}"}"#,
+            "",
+            "refers to `x`, which no earlier line captures",
+        ),
+        (r#"{"a":".*"}"#, "", "use \"{_}\""),
+        ("", "never = '{\"a\": 1'", "is not valid JSON"),
+        (
+            "",
+            "count = [{ line = 'a', times = 'often' }]",
+            "`times`: expected",
+        ),
+        (
+            "",
+            "nodes = ['n1', 'n2']",
+            "no line of `input` is addressed to n2",
+        ),
+        (
+            "",
+            "nodes = ['n1']\npeers = { n2 = 'x' }",
+            "unknown node `n2`",
+        ),
+    ] {
+        let error = case(r#"{"dest":"n1"}"#, output, more).expect_err(expected);
+        assert!(error.contains(expected), "{error}");
+    }
+}

@@ -1,0 +1,276 @@
+//! The definition of a workload: the requests that clients send and the checks on the responses.
+
+pub(crate) mod variant;
+
+use std::collections::BTreeMap;
+
+use checker::history::{Operation, ValueTable};
+use checker::{Guarantee, Level, Settings};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
+use crate::client::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
+use crate::monitor::MonitorFactory;
+use crate::options::{Fault, RunOptions, unknown_name_message};
+use crate::rules::Rule;
+use crate::syntax::toml_file::number;
+use variant::VariantTables;
+
+/// A workload, as parsed from its file.
+#[derive(Debug, Clone)]
+pub struct Workload {
+    /// The name used on the command line. For a workload file, it is the file name without the
+    /// extension.
+    pub name: &'static str,
+    /// A one-line description, shown in listings.
+    pub title: &'static str,
+    /// The specification that a node must implement.
+    pub doc: &'static str,
+    /// The TOML source of the workload.
+    pub text: &'static str,
+    /// The default run options, which flags can override.
+    pub options: RunOptions,
+    /// The workload's own checks. Every run also has the `protocol`, `crash` and `progress` checks.
+    pub checks: Vec<CheckDef>,
+    /// The bugs that can be injected into its reference node.
+    pub bugs: Vec<Bug>,
+    /// The requirements that a program must meet, in file order.
+    pub requirements: Vec<Requirement>,
+    /// The exceptions and delays for `check-suite`. A file that extends this workload does not
+    /// inherit them.
+    pub variants: VariantTables,
+    /// The requests that nodes must complete.
+    pub availability: AvailabilityRule,
+    /// The built-in workload whose messages this one uses: the one that it extends, or itself.
+    pub(crate) base: Option<&'static str>,
+    pub(crate) operations: &'static Operations,
+    /// The constructor of a custom, stateful generator. If it is set, `operations` only provides
+    /// examples.
+    pub(crate) custom_generator: Option<GeneratorFactory>,
+}
+
+impl Workload {
+    /// Creates the operation generator for a run.
+    #[must_use]
+    pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator> {
+        match self.custom_generator {
+            Some(new_generator) => new_generator(setup),
+            None => Box::new(TemplateGenerator::new(self.operations, setup)),
+        }
+    }
+
+    /// Returns examples of the requests and responses between clients and nodes.
+    #[must_use]
+    pub fn rpcs(&self) -> Vec<RpcExample> {
+        self.operations.examples()
+    }
+
+    /// Returns the functions for which at least one operation must be acknowledged.
+    #[must_use]
+    pub fn required_functions(&self) -> Vec<RequiredOp> {
+        self.operations.required_ops()
+    }
+
+    /// Returns the types of the read-only requests, or of the updates, in file order.
+    #[must_use]
+    pub fn request_types(&self, is_read_only: bool) -> Vec<&'static str> {
+        self.operations.request_types(is_read_only)
+    }
+
+    /// Returns the names of the clients that act as nodes.
+    #[must_use]
+    pub fn simulated_nodes(&self) -> &[String] {
+        &self.operations.peer_clients
+    }
+
+    /// Returns whether the workload adds fields to the `init` message.
+    #[must_use]
+    pub fn has_custom_init(&self) -> bool {
+        self.operations.init.is_some()
+    }
+
+    /// Returns whether the workload uses HTTP, and therefore runs as a cluster.
+    #[must_use]
+    pub fn is_http(&self) -> bool {
+        self.operations.ops.iter().any(|op| op.exchange.is_http())
+    }
+
+    /// Returns whether the operations are transactions.
+    #[must_use]
+    pub fn is_transactional(&self) -> bool {
+        let mut models = self.operations.models().into_iter();
+        models.any(checker::ModelKind::is_transactional)
+    }
+
+    /// Returns the first guarantee whose level is linearizable.
+    #[must_use]
+    pub fn linearizable_guarantee(&self) -> Option<&GuaranteeSpec> {
+        self.checks.iter().find_map(|check| match &check.kind {
+            CheckKind::Guarantee(spec) if spec.guarantee.level == Level::Linearizable => Some(spec),
+            _ => None,
+        })
+    }
+
+    /// Returns whether the workload requires a counter or set to converge over time, even without
+    /// reads.
+    #[must_use]
+    pub fn converges_without_reads(&self) -> bool {
+        self.checks.iter().any(|check| match &check.kind {
+            CheckKind::Guarantee(GuaranteeSpec { guarantee, .. }) => {
+                guarantee.level == Level::Eventual && !guarantee.model.has_levels()
+            }
+            _ => false,
+        })
+    }
+
+    /// Returns the names of the checks that `--without` can skip.
+    pub fn optional_checks(&self) -> impl Iterator<Item = &'static str> + Clone {
+        let own = self.checks.iter().map(|check| check.name);
+        own.chain(["progress", "availability", "side-channel"])
+    }
+
+    /// Validates that `--without` can skip each of the named checks.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message about the first unknown name, with suggestions.
+    pub fn validate_check_names(&self, names: &[String]) -> Result<(), String> {
+        let known = || self.optional_checks();
+        let unknown_name = names
+            .iter()
+            .find(|name| !known().any(|check| check == *name));
+        unknown_name.map_or(Ok(()), |name| {
+            Err(unknown_name_message("check", name, known()))
+        })
+    }
+}
+
+/// A requirement that a program must meet.
+#[derive(Debug, Clone)]
+pub struct Requirement {
+    /// The `NAME` of its `[requirement.NAME]` table.
+    pub name: &'static str,
+    /// The requirement, as a sentence for students.
+    pub text: &'static str,
+    /// The name of the check that enforces it.
+    pub check: &'static str,
+    /// A bug that violates this requirement and no other. An inherited requirement keeps the bug of
+    /// the extended workload.
+    pub bug: Option<Bug>,
+}
+
+/// The error code of a transaction that was aborted because of a conflict.
+pub(crate) const TXN_CONFLICT: i64 = 30;
+
+/// The requests that nodes must complete, as set by `[availability]` in a workload file.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AvailabilityRule {
+    /// The fraction of the requests of each kind that a node must complete, from 0 (disabled) to 1.
+    pub threshold: f64,
+    /// Whether running nodes must also complete requests during faults.
+    pub under_faults: bool,
+    /// The error codes that are legitimate refusals, for each function in the history.
+    pub(crate) refusals: BTreeMap<&'static str, Vec<i64>>,
+}
+
+impl AvailabilityRule {
+    /// Returns whether an operation succeeded or was legitimately refused.
+    pub(crate) fn is_completed(&self, op: &Operation) -> bool {
+        let Some(error) = &op.completion.error else {
+            return true;
+        };
+        let codes = self.refusals.get(op.invocation.f.as_str());
+        match error.name.as_str() {
+            // A match of a `fail` pattern in the file, a stale put, or a lease that was granted too
+            // late.
+            "refused" | "rejected" | "expired" => op.is_fail(),
+            _ => codes
+                .zip(error.code)
+                .is_some_and(|(codes, code)| codes.contains(&code)),
+        }
+    }
+}
+
+/// The definition of one check of a workload.
+#[derive(Debug, Clone)]
+pub struct CheckDef {
+    /// The name used in results.
+    pub name: &'static str,
+    /// A description of the property that it checks.
+    pub doc: &'static str,
+    pub(crate) kind: CheckKind,
+}
+
+impl CheckDef {
+    /// Returns the message patterns that the check refers to. Empty unless the check is a rule.
+    #[must_use]
+    pub fn message_patterns(&self) -> Vec<String> {
+        match self.kind {
+            CheckKind::Rule(rule) => rule.format_patterns_with_roles(),
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// The implementation of a check.
+#[derive(Debug, Clone)]
+pub(crate) enum CheckKind {
+    /// Checks the history against a guarantee, as `splitbrain check` does.
+    Guarantee(GuaranteeSpec),
+    /// Runs a monitor, written in Rust, over all events.
+    Monitor(MonitorFactory),
+    /// Evaluates a message rule from the workload file.
+    Rule(&'static Rule),
+}
+
+/// A guarantee, with the operations that it covers and the parameters of its model.
+#[derive(Debug, Clone)]
+pub struct GuaranteeSpec {
+    /// The model and the consistency level.
+    pub guarantee: Guarantee,
+    /// Pairs of a function name in the history and the model's name for it. Operations with other
+    /// functions are not checked.
+    pub functions: Vec<(&'static str, &'static str)>,
+    /// The initial value of a register.
+    pub(crate) initial: Value,
+    /// The number of permits of a semaphore.
+    pub(crate) permits: u32,
+}
+
+impl GuaranteeSpec {
+    /// Returns the checker settings, interning the initial value in `values`.
+    pub fn settings(&self, values: &mut ValueTable) -> Settings {
+        Settings {
+            initial: values.intern(&self.initial),
+            permits: self.permits,
+            ..Settings::default()
+        }
+    }
+}
+
+/// A bug that `--bug NAME` injects into the reference node.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct Bug {
+    /// The name of the workload, which is also that of its reference node.
+    #[serde(skip)]
+    pub node: &'static str,
+    /// The name of the bug.
+    #[serde(skip)]
+    pub name: &'static str,
+    /// A one-sentence description of the bug.
+    #[serde(default)]
+    pub doc: String,
+    /// The check that must fail with this bug.
+    pub fails: Option<String>,
+    /// The anomaly types that can expose the bug.
+    #[serde(default)]
+    pub anomalies: Vec<String>,
+    /// The faults that must all be enabled to expose the bug.
+    #[serde(default)]
+    pub nemesis: Vec<Fault>,
+    /// The minimum number of nodes needed to expose the bug.
+    #[serde(default = "number::<1, usize>")]
+    pub node_count: usize,
+}

@@ -1,0 +1,168 @@
+//! The catalogue of variants that `check-suite` derives from a correct program, and the
+//! `[variant.NAME]` tables in which a suite or workload file records exceptions.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::options::unknown_name_message;
+use crate::syntax::toml_file::{TomlFile, leak_unwrapped};
+
+macro_rules! variants {
+    ($($variant:ident $name:literal $is_correct:literal $doc:literal,)+) => {
+        /// A change to the behavior of a correct program, made at the protocol level.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Variant {
+            $(#[doc = $doc] $variant,)+
+        }
+
+        impl Variant {
+            /// All variants, in the order in which reports list them.
+            pub const ALL: &[Self] = &[$(Self::$variant,)+];
+
+            /// Returns the name used in files, flags and reports.
+            #[must_use]
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $name,)+ }
+            }
+
+            /// Returns true if the variant must keep every point, false if it must lose some.
+            #[must_use]
+            pub fn is_correct(self) -> bool {
+                match self { $(Self::$variant => $is_correct,)+ }
+            }
+
+            /// Returns a one-sentence description.
+            #[must_use]
+            pub fn doc(self) -> &'static str {
+                match self { $(Self::$variant => $doc,)+ }
+            }
+        }
+    };
+}
+
+variants! {
+    RefuseRequests "refuse-requests" false
+        "Refuses three out of four updates (or requests, if the task has no updates).",
+    DropUpdates "drop-updates" false
+        "Acknowledges every third update without applying it.",
+    DropPeerMessages "drop-peer-messages" false
+        "The last node drops every message that it sends to a peer.",
+    StaleReads "stale-reads" false
+        "Returns the previous result when a read is repeated.",
+    ForgetOnRestart "forget-on-restart" false
+        "Starts in an empty directory after every restart.",
+    SingleNode "single-node" false
+        "Forwards all requests to the first node, which does not replicate.",
+    UseService "use-service" false
+        "Shares one copy of the state through the `lin-kv` service, without peer messages.",
+    SlowPeerMessages "slow-peer-messages" true
+        "Delays every message between nodes.",
+    BatchPeerMessages "batch-peer-messages" true
+        "Buffers messages to peers and sends them in periodic batches.",
+    SlowResponses "slow-responses" true
+        "Delays every response to a client, but not beyond the timeout.",
+    SlowStart "slow-start" true
+        "Starts late, but within the `init` timeout.",
+    DuplicatePeerMessages "duplicate-peer-messages" true
+        "Duplicates every message between nodes.",
+    ExtraFields "extra-fields" true
+        "Adds an unknown field to every message to a client or a peer.",
+}
+
+/// The error for a name that is not in the catalogue.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", unknown_name_message("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
+pub struct UnknownVariantError(String);
+
+impl FromStr for Variant {
+    type Err = UnknownVariantError;
+
+    fn from_str(name: &str) -> Result<Self, UnknownVariantError> {
+        let found = Self::ALL.iter().find(|variant| variant.as_str() == name);
+        found
+            .copied()
+            .ok_or_else(|| UnknownVariantError(name.into()))
+    }
+}
+
+/// The `[variant.NAME]` tables of a file, by the name of a variant or a bug.
+pub type VariantTables = BTreeMap<String, VariantTable>;
+
+/// Task-specific settings for one variant or bug.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct VariantTable {
+    /// The reason why this broken variant may keep every point.
+    allowed: Option<String>,
+    /// The reason why this correct variant may lose points.
+    forbidden: Option<String>,
+    /// The delay of a slow or batching variant in milliseconds, instead of the default.
+    #[schemars(range(min = 1, max = 3_600_000))]
+    pub delay_ms: Option<u64>,
+    /// The items of the suite to which this table applies. The default is all items.
+    #[serde(default)]
+    items: Vec<String>,
+}
+
+impl VariantTable {
+    /// Returns the reason why the variant may have the opposite of its usual result.
+    #[must_use]
+    pub fn exception(&self) -> Option<&str> {
+        self.allowed.as_deref().or(self.forbidden.as_deref())
+    }
+
+    /// Returns true if the table applies to the item with this id.
+    #[must_use]
+    pub fn applies_to(&self, item: &str) -> bool {
+        self.items.is_empty() || self.items.iter().any(|id| id == item)
+    }
+}
+
+/// Validates the tables of a file against the names of its bugs and items, and normalizes the
+/// whitespace in their reasons.
+pub(crate) fn resolve(
+    file: &mut TomlFile<'_>,
+    mut tables: VariantTables,
+    bugs: &[&str],
+    items: &[&str],
+) -> VariantTables {
+    for (name, table) in &mut tables {
+        let mut at = file.cursor(&format!("variant.{name}"));
+        let variant = name.parse::<Variant>().ok();
+        if variant.is_none() && !bugs.contains(&name.as_str()) {
+            let variants = Variant::ALL.iter().map(|variant| variant.as_str());
+            let known = variants.chain(bugs.iter().copied());
+            at.error("", unknown_name_message("variant", name, known));
+        }
+        let (kind, key, wrong_key) = match variant.is_some_and(Variant::is_correct) {
+            true => ("correct", "forbidden", "allowed"),
+            false => ("broken", "allowed", "forbidden"),
+        };
+        if at.contains_key(wrong_key) {
+            let error = format!("{name} is a {kind} variant: expected `{key}`, got `{wrong_key}`");
+            at.error(wrong_key, error);
+        }
+        if table.exception().is_some_and(|text| text.trim().is_empty()) {
+            at.error(
+                key,
+                "the reason is empty: explain why this task is an exception",
+            );
+        }
+        for id in table
+            .items
+            .iter()
+            .filter(|id| !items.contains(&id.as_str()))
+        {
+            at.error(
+                "items",
+                unknown_name_message("item", id, items.iter().copied()),
+            );
+        }
+        for reason in table.allowed.iter_mut().chain(&mut table.forbidden) {
+            *reason = leak_unwrapped(reason).to_owned();
+        }
+    }
+    tables
+}
