@@ -35,7 +35,7 @@ setup: ## Install or report missing test dependencies (python3, node, go, ruby, 
 # Only the last step of the build differs for a static binary, so libraries are compiled once.
 build: ## Build target/release/splitbrain
 	@.ci/setup build
-	@$(CARGO) rustc --release --locked -p harness --bin splitbrain -- $(LINK)
+	@$(CARGO) rustc --release --locked -p splitbrain --bin splitbrain -- $(LINK)
 	@echo "built $(SPLITBRAIN)"
 
 dist: ## Build a static binary, tarball, Debian package and wheel in dist/ (ARCH=aarch64)
@@ -46,7 +46,7 @@ ifeq ($(ARCH),$(shell uname -m))
 	@packaging/package.py $(SPLITBRAIN) dist
 else ifeq ($(ARCH),aarch64)
 	@.ci/setup cross
-	@.ci/cargo-arm rustc --release -p harness --bin splitbrain -- $(STATIC)
+	@.ci/cargo-arm rustc --release -p splitbrain --bin splitbrain -- $(STATIC)
 	@packaging/package.py target/aarch64-unknown-linux-gnu/release/splitbrain dist
 else
 	$(error ARCH must be the host architecture or aarch64)
@@ -114,7 +114,7 @@ zoo: ## Check that every broken node fails and every correct node passes
 
 exact: setup ## Check determinism in seven languages (1,000 runs) and update the results table
 	@REPEATS=$(REPEATS) UPDATE_DOCS=1 DATE=$$(date +%F) MACHINE="$$(.ci/machine)" $(CARGO) test \
-		--locked --release -p harness --test exact -- --ignored --nocapture a_thousand_repeats
+		--locked --release -p splitbrain --test exact -- --ignored --nocapture a_thousand_repeats
 	@$(MAKE) --no-print-directory docs
 
 # No parser has unsafe code, so sanitizers are off and stable Rust is enough. Parsed workloads are
@@ -129,8 +129,8 @@ fuzz: build ## Fuzz the parsers and history checks for a minute each (requires c
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.
 nightly: setup deny dist slurm suite-mutation exact arm macos portable ## Run the extended tests, and check licenses and packages (takes hours)
-	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p harness --test exercises
-	@EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p harness \
+	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p splitbrain --test exercises
+	@EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p splitbrain \
 		--test verdicts
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) $(CARGO) test --locked --release --workspace \
 		--lib --test fuzz_targets -- --include-ignored
@@ -139,13 +139,13 @@ macos: ## Type-check the workspace for macOS on ARM, without linking or compilin
 	@.ci/elsewhere aarch64-apple-darwin
 
 portable: setup ## Run the tests as on macOS: without virtual time, sandbox and prctl, and with `ps`
-	@.ci/test --features harness/portable
+	@.ci/test --features splitbrain/portable
 
 mutants: ## Run mutation tests on the checker (SHARD=0/100)
 	@$(CARGO) mutants --version >/dev/null 2>&1 || { echo "mutants: cargo-mutants is missing;" \
 		"cargo install --locked cargo-mutants@$(CARGO_MUTANTS_VERSION) installs it"; exit 1; }
 	@mkdir -p target
-	@$(CARGO) mutants --package checker --shard $(SHARD) --sharding round-robin --output target \
+	@$(CARGO) mutants --package splitbrain-checker --shard $(SHARD) --sharding round-robin --output target \
 		-- --locked --lib
 
 suite-mutation: build ## Run mutation tests on the built-in suites (SUITES="counter raft")
@@ -156,4 +156,4 @@ bench: ## Run the benchmarks
 	@$(CARGO) bench --locked --workspace
 
 e2e: setup ## Run the end-to-end tests, which use real processes and the full CLI
-	@$(CARGO) test --locked -p harness $(E2E:%=--test %) -- --include-ignored
+	@$(CARGO) test --locked -p splitbrain $(E2E:%=--test %) -- --include-ignored

@@ -6,7 +6,7 @@
 FROM rust:1.95-slim-trixie AS build
 WORKDIR /source
 COPY . .
-RUN cargo build --release --locked -p harness --bin splitbrain
+RUN cargo build --release --locked -p splitbrain --bin splitbrain
 
 FROM debian:trixie-slim
 # Debian package names. For Java, add default-jdk-headless.

@@ -8,7 +8,7 @@
 //! exhaustive search otherwise.
 //!
 //! ```
-//! use checker::{Budget, ModelKind, Settings, Verdict, read};
+//! use splitbrain_checker::{Budget, ModelKind, Settings, Verdict, read};
 //!
 //! let file = br#"
 //! {"process":0,"type":"invoke","f":"write","value":1}
@@ -32,8 +32,8 @@
 //! In tests and documentation, you can write a history as an ASCII timeline:
 //!
 //! ```
-//! use checker::history::read_diagram;
-//! use checker::{Budget, ModelKind, Settings};
+//! use splitbrain_checker::history::read_diagram;
+//! use splitbrain_checker::{Budget, ModelKind, Settings};
 //!
 //! let (history, _) = read_diagram("
 //!     0: |-- write 1 --|   |-- read 2 --|   |-- read 1 --|
@@ -46,7 +46,7 @@
 //! for step in &violation.steps {
 //!     println!("- {step}");
 //! }
-//! # Ok::<(), checker::report::UnsupportedOp>(())
+//! # Ok::<(), splitbrain_checker::report::UnsupportedOp>(())
 //! ```
 //!
 //! Registers that are not linearizable may satisfy a weaker consistency level: see [`consistency`].
@@ -59,8 +59,8 @@
 //! certain.
 //!
 //! ```
-//! use checker::history::{Event, HistoryBuilder, Origin, Val};
-//! use checker::{Budget, EventKind, ModelKind, Settings};
+//! use splitbrain_checker::history::{Event, HistoryBuilder, Origin, Val};
+//! use splitbrain_checker::{Budget, EventKind, ModelKind, Settings};
 //!
 //! let mut events = HistoryBuilder::default();
 //! let mut online = ModelKind::Register.online_checker(&Settings::default());
@@ -84,8 +84,8 @@
 //! [`verify`](linearizability::search::verify) checks a given linearization against the definition.
 //!
 //! ```
-//! use checker::linearizability::search::{SearchResult, search, verify};
-//! use checker::{Budget, Model, TimedOp};
+//! use splitbrain_checker::linearizability::search::{SearchResult, search, verify};
+//! use splitbrain_checker::{Budget, Model, TimedOp};
 //!
 //! /// A register that may lose writes.
 //! struct Cache;

@@ -1,6 +1,6 @@
 //! Benchmarks the overhead of a link by comparing direct and proxied HTTP requests in one process.
 //!
-//! Run with `cargo bench -p harness --bench links`.
+//! Run with `cargo bench -p splitbrain --bench links`.
 
 #![expect(
     clippy::disallowed_methods,

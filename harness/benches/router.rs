@@ -2,7 +2,7 @@
 //!
 //! Each message is parsed, routed and serialized for its receiver, and its events are emitted for
 //! the journal and the checks. Message bodies are 200 bytes. Run with
-//! `cargo bench -p harness --bench router`.
+//! `cargo bench -p splitbrain --bench router`.
 
 use divan::counter::ItemsCount;
 use harness::engine::{Engine, HostLimits, Input, Output};

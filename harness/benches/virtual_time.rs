@@ -5,7 +5,7 @@
 //! covers the whole lifetime of the `splitbrain` process. Interpreters are started directly,
 //! bypassing any wrapper scripts on `PATH`.
 //!
-//! Run with `cargo bench -p harness --bench virtual_time`. An argument after `--` selects the
+//! Run with `cargo bench -p splitbrain --bench virtual_time`. An argument after `--` selects the
 //! programs whose names contain it.
 
 #![expect(

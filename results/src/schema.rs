@@ -69,7 +69,7 @@ mod tests {
     }
 
     /// Checks that the files in `schemas/` match the types. Regenerate them with
-    /// `UPDATE_SCHEMAS=1 cargo test -p results`.
+    /// `UPDATE_SCHEMAS=1 cargo test -p splitbrain-results`.
     #[test]
     fn published_schemas_are_up_to_date() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas");
@@ -82,7 +82,7 @@ mod tests {
             let published = std::fs::read_to_string(&path).unwrap_or_default();
             assert!(
                 published == generated,
-                "{} is out of date: run UPDATE_SCHEMAS=1 cargo test -p results",
+                "{} is out of date: run UPDATE_SCHEMAS=1 cargo test -p splitbrain-results",
                 path.display()
             );
         }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use checker::consistency::build_level_report;
-use checker::models::{ModelKind, Settings};
-use checker::report::UnsupportedOp;
-use checker::{Budget, history};
+use splitbrain_checker::consistency::build_level_report;
+use splitbrain_checker::models::{ModelKind, Settings};
+use splitbrain_checker::report::UnsupportedOp;
+use splitbrain_checker::{Budget, history};
 
 use crate::anomalies::Anomaly;
 use crate::histories::{HistorySpec, write_json_lines};

@@ -3,7 +3,7 @@
 //! Each history is written to a file. A child process reads the file and checks it three times on
 //! one thread. The best result of up to seven child processes is reported.
 //!
-//! `cargo bench -p checker` runs the main tables. Append `-- cas` to select the rows whose names
+//! `cargo bench -p splitbrain-checker` runs the main tables. Append `-- cas` to select the rows whose names
 //! contain `cas`, or `-- growth` to measure scaling with the number of processes and the timeout
 //! rate.
 
@@ -26,10 +26,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anomalies::Anomaly;
-use checker::models::ModelKind;
 use histories::{HistorySpec, write_json_lines};
 use measure::Measurement;
 use objects::ObjectKind;
+use splitbrain_checker::models::ModelKind;
 
 /// A benchmark case: one row of the results table.
 struct Case {

@@ -3,9 +3,9 @@
 use std::fs::File;
 use std::time::Instant;
 
-use checker::history::History;
-use checker::models::{FailedCas, ModelKind, Settings};
-use checker::{Budget, history};
+use splitbrain_checker::history::History;
+use splitbrain_checker::models::{FailedCas, ModelKind, Settings};
+use splitbrain_checker::{Budget, history};
 
 /// The time and memory use of one check. Times are CPU time unless stated otherwise.
 #[derive(Debug, Default)]

@@ -29,8 +29,8 @@
 //! operations that are already parsed:
 //!
 //! ```
-//! use checker::consistency::{Access, LevelStatus, SessionOp, check_all};
-//! use checker::{Budget, Level, TimedOp};
+//! use splitbrain_checker::consistency::{Access, LevelStatus, SessionOp, check_all};
+//! use splitbrain_checker::{Budget, Level, TimedOp};
 //!
 //! let op = |session, key, call, ret, op| {
 //!     let timed = TimedOp { call, ret, op };

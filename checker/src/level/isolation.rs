@@ -92,7 +92,7 @@ impl Isolation {
     /// Returns whether every history that satisfies this level also satisfies `other`.
     ///
     /// ```
-    /// use checker::Isolation;
+    /// use splitbrain_checker::Isolation;
     /// assert!(Isolation::Serializable.implies(Isolation::ReadCommitted));
     /// assert!(!Isolation::SnapshotIsolation.implies(Isolation::RepeatableRead));
     /// ```

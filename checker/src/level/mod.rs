@@ -75,7 +75,7 @@ impl Level {
     /// values.
     ///
     /// ```
-    /// use checker::Level;
+    /// use splitbrain_checker::Level;
     /// assert!(Level::Sequential.implies(Level::Causal));
     /// assert!(!Level::Sequential.implies(Level::Regular));
     /// assert!(!Level::Regular.implies(Level::Sequential));

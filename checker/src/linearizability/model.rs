@@ -9,7 +9,7 @@ use std::hash::Hash;
 /// indeterminate operation has no result, and its step allows every effect that it may have had.
 ///
 /// ```
-/// use checker::Model;
+/// use splitbrain_checker::Model;
 ///
 /// /// A door that can be opened when it is closed, and closed when it is open.
 /// struct Door;

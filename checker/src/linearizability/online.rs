@@ -41,8 +41,8 @@ const MAX_FINAL_STATES: usize = 8;
 /// recorded.
 ///
 /// ```
-/// use checker::history::JsonLinesReader;
-/// use checker::{Budget, ModelKind, Settings};
+/// use splitbrain_checker::history::JsonLinesReader;
+/// use splitbrain_checker::{Budget, ModelKind, Settings};
 ///
 /// let mut lines = JsonLinesReader::default();
 /// let mut online = ModelKind::Register.online_checker(&Settings::default());
@@ -53,7 +53,7 @@ const MAX_FINAL_STATES: usize = 8;
 /// assert_eq!(first, None, "a single operation does not trigger a check");
 /// let violation = online.flush(lines.history(), &Budget::DEFAULT);
 /// assert_eq!(violation.map(|found| found.kind), Some("thin-air-read"));
-/// # Ok::<(), checker::report::UnsupportedOp>(())
+/// # Ok::<(), splitbrain_checker::report::UnsupportedOp>(())
 /// ```
 pub struct OnlineChecker(pub(crate) Box<dyn IncrementalCheck + Send>);
 

@@ -4,8 +4,8 @@
 //! which generates histories, and `oracle`, a brute-force linearizability checker.
 //!
 //! ```
-//! use checker::testing::TestHistory;
-//! use checker::{Level, ModelKind, Verdict};
+//! use splitbrain_checker::testing::TestHistory;
+//! use splitbrain_checker::{Level, ModelKind, Verdict};
 //!
 //! let mut history = TestHistory::new();
 //! history.ok("n0", "add", 7, 7);

@@ -1,7 +1,7 @@
 //! A builder for small hand-written histories, used in tests and examples.
 //!
 //! ```
-//! use checker::testing::TestHistory;
+//! use splitbrain_checker::testing::TestHistory;
 //!
 //! let mut history = TestHistory::new();
 //! history.ok("n0", "add", 3, 3);

@@ -1,6 +1,6 @@
 //! Runs gossiping nodes in virtual time and prints a hash of everything they wrote to stdout.
 //!
-//! Usage: `cargo run --release -p vtime --example gossip -- SEED NODES SECONDS PROGRAM
+//! Usage: `cargo run --release -p splitbrain-vtime --example gossip -- SEED NODES SECONDS PROGRAM
 //! [ARGS]`. Each node receives an `init` message. Lines between nodes are delivered after 1 to 10
 //! ms.
 #![expect(

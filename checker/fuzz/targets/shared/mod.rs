@@ -4,11 +4,11 @@ mod calls;
 mod proved;
 mod written;
 
-use checker::history::{
+use splitbrain_checker::history::{
     History, HistoryReader, ParsedHistory, read_diagram, read_edn, read_json_lines,
 };
-use checker::report::{Report, UnsupportedOp};
-use checker::{Budget, Verdict};
+use splitbrain_checker::report::{Report, UnsupportedOp};
+use splitbrain_checker::{Budget, Verdict};
 use written::FuzzCase;
 
 /// Fuzzes the JSON Lines reader. Reading the input at once and in small chunks must give the same

@@ -1,15 +1,17 @@
 //! Cross-checks the fast paths against the search, and verifies the witnesses and linearizations
 //! that they return.
 
-use checker::history::{History, Op, ValueTable};
-use checker::linearizability::search::{SearchResult, search, verify};
-use checker::linearizability::{FastPathResult, Object, ObjectOp, OpSink, check_linearizability};
-use checker::models::{
+use splitbrain_checker::history::{History, Op, ValueTable};
+use splitbrain_checker::linearizability::search::{SearchResult, search, verify};
+use splitbrain_checker::linearizability::{
+    FastPathResult, Object, ObjectOp, OpSink, check_linearizability,
+};
+use splitbrain_checker::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
     LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Strings, WholeSets,
 };
-use checker::report::{Report, UnsupportedOp};
-use checker::{Budget, TimedOp};
+use splitbrain_checker::report::{Report, UnsupportedOp};
+use splitbrain_checker::{Budget, TimedOp};
 
 use super::written::FuzzCase;
 

@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use checker::Verdict;
-use checker::history::{History, read_json_lines};
-use checker::models::{FailedCas, ModelKind, Settings};
+use splitbrain_checker::Verdict;
+use splitbrain_checker::history::{History, read_json_lines};
+use splitbrain_checker::models::{FailedCas, ModelKind, Settings};
 
 use super::calls::{FunctionSpec, function_specs};
 
