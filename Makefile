@@ -3,11 +3,13 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo exact fuzz nightly macos portable mutants suite-mutation bench e2e
+.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo exact fuzz nightly macos portable mutants suite-mutation bench exhaustive rustdoc
 
 CARGO ?= cargo
-# Pinned, so that a new release of the tool cannot break an old commit.
-CARGO_DENY_VERSION := 0.20.2
+# Tools are pinned, so that a new release cannot break an old commit.
+CARGO_DENY := target/tools/cargo-deny@0.20.2
+CARGO_FUZZ := target/tools/cargo-fuzz@0.13.2
+CARGO_MUTANTS := target/tools/cargo-mutants@27.1.0
 MKDOCS_MATERIAL_VERSION := 9.8.3
 SPLITBRAIN := target/release/splitbrain
 # Target architecture for `make dist`: the host's, or aarch64.
@@ -20,14 +22,11 @@ CASES ?= 100000
 PROPTEST_CASES ?= 10000
 # Round-robin shard for `make mutants`. The default tests every 100th mutant.
 SHARD ?= 0/100
-CARGO_MUTANTS_VERSION := 27.1.0
 # How long `make fuzz` runs each target.
 FUZZ_SECONDS ?= 60
-# All integration tests of the harness that start processes.
-E2E := $(filter-out generated_docs tidy zoo,$(basename $(notdir $(wildcard harness/tests/*))))
 
 help: ## List these targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 setup: ## Install or report missing test dependencies (python3, node, go, ruby, chromium, cc)
 	@.ci/setup
@@ -64,9 +63,11 @@ test: setup ## Run all tests, including slow ones
 	@.ci/test
 
 check: fmt lint site ## Check formatting, lints, links and project conventions
-	@RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --document-private-items
 	@$(CARGO) test --locked --quiet --workspace --test tidy
 	@echo "check: all checks passed"
+
+rustdoc: ## Build the API documentation, and check its links
+	@RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --document-private-items
 
 fmt:
 	@$(CARGO) fmt --all --check
@@ -76,13 +77,12 @@ lint:
 
 # Advisories are skipped, because fetching their database fails on machines without network access.
 # The bans, licenses and sources checks work offline.
-deny: target/tools/$(CARGO_DENY_VERSION)/bin/cargo-deny
-	@$< --locked check bans licenses sources
+deny: $(CARGO_DENY)
+	@$</bin/cargo-deny --locked check bans licenses sources
 
-target/tools/$(CARGO_DENY_VERSION)/bin/cargo-deny:
-	@echo "setup: installing cargo-deny $(CARGO_DENY_VERSION) into target/tools (cargo install)"
-	@$(CARGO) install --quiet --debug --locked --root target/tools/$(CARGO_DENY_VERSION) \
-		cargo-deny@$(CARGO_DENY_VERSION)
+target/tools/cargo-%:
+	@echo "setup: installing $(@F) into target/tools (cargo install)"
+	@$(CARGO) install --quiet --debug --locked --root $@ $(@F)
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation
 	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test generated_docs
@@ -119,16 +119,20 @@ exact: setup ## Check determinism in seven languages (1,000 runs) and update the
 
 # No parser has unsafe code, so sanitizers are off and stable Rust is enough. Parsed workloads are
 # never freed, hence -fork.
-fuzz: build ## Fuzz the parsers and history checks for a minute each (requires cargo-fuzz, jq, zstd)
-	@cd checker && for target in lines edn picture judgement; do \
-		$(CARGO) fuzz run -s none "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
+fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute each
+	@.ci/setup fuzz
+	@cd checker && for target in json_lines edn diagram check; do \
+		../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
 	@harness/fuzz/seed $(SPLITBRAIN)
-	@cd harness && $(CARGO) fuzz run -s none readers -- -max_total_time=$(FUZZ_SECONDS) \
+	@cd harness && ../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none readers -- -max_total_time=$(FUZZ_SECONDS) \
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
+
+# The matrix in .github/workflows/nightly.yml lists the same targets.
+nightly: help rustdoc deny dist slurm docs pictures zoo exhaustive suite-mutation exact arm macos portable fuzz mutants bench ## Run everything that the gate leaves out (takes hours)
 
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.
-nightly: setup deny dist slurm suite-mutation exact arm macos portable ## Run the extended tests, and check licenses and packages (takes hours)
+exhaustive: setup ## Run the slowest tests, and the property tests with many more cases
 	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p splitbrain --test exercises
 	@EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p splitbrain \
 		--test verdicts
@@ -141,19 +145,15 @@ macos: ## Type-check the workspace for macOS on ARM, without linking or compilin
 portable: setup ## Run the tests as on macOS: without virtual time, sandbox and prctl, and with `ps`
 	@.ci/test --features splitbrain/portable
 
-mutants: ## Run mutation tests on the checker (SHARD=0/100)
-	@$(CARGO) mutants --version >/dev/null 2>&1 || { echo "mutants: cargo-mutants is missing;" \
-		"cargo install --locked cargo-mutants@$(CARGO_MUTANTS_VERSION) installs it"; exit 1; }
-	@mkdir -p target
-	@$(CARGO) mutants --package splitbrain-checker --shard $(SHARD) --sharding round-robin --output target \
-		-- --locked --lib
+# Exit codes 2 and 3 mean that mutants survived or timed out. Some always do, so they are only listed.
+mutants: $(CARGO_MUTANTS) ## Run mutation tests on the checker (SHARD=0/100)
+	@$</bin/cargo-mutants mutants --package splitbrain-checker --shard $(SHARD) \
+		--sharding round-robin --output target -- --locked --lib || [[ $$? == [23] ]]
 
 suite-mutation: build ## Run mutation tests on the built-in suites (SUITES="counter raft")
 	@status=0; .ci/suite-mutation $(SPLITBRAIN) $(SUITES) || status=$$?; \
 		$(MAKE) --no-print-directory docs; exit $$status
 
-bench: ## Run the benchmarks
+bench: build ## Time whole commands of the release binary, then run the microbenchmarks
+	@.ci/bench $(SPLITBRAIN)
 	@$(CARGO) bench --locked --workspace
-
-e2e: setup ## Run the end-to-end tests, which use real processes and the full CLI
-	@$(CARGO) test --locked -p splitbrain $(E2E:%=--test %) -- --include-ignored

@@ -14,7 +14,7 @@ proptest! {
     fn parsers_handle_arbitrary_bytes(bytes in any_bytes()) {
         shared::fuzz_json_lines(&bytes);
         shared::fuzz_edn(&bytes);
-        shared::fuzz_notation(&bytes);
+        shared::fuzz_diagram(&bytes);
     }
 
     #[test]

@@ -2,6 +2,8 @@
 
 mod anomalies;
 mod cpu_arch;
+mod layers;
+mod make_targets;
 mod manifests;
 mod sources;
 
@@ -107,7 +109,7 @@ fn pure_modules_do_no_io() {
             "checker/src",
             "workloads/src",
             "workloads/protocol/src",
-            "harness/src/core",
+            "harness/src/engine",
             "nodes/src/quorum",
             "nodes/src/reference",
         ]
@@ -253,7 +255,7 @@ fn troubleshooting_page_quotes_existing_messages() {
         .into_iter()
         .filter(|source| !source.is_test());
     let mut texts: String = code.map(|source| source.text).collect();
-    texts += &sources::read_repo_file("checker/src/run/wording.txt");
+    texts += &sources::read_repo_file("checker/src/report/wording.txt");
     let page = sources::read_repo_file("docs/how-to/troubleshooting.md");
     let quotes = page.lines().filter_map(|line| line.strip_prefix("### `"));
     let missing = quotes.filter(|quote| !texts.contains(quote.trim_end_matches('`')));

@@ -30,7 +30,7 @@ pub(crate) fn fuzz_edn(bytes: &[u8]) {
 }
 
 /// Fuzzes the reader for ASCII timeline notation.
-pub(crate) fn fuzz_notation(bytes: &[u8]) {
+pub(crate) fn fuzz_diagram(bytes: &[u8]) {
     assert_well_formed(&read_diagram(&String::from_utf8_lossy(bytes)));
 }
 

@@ -6,4 +6,4 @@
 #[expect(dead_code, reason = "the other targets use the rest")]
 mod shared;
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| shared::picture(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| shared::fuzz_diagram(bytes));

@@ -1,0 +1,21 @@
+# Runs the gate for every pull request and every push to main.
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  gate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    # The gate installs Debian packages, and the sandbox tests need namespaces.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup component add clippy rustfmt
+      - uses: taiki-e/install-action@nextest
+      - run: .ci/run

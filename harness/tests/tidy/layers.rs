@@ -1,0 +1,109 @@
+//! Checks that the top-level modules of each crate form layers, and therefore have no import
+//! cycles.
+
+use regex::Regex;
+
+use super::assert_no_violations;
+use super::sources::{SourceFile, rust_sources};
+
+/// The top-level modules of each crate, lowest layer first. A module may import only from the
+/// modules before it. Tests may import from any module.
+const LAYERS: &[(&str, &str)] = &[
+    (
+        "checker",
+        "formatting budget delta_debug level history report linearizability eventual models \
+         consistency txn guarantee testing",
+    ),
+    (
+        "workloads",
+        "random options event syntax client monitor rules workload checks builtin loader suite \
+         campaign",
+    ),
+    (
+        "harness",
+        "plan engine supervisor driver run explore batch cli",
+    ),
+    (
+        "nodes",
+        "bugs runtime state_machine services reference stdio quorum starters",
+    ),
+    (
+        "results",
+        "quote seed exit document run_dir campaign schema outcome store trace render",
+    ),
+    (
+        "harness/vtime",
+        "capabilities command host_time stubs sys memory arch model image time_slice tracer probe \
+         unsupported",
+    ),
+];
+
+fn regex(pattern: &str) -> Regex {
+    Regex::new(pattern).expect("the pattern is valid")
+}
+
+/// Returns whether `file` or one of its ancestors is declared with `#[cfg(test)]`.
+fn is_test_only(file: &SourceFile, all: &[SourceFile]) -> bool {
+    let Some(declaration) = file.mod_declaration() else {
+        return false;
+    };
+    let gated = regex(&format!(r"#\[cfg\(test\)\]\n(pub\S* )?{declaration}"));
+    let paths = file.possible_parents();
+    let mut parents = all.iter().filter(|other| paths.contains(&other.path));
+    parents.any(|parent| gated.is_match(&parent.text) || is_test_only(parent, all))
+}
+
+/// Returns the names that `code` takes from the crate root. `depth` is the number of `super::`
+/// segments that lead from its module to the root.
+fn root_imports(code: &str, depth: usize) -> Vec<String> {
+    let code = regex("//.*").replace_all(code, "");
+    let root = format!(r"\b(?:crate::|(?:super::){{{depth}}})(\w+|\{{[^;]*)");
+    let first_segment = regex(r"(\w+)(?:::(?:\w+|\{[^}]*\}))*(?: as \w+)?");
+    let mut names = Vec::new();
+    for import in regex(&root).captures_iter(&code) {
+        let paths = first_segment.captures_iter(&import[1]);
+        names.extend(paths.map(|path| path[1].to_owned()));
+    }
+    names
+}
+
+#[test]
+fn modules_import_only_from_lower_layers() {
+    let all = rust_sources();
+    let mut violations = Vec::new();
+    for (dir, layers) in LAYERS {
+        let layers: Vec<&str> = layers.split(' ').collect();
+        let rank = |name: &str| layers.iter().position(|layer| *layer == name);
+        for file in &all {
+            let Some(path) = file.path.strip_prefix(&format!("{dir}/src/")) else {
+                continue;
+            };
+            let module = path.trim_end_matches(".rs").trim_end_matches("/mod");
+            let top = module.split('/').next().unwrap();
+            if ["lib", "main"].contains(&top) || file.is_test() {
+                continue;
+            }
+            let Some(own) = rank(top) else {
+                violations.push(format!("{}: add `{top}` to LAYERS", file.path));
+                continue;
+            };
+            // A re-export of the crate root has no rank, because it would hide its layer.
+            let mut imports = root_imports(file.without_tests(), module.split('/').count());
+            imports.retain(|name| rank(name).is_none_or(|other| other > own));
+            if !imports.is_empty() && !is_test_only(file, &all) {
+                let path = &file.path;
+                violations.push(format!("{path}: {imports:?} must be modules below `{top}`"));
+            }
+        }
+    }
+    assert_no_violations(&violations);
+}
+
+#[test]
+fn finds_imports_in_every_form() {
+    let code = "use crate::a::B; // crate::comment\n\
+                use crate::{c::{D, E}, F};\n\
+                use super::sibling;\n\
+                fn f() { super::super::g::h() }";
+    assert_eq!(root_imports(code, 2), ["a", "c", "F", "g"]);
+}

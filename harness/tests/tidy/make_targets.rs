@@ -1,0 +1,39 @@
+//! Checks that the gate or the nightly job runs every target of the Makefile.
+
+use std::collections::BTreeSet;
+
+use super::sources::read_repo_file;
+
+/// Returns the words after `target:` in the Makefile, without the help text.
+fn prerequisites<'a>(makefile: &'a str, target: &str) -> Vec<&'a str> {
+    let prefix = format!("{target}:");
+    let rule = makefile.lines().find_map(|line| line.strip_prefix(&prefix));
+    let words = rule.unwrap_or_default().split_whitespace();
+    words.take_while(|word| *word != "##").collect()
+}
+
+#[test]
+fn every_target_is_run_by_the_gate_or_the_nightly_job() {
+    let (makefile, gate) = (read_repo_file("Makefile"), read_repo_file(".ci/run"));
+    let steps = gate.lines().filter_map(|l| l.strip_prefix("step make "));
+    let mut pending: Vec<&str> = steps.chain(["nightly"]).collect();
+    let mut reached = BTreeSet::new();
+    while let Some(target) = pending.pop() {
+        if reached.insert(target) {
+            pending.extend(prerequisites(&makefile, target));
+        }
+    }
+    let mut targets = prerequisites(&makefile, ".PHONY");
+    assert!(targets.contains(&"test"), "found no targets");
+    targets.retain(|target| !reached.contains(target));
+    assert!(targets.is_empty(), "nothing runs {targets:?}");
+}
+
+#[test]
+fn nightly_workflow_matches_make_nightly() {
+    let makefile = read_repo_file("Makefile");
+    let targets = prerequisites(&makefile, "nightly").join(", ");
+    let matrix = format!("target: [{targets}]");
+    let workflow = read_repo_file(".github/workflows/nightly.yml");
+    assert!(workflow.contains(&matrix), "nightly.yml needs `{matrix}`");
+}
