@@ -83,7 +83,7 @@ impl Guarantee {
     }
 
     /// Checks a history against this guarantee. A history in which no operation succeeded is never
-    /// valid.
+    /// valid. The verdict is unknown if the model does not support the level.
     ///
     /// Uses a near-linear fast path if one applies, and a search bounded by `budget` otherwise.
     ///
@@ -113,6 +113,17 @@ impl Guarantee {
             |part: &History| register::eventual::check(part, self.model, settings.initial);
         let has_final_reads = || history.origins.iter().any(|origin| origin.is_final);
         let report = match (self.model, self.level) {
+            (model, level) if !Self::supported_levels(model).contains(&level) => {
+                let reason = format!(
+                    "The {} model does not support the consistency level {}.",
+                    model.as_str(),
+                    level.as_str()
+                );
+                Report {
+                    unknown_reason: Some(reason),
+                    ..Report::default()
+                }
+            }
             (model, Level::Isolation(level)) if model.is_transactional() => {
                 txn::check(model, level, history)?
             }
@@ -131,21 +142,10 @@ impl Guarantee {
             (model, Level::Eventual) if model.has_levels() && has_final_reads() => {
                 check_each_key(history, registers)?
             }
-            (model, level) if model.has_levels() => {
+            (model, level) => {
                 let linearizable = model.check(settings, history, budget)?;
                 let levels = build_level_report(history, settings, Some(level), budget)?;
                 levels.into_report(level, linearizable)
-            }
-            (model, level) => {
-                let reason = format!(
-                    "The {} model does not support the consistency level {}.",
-                    model.as_str(),
-                    level.as_str()
-                );
-                Report {
-                    unknown_reason: Some(reason),
-                    ..Report::default()
-                }
             }
         };
         Ok(Report {

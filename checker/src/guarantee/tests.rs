@@ -29,6 +29,24 @@ fn validate_accepts_only_supported_levels() {
 }
 
 #[test]
+fn unsupported_level_is_unknown() {
+    let mut history = TestHistory::new();
+    history.ok("n0", "add", 1, 1);
+    history.start_final_phase();
+    history.ok("n0", "read", (), 1);
+    let history = history.into_history();
+    for model in ModelKind::ALL {
+        let levels = Level::ALL.into_iter().chain(TRANSACTION_LEVELS);
+        let guarantees = levels.map(|level| Guarantee { model, level });
+        for guarantee in guarantees.filter(|guarantee| guarantee.validate().is_err()) {
+            let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
+            let verdict = report.ok().map(|report| report.verdict());
+            assert_eq!(verdict, Some(Verdict::Unknown), "{guarantee:?}");
+        }
+    }
+}
+
+#[test]
 fn register_is_checked_at_requested_level() {
     let check = |level| {
         let mut history = TestHistory::new();
