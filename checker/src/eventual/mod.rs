@@ -59,7 +59,7 @@ pub(super) fn check_each_key(
 /// Returns the function name of an operation, with aliases resolved.
 pub(crate) fn canonical_function<'a>(history: &'a History, op: &Op) -> &'a str {
     match &*history.functions[usize::from(op.function)] {
-        "broadcast" | "inc" | "dec" => "add",
+        "broadcast" => "add",
         "r" => "read",
         other => other,
     }

@@ -57,13 +57,12 @@ pub(crate) fn check_node_views<O: Object>(
             }
             for (node, name) in (0..).zip(&views.replicas.names) {
                 let view = views.build(&part, node);
-                match is_linearizable(object, &view.ops, budget) {
-                    Some(true) => {}
-                    Some(false) => {
-                        if let Some(found) = find_violation(object, history, &view, budget) {
-                            anomalies.push_with(|| found);
-                        }
-                    }
+                if is_linearizable(object, &view.ops, budget) == Some(true) {
+                    continue;
+                }
+                match find_violation(object, history, &view, budget) {
+                    Some(found) => anomalies.push_with(|| found),
+                    None if undecided.contains(name) => {}
                     None => undecided.push(name.clone()),
                 }
             }

@@ -11,7 +11,7 @@ use crate::eventual::views::{LocalVisibility, check_node_views};
 use crate::guarantee::Guarantee;
 use crate::history::read_json_lines;
 use crate::level::Level;
-use crate::models::{LwwRegisters, ModelKind, MvRegisters, Settings};
+use crate::models::{Counters, LwwRegisters, ModelKind, MvRegisters, Settings};
 use crate::report::Verdict;
 use crate::testing::TestHistory;
 
@@ -115,6 +115,57 @@ fn distinguishes_anomalies_from_allowed_behavior() {
 fn digests_must_agree() {
     let digests = first_anomaly_kind(ModelKind::Register, "n0 read 7", [json!(8), json!(9)]);
     assert_eq!(digests.as_deref(), Some("diverged"));
+}
+
+#[test]
+fn counter_updates_mean_the_same_at_every_level() {
+    for level in [Level::Linearizable, Level::Eventual] {
+        for (total, expected) in [(5, Verdict::Valid), (11, Verdict::Invalid)] {
+            let mut history = TestHistory::new();
+            history.ok("n0", "inc", 6, 6);
+            history.ok("n0", "dec", 2, 2);
+            for function in ["inc", "add", "dec"] {
+                history.ok("n0", function, (), ());
+            }
+            history.start_final_phase();
+            history.ok("n0", "read", (), total);
+            let result = history.check(ModelKind::Counter, level);
+            assert_eq!(result.verdict, expected, "{level:?}, total {total}");
+        }
+    }
+}
+
+#[test]
+fn sets_reject_counter_updates() {
+    for model in [ModelKind::GSet, ModelKind::Set] {
+        let mut history = TestHistory::new();
+        history.ok("n0", "dec", 2, 2);
+        let level = Level::Eventual;
+        let (settings, history) = (Settings::default(), history.into_history());
+        let report = Guarantee { model, level }.check(&settings, &history, &Budget::DEFAULT);
+        assert!(report.is_err(), "{model:?}");
+    }
+}
+
+#[test]
+fn oracle_never_accepts_invalid_history_when_budget_runs_out() {
+    // Only a search finds that no subset of the adds sums to 1.
+    let mut history = TestHistory::new();
+    for delta in [2, -4, 6, -8] {
+        history.info("n0", "add", delta);
+    }
+    history.start_final_phase();
+    history.ok("n0", "read", (), 1);
+    let (history, counters) = (history.into_history(), Counters::default());
+    let verdict = |budget: &Budget<'_>| {
+        let report = check_node_views(&counters, LocalVisibility::Immediate, &history, budget);
+        report.expect("a counter").verdict()
+    };
+    let limits = std::iter::successors(Some(1u64), |steps| steps.checked_add(steps / 4 + 1));
+    let verdicts = limits.map(|steps| Budget::DEFAULT.with_step_limit(steps, verdict));
+    let mut verdicts: Vec<Verdict> = verdicts.collect();
+    verdicts.dedup();
+    assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid]);
 }
 
 #[test]

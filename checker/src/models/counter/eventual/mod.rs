@@ -26,12 +26,12 @@ use serde_json::{Map, Number, Value};
 
 use crate::eventual::{canonical_function, new_violation, parse_integer, unsupported_op};
 use crate::formatting::natural_cmp;
-use crate::history::{EventKind, History, Op, Replicas};
+use crate::history::{EventKind, History, Op, Replicas, Val};
 use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation, not_tested_summary};
 use lower_bounds::{LowerBounds, ObservedRead};
 use subset_sums::SubsetSums;
 
-/// Checks a history of `add` (whose argument is the delta) and `read` for eventual consistency.
+/// Checks a history of `add`, `inc`, `dec` and `read` for eventual consistency.
 ///
 /// # Errors
 ///
@@ -151,8 +151,8 @@ impl<'a> CounterChecker<'a> {
         for (number, is_completion) in history.events() {
             let op = &history.ops[number as usize];
             match (canonical_function(history, op), is_completion) {
-                ("add", false) => counter.on_add_invoke(number, op),
-                ("add", true) => counter.on_add_complete(number, op),
+                ("add" | "inc" | "dec", false) => counter.on_add_invoke(number, op),
+                ("add" | "inc" | "dec", true) => counter.on_add_complete(number, op),
                 ("read", false) => counter.on_read_invoke(number),
                 ("read", true) => counter.on_read_complete(number, op),
                 _ => {
@@ -178,8 +178,21 @@ impl<'a> CounterChecker<'a> {
         self.history.op_label(op)
     }
 
+    /// Returns the amount that an update adds, or `None` if its argument is not an integer. The
+    /// argument defaults to 1.
+    fn delta(&self, op: &Op) -> Option<i128> {
+        let amount = match op.argument {
+            Val::NULL => 1,
+            argument => parse_integer(self.history, argument)?,
+        };
+        match canonical_function(self.history, op) {
+            "dec" => amount.checked_neg(),
+            _ => Some(amount),
+        }
+    }
+
     fn on_add_invoke(&mut self, number: u32, op: &Op) {
-        let Some(delta) = parse_integer(self.history, op.argument) else {
+        let Some(delta) = self.delta(op) else {
             self.non_integer_count += 1;
             return;
         };
@@ -191,7 +204,7 @@ impl<'a> CounterChecker<'a> {
     }
 
     fn on_add_complete(&mut self, op: u32, recorded: &Op) {
-        let Some(delta) = parse_integer(self.history, recorded.argument) else {
+        let Some(delta) = self.delta(recorded) else {
             return;
         };
         if recorded.outcome == EventKind::Fail {
