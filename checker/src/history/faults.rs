@@ -6,6 +6,8 @@ use crate::history::timed_op::NEVER;
 #[derive(Debug, Clone, Default)]
 pub struct FaultIntervals {
     spans: Vec<FaultSpan>,
+    /// The index of the span that the previous nemesis event closed, if it closed one.
+    just_closed: Option<usize>,
 }
 
 #[derive(Debug, Clone)]
@@ -33,8 +35,9 @@ impl FaultIntervals {
     /// Records a nemesis event that occurred just before the client event at `position`.
     ///
     /// The nemesis logs each action twice, as an invocation and a completion. A fault is active
-    /// from its first start event to its last stop event.
+    /// from the invocation of its start to the completion of its stop. Further stops are ignored.
     pub(super) fn record(&mut self, function: &str, position: u32) {
+        let just_closed = self.just_closed.take();
         match self.parse(function) {
             Some(FaultChange::Start(fault)) if self.active_span(fault).is_none() => {
                 self.spans.push(FaultSpan {
@@ -44,9 +47,10 @@ impl FaultIntervals {
                 })
             }
             Some(FaultChange::Stop(fault)) => {
-                let mut spans = self.spans.iter_mut().rev();
-                if let Some(span) = spans.find(|span| *span.fault == *fault) {
-                    span.end = position;
+                self.just_closed = self.active_span(fault);
+                let completed = just_closed.filter(|index| *self.spans[*index].fault == *fault);
+                if let Some(index) = self.just_closed.or(completed) {
+                    self.spans[index].end = position;
                 }
             }
             _ => {}
@@ -75,9 +79,9 @@ impl FaultIntervals {
         })
     }
 
-    fn active_span(&self, fault: &str) -> Option<&FaultSpan> {
+    fn active_span(&self, fault: &str) -> Option<usize> {
         let mut spans = self.spans.iter();
-        spans.find(|span| *span.fault == *fault && span.end == NEVER)
+        spans.position(|span| *span.fault == *fault && span.end == NEVER)
     }
 
     /// Returns the half-open position ranges during which any fault was active, sorted and merged.
@@ -112,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn fault_spans_first_start_to_last_stop() {
+    fn fault_spans_invocation_of_start_to_completion_of_stop() {
         let partition = [
             ("start-partition", 2),
             ("start-partition", 3),
@@ -132,5 +136,19 @@ mod tests {
         assert_eq!(spans(&two), [(1, NEVER)]);
         let three = [("pause", 1), ("kill", 3), ("start", 4), ("resume", 7)];
         assert_eq!(spans(&three), [(1, 7)]);
+    }
+
+    #[test]
+    fn redundant_stop_does_not_extend_fault() {
+        let twice = [
+            ("start", 1),
+            ("stop", 4),
+            ("stop", 5),
+            ("stop", 90),
+            ("stop", 91),
+        ];
+        assert_eq!(spans(&twice), [(1, 5)]);
+        let later = [("pause", 1), ("resume", 4), ("heal", 80), ("resume", 90)];
+        assert_eq!(spans(&later), [(1, 4)]);
     }
 }

@@ -198,6 +198,15 @@ mod tests {
     }
 
     #[test]
+    fn line_that_is_not_an_object_is_explained() {
+        for line in ["5", "null", "\"read\"", "[0]"] {
+            let event = r#"{"process":0,"type":"invoke","f":"read"}"#;
+            let message = error_message(format!("{event}\n{line}"));
+            assert!(message.contains("expected a JSON object."), "{message}");
+        }
+    }
+
+    #[test]
     fn invalid_times_are_explained() {
         for time in ["-1", "1.5", "9223372036854775808000000000", "\"now\""] {
             let line = r#"{"process":0,"type":"invoke","f":"read","time":TIME}"#;

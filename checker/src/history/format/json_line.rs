@@ -32,6 +32,7 @@ pub(super) enum FieldValue<'a> {
 
 /// The deserialized form of an event.
 #[derive(Deserialize)]
+#[serde(expecting = "a JSON object")]
 struct RawEvent<'a> {
     #[serde(borrow)]
     process: &'a RawValue,
