@@ -161,7 +161,10 @@ fn thread_cpu_times_ms() -> Vec<f64> {
     let mut paths: Vec<_> = threads
         .map(|thread| thread.expect("procfs is readable").path())
         .collect();
-    paths.sort();
+    paths.sort_by_key(|path| {
+        let id = path.file_name()?.to_str()?.parse::<u32>().ok()?;
+        Some((id != std::process::id(), id))
+    });
     let ms = |path: &std::path::PathBuf| {
         let text = std::fs::read_to_string(path.join("schedstat")).expect("schedstat is readable");
         let ns = text.split(' ').next().and_then(|ns| ns.parse::<f64>().ok());
