@@ -16,6 +16,8 @@ const MAX_ENTRIES: usize = 8;
 const MAX_SIBLINGS: usize = 5;
 /// Maximum number of candidates that are tried in the search for an unused number below a limit.
 const MAX_SEARCH_DISTANCE: u64 = 32;
+/// Upper bound for an entry of a clock. No run reaches it, and arithmetic near it cannot overflow.
+const MAX_ENTRY_VALUE: u64 = 1 << 53;
 
 /// Generates the clocks of one client.
 #[derive(Debug, Clone, Copy)]
@@ -37,6 +39,12 @@ impl ClockGenerator {
             clients_per_entry: clients.div_ceil(entries).max(1) as u64,
             index_in_entry: (slot / entries) as u64,
         }
+    }
+
+    /// Returns whether `clock` has the length and range of a generated clock. New clocks can be
+    /// derived only from such clocks.
+    pub(super) fn is_well_formed(&self, clock: &VectorClock) -> bool {
+        clock.0.len() == self.entries && clock.0.iter().all(|entry| *entry <= MAX_ENTRY_VALUE)
     }
 
     /// Generates a clock for a put to `key`. Dominating, dominated and concurrent clocks are about

@@ -186,8 +186,10 @@ impl VectorKvGenerator {
     }
 
     fn record_get(&mut self, process: ClientContext, key: &str, siblings: &[Sibling]) {
+        let clocks = self.clock_generator(process.slot);
         let state = self.key_states.entry(key.to_owned()).or_default();
-        for sibling in siblings {
+        // No client wrote a malformed clock, so the `siblings` check reports it as a phantom.
+        for sibling in siblings.iter().filter(|s| clocks.is_well_formed(&s.clock)) {
             state.record_stored(&sibling.clock);
         }
         if self.is_final_phase {
@@ -378,5 +380,42 @@ fn get_op(key: &str) -> GeneratedOp {
         request: Request::new("kv_get").with("key", key),
         reply_kind: "kv_get_ok",
         is_read_only: true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::options::RunOptions;
+
+    #[test]
+    fn malformed_clock_is_recorded_but_not_built_on() {
+        let options = RunOptions {
+            node_count: 2,
+            concurrency: "2".parse().expect("a count"),
+            ..RunOptions::default()
+        };
+        let node_ids = &options.node_ids();
+        let process = ClientContext {
+            slot: 1,
+            node: 1,
+            nodes_communicate: false,
+        };
+        for clock in [vec![], vec![999], vec![u64::MAX; 2], vec![0, 0, u64::MAX]] {
+            let mut generator = VectorKvGenerator::new(&RunSetup {
+                options: &options,
+                node_ids,
+            });
+            let values = json!([{"value": "v", "clock": clock}]);
+            let body = json!({"type": "kv_get_ok", "values": values});
+            let reply = Reply::new(body.as_object().cloned().expect("an object"));
+            let outcome = generator.interpret_response(process, &get_op("k"), &reply);
+            assert_eq!(outcome, OpOutcome::Ok(values));
+            let mut random = Seed(1).stream("clocks");
+            for _ in 0..50 {
+                let put = generator.put("k", process.slot, &mut random);
+                assert_eq!(put.value["clock"].as_array().map(Vec::len), Some(2));
+            }
+        }
     }
 }
