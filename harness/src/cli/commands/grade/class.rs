@@ -120,7 +120,12 @@ fn list_submissions(dir: &Path, results: &Path) -> Result<Vec<PathBuf>, CliError
             format!("cannot read the --all directory {}: {error}", dir.display()),
         )
     };
+    // The results directory may not exist yet, so resolve its closest existing ancestor.
     let results = std::path::absolute(results)?;
+    let resolved = results
+        .ancestors()
+        .find_map(|path| path.canonicalize().ok());
+    let results = resolved.unwrap_or(results);
     let visible = dir
         .read_dir()
         .map_err(read_error)?
@@ -182,5 +187,29 @@ fn create_job(args: &GradeArgs, subject: &GradeTarget, submission: &Path, dir: P
         clock: subject.clock,
         limits: args.program.limits.clone(),
         task: Task::Grade(Box::new(task)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_directory_is_not_a_submission() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let class = temp.path().join("class");
+        for name in ["alice", "out"] {
+            std::fs::create_dir_all(class.join(name)).expect("a directory");
+        }
+        std::os::unix::fs::symlink(&class, temp.path().join("link")).expect("a link");
+        for results in [
+            "class/out",
+            "class/alice/../out",
+            "link/out",
+            "link/out/new",
+        ] {
+            let found = list_submissions(&class, &temp.path().join(results)).ok();
+            assert_eq!(found, Some(vec![class.join("alice")]), "{results}");
+        }
     }
 }
