@@ -4,7 +4,7 @@
 //! delivered or dropped. A connection counts as delivered when it closes cleanly.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use results::document::LinkCounts;
@@ -27,6 +27,8 @@ pub(super) struct Journal {
     links: Vec<(String, String)>,
     /// The IDs of the messages in flight, by link, connection and slot.
     in_flight: BTreeMap<(usize, u64, MessageSlot), u64>,
+    /// The IDs of the interim (1xx) responses in flight, which do not complete a request.
+    interim_ids: BTreeSet<u64>,
     /// Index of the first link of the harness's clients. All later links are client links too.
     first_client_link: usize,
     /// The IDs of the request and the response on each client connection.
@@ -60,6 +62,7 @@ impl Journal {
             first_client_link: links.len() - client_link_count,
             links,
             in_flight: BTreeMap::new(),
+            interim_ids: BTreeSet::new(),
             client_message_ids: BTreeMap::new(),
             next_id: 0,
             counts: TrafficCounts::default(),
@@ -67,7 +70,8 @@ impl Journal {
         }
     }
 
-    /// Records an event of a link. Returns the link's client and server if a response has arrived.
+    /// Records an event of a link. Returns the link's client and server if a final response has
+    /// arrived.
     pub(super) fn on_link_event(&mut self, event: &LinkEvent) -> Option<(String, String)> {
         let key = |slot| (event.link, event.connection, slot);
         let sent = JournalEvent::Send;
@@ -89,8 +93,10 @@ impl Journal {
                 let links = &mut self.counts.links;
                 match message.start_line {
                     StartLine::Request { .. } => links.requests += 1,
-                    // Informational (1xx) responses are not counted.
-                    StartLine::Response { status } => links.answers += u64::from(status >= 200),
+                    StartLine::Response { status: ..200 } => {
+                        self.interim_ids.insert(self.next_id);
+                    }
+                    StartLine::Response { .. } => links.answers += 1,
                 }
                 self.record_send(
                     event,
@@ -103,7 +109,8 @@ impl Journal {
             LinkEventKind::Delivered(side, number) => {
                 let id = self.in_flight.remove(&key(Some((*side, *number))));
                 self.record_outcome(event, arrived, id, *side, None);
-                if *side == Side::Server {
+                let is_interim = id.is_some_and(|id| self.interim_ids.remove(&id));
+                if *side == Side::Server && !is_interim {
                     return Some(self.links[event.link].clone());
                 }
             }
@@ -124,6 +131,7 @@ impl Journal {
         let reason = failure.map_or("the connection was closed", drop_reason);
         for (id, side) in lost {
             self.counts.links.lost += 1;
+            self.interim_ids.remove(&id);
             self.record_outcome(
                 event,
                 JournalEvent::Drop,
@@ -155,12 +163,15 @@ impl Journal {
         let id = self.next_id;
         self.next_id += 1;
         self.in_flight.insert(key, id);
-        if let (link, connection, Some((side, 0))) = key
+        if let (link, connection, Some((side, _))) = key
             && link >= self.first_client_link
+            && !self.interim_ids.contains(&id)
         {
-            self.client_message_ids
+            let ids = self
+                .client_message_ids
                 .entry((link, connection))
-                .or_default()[side as usize] = Some(id);
+                .or_default();
+            ids[side as usize].get_or_insert(id);
         }
         let body = serde_json::value::to_raw_value(body).unwrap_or_default();
         let (src, dest) = self.endpoints(event.link, side);
@@ -268,5 +279,61 @@ fn drop_reason(broken: AbortReason) -> &'static str {
         AbortReason::Fault(FailureMode::Close) => "closed too early: the link is cut or lost it",
         AbortReason::Refused => "refused: nobody listens at the other end",
         AbortReason::PeerReset => "one side broke it off",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use results::RunDir;
+    use workloads::suite::scenario;
+
+    use super::super::traffic::TrafficLog;
+    use super::*;
+
+    #[test]
+    fn interim_response_does_not_complete_request() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let writer = RunDir::create_at(temp.path()).and_then(|dir| dir.create_journal());
+        let link = ("c1".to_owned(), "n0".to_owned());
+        let mut journal = Journal::new(writer.expect("a journal"), vec![link.clone()], 1);
+        let scenarios = scenario::BUILT_IN
+            .iter()
+            .flat_map(|built_in| built_in.parse());
+        let mut scenarios = scenarios.filter(|scenario| scenario.links().next().is_some());
+        let scenario = scenarios.next().expect("a scenario with a link");
+        let mut traffic = TrafficLog::default();
+        let mut record = |kind| {
+            let event = LinkEvent {
+                link: 0,
+                connection: 0,
+                time: Duration::ZERO,
+                kind,
+            };
+            (
+                journal.on_link_event(&event),
+                traffic.on_event(&scenario, &event),
+            )
+        };
+        let (method, path) = ("PUT".to_owned(), "/a".to_owned());
+        for (side, number, start_line) in [
+            (Side::Client, 0, StartLine::Request { method, path }),
+            (Side::Server, 0, StartLine::Response { status: 100 }),
+            (Side::Server, 1, StartLine::Response { status: 200 }),
+        ] {
+            record(LinkEventKind::Sent(
+                side,
+                number,
+                HttpMessage::new(start_line),
+            ));
+        }
+        assert_eq!(
+            record(LinkEventKind::Delivered(Side::Server, 0)),
+            (None, None)
+        );
+        assert_eq!(
+            record(LinkEventKind::Delivered(Side::Server, 1)),
+            (Some(link), Some("PUT /a\n".to_owned()))
+        );
+        assert_eq!(journal.message_ids(0, 0), [Some(0), Some(2)]);
     }
 }

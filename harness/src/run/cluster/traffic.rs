@@ -10,8 +10,9 @@ use crate::driver::real_time::tcp_links::{Link, LinkEvent, LinkEventKind, Side, 
 /// met.
 #[derive(Default)]
 pub(super) struct TrafficLog<'a> {
-    /// The latest request on each link and connection, and whether its response has a 2xx status.
-    pending: BTreeMap<(usize, u64), (String, bool)>,
+    /// The latest request on each link and connection, and the sequence number of its response if
+    /// that has a 2xx status.
+    pending: BTreeMap<(usize, u64), (String, Option<u64>)>,
     acknowledged: Vec<&'a TrafficCondition>,
 }
 
@@ -20,17 +21,19 @@ impl<'a> TrafficLog<'a> {
     pub(super) fn on_event(&mut self, scenario: &'a Scenario, event: &LinkEvent) -> Option<String> {
         let key = (event.link, event.connection);
         match &event.kind {
-            LinkEventKind::Sent(_, _, message) => match &message.start_line {
+            LinkEventKind::Sent(_, number, message) => match &message.start_line {
                 StartLine::Request { method, path } => {
                     let body = String::from_utf8_lossy(&message.body);
                     let text = format!("{method} {path}\n{body}");
-                    self.pending.insert(key, (text, false));
+                    self.pending.insert(key, (text, None));
                 }
                 StartLine::Response { status } => {
-                    self.pending.get_mut(&key)?.1 = (200..300).contains(status);
+                    self.pending.get_mut(&key)?.1 = (200..300).contains(status).then_some(*number);
                 }
             },
-            LinkEventKind::Delivered(Side::Server, _) if self.pending.get(&key)?.1 => {
+            LinkEventKind::Delivered(Side::Server, number)
+                if self.pending.get(&key)?.1 == Some(*number) =>
+            {
                 let (request, _) = self.pending.remove(&key)?;
                 let link = scenario.links().nth(event.link)?;
                 for traffic in conditions(scenario).filter(|traffic| traffic.includes(link)) {

@@ -23,6 +23,18 @@ pub struct HttpMessage {
     pub(super) end_offset: u64,
 }
 
+impl HttpMessage {
+    /// Creates a message with an empty body.
+    pub(crate) fn new(start_line: StartLine) -> Self {
+        Self {
+            start_line,
+            body: Vec::new(),
+            body_bytes: 0,
+            end_offset: 0,
+        }
+    }
+}
+
 /// The start line of an HTTP message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StartLine {
@@ -59,29 +71,34 @@ impl ConnectionParser {
     }
 
     /// Parses bytes from the client, and calls `on_message` for each complete request.
-    pub(super) fn feed_client(&mut self, bytes: &[u8], on_message: &mut dyn FnMut(HttpMessage)) {
-        let pending_is_head = &mut self.pending_is_head;
-        self.requests
-            .feed(bytes, parse_request_head, &mut |message| {
-                if let StartLine::Request { method, .. } = &message.start_line {
-                    pending_is_head.push_back(method == "HEAD");
-                }
-                on_message(message);
-            });
+    pub(super) fn feed_client(
+        &mut self,
+        mut bytes: &[u8],
+        on_message: &mut dyn FnMut(HttpMessage),
+    ) {
+        while let Some(message) = self.requests.next_message(&mut bytes, parse_request_head) {
+            if let StartLine::Request { method, .. } = &message.start_line {
+                self.pending_is_head.push_back(method == "HEAD");
+            }
+            on_message(message);
+        }
     }
 
     /// Parses bytes from the server, and calls `on_message` for each complete response.
-    pub(super) fn feed_server(&mut self, bytes: &[u8], on_message: &mut dyn FnMut(HttpMessage)) {
-        let is_head = self.pending_is_head.front().copied().unwrap_or(false);
-        let pending_is_head = &mut self.pending_is_head;
-        let parse = |head: &[u8]| parse_response_head(head, is_head);
-        self.responses.feed(bytes, parse, &mut |message| {
+    pub(super) fn feed_server(
+        &mut self,
+        mut bytes: &[u8],
+        on_message: &mut dyn FnMut(HttpMessage),
+    ) {
+        while let Some(message) = self.responses.next_message(&mut bytes, |head| {
+            parse_response_head(head, self.pending_is_head.front() == Some(&true))
+        }) {
             // After an interim (1xx) response, the request is still pending.
             if !matches!(message.start_line, StartLine::Response { status } if status < 200) {
-                pending_is_head.pop_front();
+                self.pending_is_head.pop_front();
             }
             on_message(message);
-        });
+        }
     }
 
     /// Handles EOF from the server, which completes a body without a length.
@@ -152,15 +169,16 @@ enum State {
 }
 
 impl Parser {
-    fn feed(
+    /// Advances `bytes` to the end of the next message and returns it. Returns `None` if the bytes
+    /// do not complete a message.
+    fn next_message(
         &mut self,
-        mut bytes: &[u8],
+        bytes: &mut &[u8],
         parse: impl Fn(&[u8]) -> ParsedHead,
-        on_message: &mut dyn FnMut(HttpMessage),
-    ) {
+    ) -> Option<HttpMessage> {
         while !bytes.is_empty() {
             let consumed = match self.state {
-                State::NotHttp => return,
+                State::NotHttp => return None,
                 State::Head => self.consume_head(bytes, &parse),
                 State::Body { left } => {
                     let consumed = self.consume_body(bytes, left);
@@ -188,14 +206,15 @@ impl Parser {
                 }
             };
             self.position += consumed as u64;
-            bytes = &bytes[consumed..];
+            *bytes = &bytes[consumed..];
             if self.state == State::Head
                 && let Some(mut message) = self.message.take()
             {
                 message.end_offset = self.position;
-                on_message(message);
+                return Some(message);
             }
         }
+        None
     }
 
     /// Consumes at most `left` bytes of a body, and returns the number consumed.
@@ -229,12 +248,7 @@ impl Parser {
         let head = std::mem::take(&mut self.partial);
         match parse(&head[..end]) {
             Ok(Some((head, length))) => {
-                self.message = Some(HttpMessage {
-                    start_line: head,
-                    body: Vec::new(),
-                    body_bytes: 0,
-                    end_offset: 0,
-                });
+                self.message = Some(HttpMessage::new(head));
                 self.state = match length {
                     BodyLength::Known(0) => State::Head,
                     BodyLength::Known(left) => State::Body { left },
@@ -394,7 +408,7 @@ mod tests {
         let requests = "HEAD / HTTP/1.1\r\n\r\nGET / HTTP/1.1\r\n\r\n";
         let responses = "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n\
                         HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
-        let found = parse_in_chunks(requests.as_bytes(), responses.as_bytes(), 10);
+        let found = parse_with_all_chunk_sizes(requests, responses);
         assert_eq!(found[2..], ["200 0: @38", "200 2:ok @78"]);
     }
 

@@ -4,6 +4,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -18,6 +19,9 @@ use super::loss::LossPolicy;
 use super::relay::relay;
 use super::report::Reporter;
 use super::{AbortReason, LinkEvent, LinkEventKind};
+
+/// The delay before a failed `accept` is retried.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// A link between two programs. Dropping it closes its port and all its connections.
 #[derive(Debug)]
@@ -106,13 +110,12 @@ async fn accept_loop(
     // Aborting this task drops the set, which aborts all connection tasks.
     let mut connections = JoinSet::new();
     for number in 0.. {
-        let accepted = loop {
+        let (client, _) = loop {
             tokio::select! {
-                accepted = listener.accept() => break accepted,
+                accepted = accept_with_retry(|| listener.accept()) => break accepted,
                 Some(_) = connections.join_next() => {}
             }
         };
-        let Ok((client, _)) = accepted else { return };
         let reporter = Reporter {
             link: config.number,
             connection: number,
@@ -128,6 +131,24 @@ async fn accept_loop(
             reporter,
             loss_policy,
         ));
+    }
+}
+
+/// Calls `accept` until it succeeds. Its errors, such as `EMFILE` and `ECONNABORTED`, are
+/// transient.
+pub(super) async fn accept_with_retry<T, F>(mut accept: impl FnMut() -> F) -> T
+where
+    F: Future<Output = io::Result<T>>,
+{
+    loop {
+        if let Ok(accepted) = accept().await {
+            return accepted;
+        }
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "no event signals a free file descriptor"
+        )]
+        tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
     }
 }
 

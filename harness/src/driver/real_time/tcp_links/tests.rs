@@ -441,3 +441,11 @@ async fn kill_drops_bytes_in_flight() {
     let mut next = fixture.connect().await;
     assert_eq!(round_trip(&mut next, b"x").await.expect("an echo"), b"x");
 }
+
+#[tokio::test]
+async fn failed_accept_is_retried() {
+    use nix::errno::Errno::{ECONNABORTED, EMFILE};
+    let mut results = [Err(EMFILE.into()), Err(ECONNABORTED.into()), Ok(7)].into_iter();
+    let accept = || std::future::ready(results.next().expect("no call after a success"));
+    assert_eq!(proxy::accept_with_retry(accept).await, 7);
+}
