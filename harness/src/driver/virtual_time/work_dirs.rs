@@ -140,31 +140,33 @@ fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-/// Copies files, directories and symlinks recursively. An error skips the rest of its directory,
-/// and the first error is returned.
+/// Copies files, directories and symlinks recursively. Continues after errors, and returns the
+/// first one.
 fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     let mut first_error = Ok(());
     let mut stack = vec![(from.to_owned(), to.to_owned())];
     while let Some((from, to)) = stack.pop() {
-        make_writable(&from);
-        let entries = fs::create_dir_all(&to).and_then(|()| fs::read_dir(&from));
-        let copied = entries.and_then(|entries| {
-            for entry in entries {
-                let entry = entry?;
-                let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
-                if kind.is_dir() {
-                    stack.push((entry.path(), target));
-                } else if kind.is_symlink() {
-                    symlink(fs::read_link(entry.path())?, target)?;
-                } else if kind.is_file() {
-                    fs::copy(entry.path(), target)?;
-                }
-            }
-            Ok(())
-        });
-        first_error = first_error.and(copied);
+        first_error = first_error.and(copy_entry(&from, &to, &mut stack));
     }
     first_error
+}
+
+/// Copies a file or symlink. For a directory, creates it and pushes its entries onto `stack`.
+fn copy_entry(from: &Path, to: &Path, stack: &mut Vec<(PathBuf, PathBuf)>) -> io::Result<()> {
+    let kind = fs::symlink_metadata(from)?.file_type();
+    if kind.is_dir() {
+        make_writable(from);
+        fs::create_dir_all(to)?;
+        for entry in fs::read_dir(from)? {
+            let name = entry?.file_name();
+            stack.push((from.join(&name), to.join(&name)));
+        }
+    } else if kind.is_symlink() {
+        symlink(fs::read_link(from)?, to)?;
+    } else if kind.is_file() {
+        fs::copy(from, to)?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -238,5 +240,19 @@ mod tests {
         );
         assert!(fs::read_link(to.join("endless")).is_ok());
         assert!(!to.join("pipe").exists());
+    }
+
+    #[test]
+    fn copy_tree_continues_after_error() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let (from, to) = (temp.path().join("from"), temp.path().join("to"));
+        fs::create_dir(&from).expect("a directory");
+        for n in 0..10 {
+            fs::write(from.join(format!("{n}-good")), "text").expect("written");
+            fs::write(from.join(format!("{n}-blocked")), "text").expect("written");
+            fs::create_dir_all(to.join(format!("{n}-blocked"))).expect("a directory");
+        }
+        copy_tree(&from, &to).expect_err("a file cannot replace a directory");
+        assert!((0..10).all(|n| to.join(format!("{n}-good")).is_file()));
     }
 }
