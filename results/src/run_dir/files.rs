@@ -1,7 +1,7 @@
-//! Size-limited reads and atomic writes of whole files.
+//! Size-limited reads and atomic writes of files.
 
 use std::fs::File;
-use std::io::{self, Write};
+use std::io::{self, BufRead, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
@@ -16,6 +16,23 @@ const MAX_DOCUMENT_BYTES: u64 = 256 << 20;
 
 /// Maximum size of a journal, a history or a log.
 pub(crate) const MAX_RECORD_BYTES: u64 = 16 << 30;
+
+/// Maximum length of a line in a journal or a history. Legitimate lines are a few megabytes at
+/// most.
+const MAX_LINE_BYTES: u64 = 64 << 20;
+
+/// Replaces the contents of `line` with the next line, including its newline. Fails if the line is
+/// longer than [`MAX_LINE_BYTES`].
+pub(super) fn read_line(reader: impl BufRead, line: &mut Vec<u8>) -> io::Result<()> {
+    line.clear();
+    let mut bounded = reader.take(MAX_LINE_BYTES);
+    bounded.read_until(b'\n', line)?;
+    if bounded.limit() == 0 {
+        let message = format!("it contains a line longer than {MAX_LINE_BYTES} bytes");
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+    }
+    Ok(())
+}
 
 /// Reads and deserializes a JSON file.
 ///

@@ -1,12 +1,13 @@
 //! Reads and writes `history.jsonl`, which has one line per invocation or completion.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, BufWriter, Write};
+use std::io::{BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use checker::history::HistoryLine;
 
 use super::RunDirError;
+use super::files::read_line;
 
 /// Interval between flushes, on the run's clock. It is checked only when a line is written.
 pub(super) const FLUSH_INTERVAL_NS: u64 = 200_000_000;
@@ -31,6 +32,8 @@ impl HistoryWriter {
 
     /// Truncates the history file and returns a new writer for it.
     pub fn reset(self) -> Result<Self, RunDirError> {
+        // Dropping the writer flushes its buffer, which must happen before the truncation.
+        drop(self.file);
         Self::create(&self.path)
     }
 
@@ -76,10 +79,7 @@ impl HistoryReader {
 
     /// Returns the next line without its newline, or `None` at the end of the file.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, RunDirError> {
-        self.line.clear();
-        self.reader
-            .read_until(b'\n', &mut self.line)
-            .map_err(RunDirError::read(&self.path))?;
+        read_line(&mut self.reader, &mut self.line).map_err(RunDirError::read(&self.path))?;
         Ok(self.line.strip_suffix(b"\n"))
     }
 }

@@ -2,12 +2,13 @@
 //! is compressed with zstd and hashed with BLAKE3.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
 use zstd::stream::read::Decoder;
 use zstd::stream::write::Encoder;
 
+use super::files::read_line;
 use super::history::FLUSH_INTERVAL_NS;
 use super::{JournalLine, RunDirError};
 
@@ -16,9 +17,6 @@ const COMPRESSION_LEVEL: i32 = 1;
 
 /// Block size in bytes for hashing and compression.
 const BLOCK_BYTES: usize = 64 * 1024;
-
-/// Maximum length of a line. Legitimate lines are a few megabytes at most.
-const MAX_LINE_BYTES: u64 = 64 << 20;
 
 /// A journal that exceeds both this size and [`MAX_COMPRESSION_RATIO`] is rejected as a
 /// decompression bomb. Repetitive messages compress by about 100:1, and bombs by about 10,000:1.
@@ -178,15 +176,8 @@ impl JournalReader {
 
     /// Returns the next line without its newline, or `None` at the end of the journal.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, RunDirError> {
-        self.line.clear();
-        let mut bounded = (&mut self.reader).take(MAX_LINE_BYTES);
-        match bounded.read_until(b'\n', &mut self.line) {
-            Ok(_) if bounded.limit() == 0 => {
-                let message = format!("it contains a line longer than {MAX_LINE_BYTES} bytes");
-                let error = io::Error::new(io::ErrorKind::InvalidData, message);
-                return Err(RunDirError::read(&self.path)(error));
-            }
-            Ok(_) => {}
+        match read_line(&mut self.reader, &mut self.line) {
+            Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => self.truncated = true,
             Err(error) => return Err(RunDirError::read(&self.path)(error)),
         }

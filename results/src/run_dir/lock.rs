@@ -3,8 +3,14 @@
 use std::fs::{self, File, TryLockError};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::RunDirError;
+
+/// Maximum number of retries while only shared locks block a directory.
+const MAX_RETRIES: u32 = 500;
+/// The delay before each retry.
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// An exclusive advisory lock (`flock`) on a directory. The lock is released when the last clone is
 /// dropped.
@@ -22,7 +28,7 @@ impl DirLock {
         })
     }
 
-    /// Creates the directory if necessary, and locks it without blocking.
+    /// Creates the directory if necessary, and locks it. Does not wait for another run.
     ///
     /// # Errors
     ///
@@ -30,7 +36,17 @@ impl DirLock {
     pub fn acquire(path: &Path) -> Result<Self, RunDirError> {
         fs::create_dir_all(path).map_err(RunDirError::create(path))?;
         let directory = File::open(path).map_err(RunDirError::read(path))?;
-        match directory.try_lock() {
+        let mut result = directory.try_lock();
+        for _ in 0..MAX_RETRIES {
+            // `is_locked` briefly takes a shared lock, which must not be mistaken for a run.
+            if !matches!(result, Err(TryLockError::WouldBlock)) || Self::is_locked(path) {
+                break;
+            }
+            #[expect(clippy::disallowed_methods, reason = "flock has no timeout")]
+            std::thread::sleep(RETRY_DELAY);
+            result = directory.try_lock();
+        }
+        match result {
             Ok(()) => Ok(Self {
                 _directory: Some(Arc::new(directory)),
             }),
@@ -59,5 +75,18 @@ mod tests {
         assert!(path.join("plan.json").exists(), "nothing was changed");
         drop(first);
         RunDir::create_at(&path).expect("the lock was released");
+    }
+
+    #[test]
+    fn waits_for_concurrent_probe() {
+        let temp = tempfile::tempdir().expect("create temp dir");
+        let probe = File::open(temp.path()).expect("open directory");
+        probe.lock_shared().expect("take shared lock");
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let path = temp.path().to_owned();
+        std::thread::spawn(move || sender.send(DirLock::acquire(&path).is_ok()));
+        assert_eq!(receiver.recv_timeout(10 * RETRY_DELAY).ok(), None);
+        drop(probe);
+        assert_eq!(receiver.recv(), Ok(true));
     }
 }

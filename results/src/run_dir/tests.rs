@@ -258,3 +258,26 @@ fn rejects_oversized_journal_line() {
     assert!(error.to_string().contains("line longer than"), "{error}");
     assert_eq!(error.exit_code(), crate::Exit::BadData);
 }
+
+#[test]
+fn rejects_oversized_history_line() {
+    let root = tempfile::tempdir().expect("create directory");
+    let dir = RunDir::create_at(root.path()).expect("create directory");
+    let file = std::fs::File::create(root.path().join(HISTORY_FILE)).expect("create file");
+    file.set_len(65 << 20).expect("extend file");
+    let mut history = dir.read_history().expect("open history");
+    let error = history.next_line().expect_err("too long");
+    assert_eq!(error.exit_code(), crate::Exit::BadData);
+}
+
+#[test]
+fn history_reset_discards_buffered_lines() {
+    let root = tempfile::tempdir().expect("create directory");
+    let dir = RunDir::create_at(root.path()).expect("create directory");
+    let mut history = dir.create_history().expect("create file");
+    let line = r#"{"index":0,"time":10,"process":0,"type":"invoke","f":"add","value":3}"#;
+    history.write(&history_line(line)).expect("write succeeds");
+    drop(history.reset().expect("reset succeeds"));
+    let bytes = std::fs::read(root.path().join(HISTORY_FILE)).expect("read file");
+    assert_eq!(bytes, b"");
+}
