@@ -56,18 +56,14 @@ impl Operations {
         );
         for op in self.ops.iter().filter(|op| op.expires_ns.is_none()) {
             let bindings = self.example_bindings(op, builtins.clone());
-            all.push(rpc_example(op.doc, &op.exchange, &bindings));
-            if let Some(invoke) = op.poll.clone() {
-                let doc = "The client repeats this request after a `not_yet` response.";
-                all.push(rpc_example(
-                    doc,
-                    &Exchange {
-                        invoke,
-                        ..op.exchange.clone()
-                    },
-                    &bindings,
-                ));
-            }
+            let Some(poll) = &op.poll else {
+                all.push(rpc_example(op.doc, &op.exchange, &bindings));
+                continue;
+            };
+            let [first, repeated] = split_exchange(&op.exchange, poll);
+            let doc = "The client polls with this request until the operation completes.";
+            all.push(rpc_example(op.doc, &first, &bindings));
+            all.push(rpc_example(doc, &repeated, &bindings));
         }
         all
     }
@@ -128,6 +124,32 @@ impl Operations {
         }
         bindings
     }
+}
+
+/// Returns the exchanges of an operation's first request and of its `poll` request. A request that
+/// has responses of its own type (`TYPE_ok`) omits those of the other request's type.
+fn split_exchange(exchange: &Exchange, poll: &Pattern) -> [Exchange; 2] {
+    let responds_to = |response: &Pattern, request: &Pattern| {
+        let kind = response
+            .message_type()
+            .and_then(|kind| kind.strip_suffix("_ok"));
+        kind.is_some() && kind == request.message_type()
+    };
+    [(&exchange.invoke, poll), (poll, &exchange.invoke)].map(|(request, other)| {
+        let mut responses = exchange.responses.clone();
+        if responses
+            .iter()
+            .any(|(_, response)| responds_to(response, request))
+        {
+            responses.retain(|(_, response)| {
+                responds_to(response, request) || !responds_to(response, other)
+            });
+        }
+        Exchange {
+            invoke: request.clone(),
+            responses,
+        }
+    })
 }
 
 /// Returns `message` with the fields of the JSON object `more` prepended.

@@ -184,3 +184,19 @@ fn poll_uses_variables_from_previous_response() {
     let poll = clients.follow_up_request(view, &reply(&json!({"type": "start_ok", "job": 9})));
     assert_eq!(poll, Some(protocol::Request::new("ask").with("job", 9)));
 }
+
+#[test]
+fn examples_pair_responses_with_their_requests() {
+    let kind = |body: &str| serde_json::from_str::<Value>(body).expect("JSON")["type"].clone();
+    let rpcs = workload_by_name("lock").expect("a workload").rpcs();
+    let kinds = rpcs.iter().map(|rpc| {
+        let responses: Value = rpc.replies.iter().map(|(_, body)| kind(body)).collect();
+        json!([kind(&rpc.request), responses])
+    });
+    let expected = json!([
+        ["acquire", ["acquire_ok"]],
+        ["status", ["status_ok", "status_ok"]],
+        ["release", ["release_ok"]],
+    ]);
+    assert_eq!(kinds.collect::<Value>(), expected);
+}
