@@ -3,22 +3,13 @@
 
 use workloads::options::unknown_name_message;
 use workloads::suite::scenario;
-use workloads::{suite, workload_names};
+use workloads::{suite, workload_by_name};
 
 use super::CliError;
 
-/// Maps the name of a suite to its workload where the two differ (`counter` to `g-counter`).
-/// Returns any other name unchanged.
-pub(crate) fn resolve_workload(name: &str) -> &str {
-    let aliases = suite::built_in(name).map_or(&[][..], |suite| suite.aliases);
-    let mut candidates = std::iter::once(name).chain(aliases.iter().copied());
-    let found = candidates.find(|candidate| workload_names().any(|known| known == *candidate));
-    found.unwrap_or(name)
-}
-
 /// Returns the kind of a built-in name, and the command that runs it.
 pub(crate) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
-    let (kind, command) = if workload_names().any(|known| known == resolve_workload(name)) {
+    let (kind, command) = if workload_by_name(name).is_ok() {
         ("workload", "test -w")
     } else if suite::built_in(name).is_some() {
         ("suite", "grade")
@@ -68,7 +59,7 @@ mod tests {
             used.dedup();
             // `gossip-glomers-txn` is part of a course and shares its workload with other suites.
             if let ([only], false) = (&used[..], built_in.name == "gossip-glomers-txn") {
-                assert_eq!(resolve_workload(built_in.name), *only);
+                assert_eq!(workloads::canonical_workload_name(built_in.name), *only);
                 assert_eq!(suite::built_in(only).map(|s| s.name), Some(built_in.name));
             }
         }

@@ -14,7 +14,7 @@ use workloads::random::Seed;
 
 use super::args::Format;
 use super::output::{Output, pluralize};
-use super::{CliError, names, now};
+use super::{CliError, now};
 
 /// Default directory of the run store.
 pub(crate) const DEFAULT_STORE_DIR: &str = "runs";
@@ -148,7 +148,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError>
         workload: args
             .workload
             .as_deref()
-            .map(names::resolve_workload)
+            .map(workloads::canonical_workload_name)
             .map(str::to_owned),
         program: args.program.clone(),
         verdict: args.verdict.clone(),

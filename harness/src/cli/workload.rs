@@ -19,9 +19,9 @@ pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliErro
     load_workload(name, &text).map_err(invalid_file)
 }
 
-/// Finds a workload that is named on the command line. A suite's name is accepted as an alias.
+/// Finds a workload that is named on the command line.
 pub(crate) fn from_argument(name: &str) -> Result<&'static Workload, CliError> {
-    find(Path::new(""), names::resolve_workload(name))
+    find(Path::new(""), name)
         .map_err(|failure| names::wrong_kind_error(name, "workload").unwrap_or(failure))
 }
 

@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 use super::controls::{default_control, reference_bugs, reference_program};
 use super::plan::{Campaign, MatrixCell, ProgramSpec};
 use crate::loader::WorkloadResolver;
+use crate::loader::registry::canonical_workload_name;
 use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
 use crate::random::Seed;
 use crate::syntax::pattern::raw::one_or_many;
@@ -158,9 +159,10 @@ impl RunMatrix {
         }
         let parsed = product.into_iter().filter_map(|fields| {
             let given = serde_json::from_value::<RunOptions>(fields.into());
-            let given = given
+            let mut given = given
                 .map_err(|error| at.error("", error.to_string()))
                 .ok()?;
+            given.workload = canonical_workload_name(&given.workload).to_owned();
             let workload = find(&given.workload)
                 .map_err(|error| at.error("workload", error))
                 .ok()?;
@@ -219,7 +221,7 @@ impl CampaignFile {
             for name in program
                 .workloads
                 .iter()
-                .filter(|name| !workloads.contains(name.as_str()))
+                .filter(|name| !workloads.contains(canonical_workload_name(name)))
             {
                 at.error(
                     "workloads",
@@ -271,7 +273,8 @@ impl CampaignFile {
             .iter()
             .flat_map(|program| std::iter::repeat(program.clone()).zip(variants));
         let own = own.filter(|(program, (options, _))| {
-            program.workloads.is_empty() || program.workloads.contains(&options.workload)
+            let is_listed = |name: &String| canonical_workload_name(name) == options.workload;
+            program.workloads.is_empty() || program.workloads.iter().any(is_listed)
         });
         let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
             reference_bugs(&variant.0)

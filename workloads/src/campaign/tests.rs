@@ -125,3 +125,11 @@ proptest! {
         prop_assert_eq!(schedule.start_next(false), None);
     }
 }
+
+#[test]
+fn accepts_workload_alias() {
+    let run = "workload = 'counter'\n[[program]]\nname = 'c'\nbin = './c'\nworkloads = ['counter']";
+    let cells = parse("runs = 9", run).expect("a campaign").cells;
+    let cell = cells.iter().find(|cell| cell.program.name == "c");
+    assert_eq!(cell.expect("a cell").options.workload, "g-counter");
+}

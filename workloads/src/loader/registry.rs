@@ -59,12 +59,22 @@ pub fn built_in_workloads() -> impl Iterator<Item = &'static Workload> {
     workload_names().filter_map(|name| workload_by_name(name).ok())
 }
 
-/// Returns the built-in workload called `name`.
+/// Resolves an alias of a built-in workload. Returns any other name unchanged.
+#[must_use]
+pub fn canonical_workload_name(name: &str) -> &str {
+    match name {
+        "counter" => "g-counter",
+        other => other,
+    }
+}
+
+/// Returns the built-in workload with this name or alias.
 ///
 /// # Errors
 ///
 /// Returns a message that suggests similar names if there is no such workload.
 pub fn workload_by_name(name: &str) -> Result<&'static Workload, String> {
+    let name = canonical_workload_name(name);
     match FILES.iter().find(|(other, _)| *other == name) {
         Some((_, text)) => load_workload(name, text).map_err(|errors| errors.to_string()),
         None => Err(unknown_name_message("workload", name, workload_names())),

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::{ClusterItem, Item, ItemKind, RunItem, Suite};
 use crate::loader::WorkloadResolver;
 use crate::loader::raw::RawRequirement;
-use crate::loader::registry::{load_workload, resolve_workload};
+use crate::loader::registry::{canonical_workload_name, load_workload, resolve_workload};
 use crate::options::MAX_POINTS;
 use crate::rules::RawRule;
 use crate::suite::transcript::RawCase;
@@ -196,6 +196,7 @@ fn resolve_run(
     rules: Option<String>,
     find: WorkloadResolver<'_>,
 ) -> RunItem {
+    run.options.workload = canonical_workload_name(&run.options.workload).to_owned();
     let mut workload = find(&run.options.workload)
         .map_err(|error| at.error("workload", error))
         .ok();

@@ -257,3 +257,13 @@ fn schema_accepts_valid_and_rejects_invalid_suites() {
         assert_eq!(is_valid(&format!("{head}{rest}")), allowed, "{rest}");
     }
 }
+
+#[test]
+fn accepts_workload_alias() {
+    let item = "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'counter'";
+    let suite = parse(&format!("{HEADER}{item}")).expect("the suite is valid");
+    let ItemKind::Run(run) = &suite.items[0].kind else {
+        panic!("expected a run item");
+    };
+    assert_eq!(run.options.workload, "g-counter");
+}

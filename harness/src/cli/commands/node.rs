@@ -44,7 +44,7 @@ fn workload_bugs(name: &str) -> &'static [Bug] {
 
 /// Runs `splitbrain node`.
 pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
-    let name = crate::cli::names::resolve_workload(name);
+    let name = workloads::canonical_workload_name(name);
     match name {
         QUORUM_KV => map_http_result(run_replica(bug), name, bug),
         QUORUM_CLIENT if bug.is_none() => map_http_result(run_client(), name, bug),

@@ -15,7 +15,7 @@ use crate::cli::{CliError, names, workload};
 pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, CliError> {
     // Some names, such as `g-set`, are both a workload and a model.
     let concept = concepts::explain(name, output);
-    let is_workload = workload_names().any(|other| other == names::resolve_workload(name));
+    let is_workload = workloads::workload_by_name(name).is_ok();
     if as_file {
         output.print(workload::from_argument(name)?.text)?;
     } else if is_workload || name.ends_with(".toml") {
