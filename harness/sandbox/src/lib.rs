@@ -49,7 +49,7 @@ cfg_if::cfg_if! {
         #[expect(dead_code, reason = "nothing is enforced")]
         mod view;
 
-        pub use unsupported::{EXISTS, Sandbox};
+        pub use unsupported::{IS_SUPPORTED, Sandbox};
     }
 }
 

@@ -44,7 +44,7 @@ cfg_if::cfg_if! {
             pub(crate) mod determinism;
         }
 
-        pub use unsupported::{Figures, Stretch, World, probe};
+        pub use unsupported::{Stats, TimeSlice, World, probe};
     }
 }
 

@@ -1,6 +1,6 @@
 //! Stub for platforms without virtual time. Creating a [`World`] always fails, as it does where
 //! `ptrace` is forbidden, so callers need no conditional compilation.
-#![expect(missing_docs, reason = "uncallable stubs, documented in `world`")]
+#![expect(missing_docs, reason = "uncallable stubs, documented in `tracer`")]
 
 use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
@@ -16,13 +16,13 @@ use crate::{
 ///
 /// # Errors
 /// Always [`Error::Unavailable`].
-pub fn probe() -> Complete<HostCapabilities, Error> {
+pub fn probe() -> Result<HostCapabilities, Error> {
     Err(unavailable())
 }
 
 fn unavailable() -> Error {
     Error::Unavailable {
-        what: format!(
+        reason: format!(
             "this build for {OS} on {ARCH} cannot trace programs, so runs are not deterministic"
         ),
         hint: "use --time real, or run on Linux (x86-64 or ARM), for example in a container. See \
@@ -53,7 +53,7 @@ impl World {
     ///
     /// # Errors
     /// Always [`Error::Unavailable`].
-    pub fn new(_settings: Settings, _nodes: usize) -> Complete<Self, Error> {
+    pub fn new(_settings: Settings, _nodes: usize) -> Result<Self, Error> {
         Err(unavailable())
     }
 
@@ -82,7 +82,7 @@ impl World {
         fn shut_down(Duration, impl FnMut(Event));
         fn set_clock_skew(usize, ClockSkew, TimeNs);
         fn stub_directory() -> Option<PathBuf>;
-        fn start(usize, &Command) -> Complete<(), Error>;
+        fn start(usize, &Command) -> Result<(), Error>;
         fn take_compute_time(usize) -> Duration;
     }
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getpid, getppid, getsid};
 
-use super::{MARKER_ENV_VAR, Process};
+use super::{MARKER_ENV_VAR, ProcessInfo};
 
 /// Whether the Linux backend is in use, which provides `/proc`, subreapers and parent-death
 /// signals.
@@ -31,7 +31,7 @@ const PS_SCRIPT: &str = r#"ps "$@" -o pid= -o ppid= -o pgid= -o stat= -o time= -
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-impl Process {
+impl ProcessInfo {
     /// Reads the process with this pid. Returns `None` if it has exited.
     pub(crate) fn read(pid: Pid) -> Option<Self> {
         ps(&["eww", "-p", &pid.to_string()]).ok()?.pop()
@@ -80,7 +80,7 @@ pub(crate) fn set_non_dumpable() -> nix::Result<()> {
 
 /// Runs `ps` and parses its output. `selection` uses BSD options: `x` for all of the user's
 /// processes, `e` for environments and `ww` for untruncated lines.
-fn ps(selection: &[&str]) -> io::Result<Vec<Process>> {
+fn ps(selection: &[&str]) -> io::Result<Vec<ProcessInfo>> {
     let mut shell = Command::new("/bin/sh")
         .args(["-c", PS_SCRIPT, "sh"])
         .args(selection)
@@ -104,12 +104,12 @@ fn ps(selection: &[&str]) -> io::Result<Vec<Process>> {
 
 /// Parses one line of `ps` output. The start time consists of five words, and the environment
 /// follows the command.
-fn parse_line(line: &str) -> Option<Process> {
+fn parse_line(line: &str) -> Option<ProcessInfo> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let ([pid, parent, group, state, time, start @ ..], rest) = words.split_first_chunk::<10>()?;
     let id = |word: &str| word.parse().ok().map(Pid::from_raw);
     let mark = rest.iter().rfind(|word| word.starts_with(MARKER_ENV_VAR));
-    Some(Process {
+    Some(ProcessInfo {
         pid: id(pid)?,
         parent: id(parent)?,
         group: id(group)?,

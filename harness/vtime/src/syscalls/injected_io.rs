@@ -1,4 +1,4 @@
-//! Probes file descriptors by injecting system calls into the tracee. See `world/inject.rs`.
+//! Probes file descriptors by injecting system calls into the tracee. See `tracer/inject.rs`.
 
 use libc::{POLLIN, c_short};
 

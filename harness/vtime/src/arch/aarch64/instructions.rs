@@ -29,7 +29,7 @@ pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) ->
     for [option, value] in [counter, [PR_PAC_SET_ENABLED_KEYS, PAC_ADDRESS_KEYS]] {
         // Errors are ignored. A kernel that rejects the first call was already recorded at launch,
         // and the second call fails on CPUs without pointer authentication.
-        let _refused = inject(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
+        let _result = inject(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
     }
     true
 }
@@ -46,7 +46,7 @@ impl InstructionEmulator {
         memory: TraceeMemory,
         read_clock_ns: impl FnOnce() -> u64,
     ) -> Option<Registers> {
-        let code = memory.u32(registers.instruction())?;
+        let code = memory.read_u32(registers.instruction_pointer())?;
         let value = match code & !DEST_REGISTER_MASK {
             MRS_CNTVCT | MRS_CNTVCTSS => read_clock_ns(),
             MRS_CNTFRQ => FREQUENCY_HZ,

@@ -1,5 +1,5 @@
 // The code of the clock page: what the functions of the vDSO are redirected to, and what answers
-// system calls where they are made. The layout stands in image/page.rs.
+// system calls where they are made. The layout is in image/page.rs.
 //
 // Only one thread of a world runs at a time, and it is stopped at system calls only, so nothing
 // needs a lock or a barrier. Times and decisions are those of ../x86_64/page.S, which explains them.
@@ -205,7 +205,7 @@ thread_id:
     ldr w0, [x16, #THREAD_ID]
     b done
 
-// What a look in vain costs: see model/looks.rs. The result is in x0.
+// Charges for an empty poll: see model/poll_backoff.rs. The result is in x0.
 in_vain:
     ldr w9, [x16, #IDLE]
     add w10, w9, #1

@@ -5,7 +5,7 @@
 pub(crate) const ADDRESS: u64 = 0x30_0000_0000;
 
 /// The page's machine code, assembled from `page.S`.
-pub(crate) const TRAMPOLINE_CODE: &[u8] = include_bytes!("page.bin");
+pub(crate) const CODE: &[u8] = include_bytes!("page.bin");
 
 /// System calls that the page's code can make without a ptrace stop.
 pub(crate) const UNTRAPPED_SYSCALLS: &[i64] = &[

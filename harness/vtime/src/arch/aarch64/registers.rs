@@ -13,7 +13,7 @@ use libc::{PTRACE_GETREGSET, PTRACE_SETREGSET, c_uint, iovec, user_regs_struct};
 
 use super::SYSCALL_INSTRUCTION;
 use crate::memory::TraceeMemory;
-use crate::sys::trace::{Tid, ask};
+use crate::sys::trace::{Tid, ptrace};
 
 /// Register set IDs for `PTRACE_GETREGSET` and `PTRACE_SETREGSET`.
 const NT_PRSTATUS: usize = 1;
@@ -25,13 +25,13 @@ const NO_SYSCALL: i32 = -1;
 /// Registers of a stopped thread, accessed by their role in the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers {
-    general_registers: user_regs_struct,
+    general: user_regs_struct,
     syscall_number: i32,
 }
 
 impl Registers {
     /// Reads the registers of a stopped tracee with `PTRACE_GETREGSET`.
-    pub(crate) fn read(tid: Tid) -> io::Complete<Self> {
+    pub(crate) fn read(tid: Tid) -> io::Result<Self> {
         // SAFETY: an all-zero register set is a valid value, and the kernel fills it.
         let mut registers: Self = unsafe { std::mem::zeroed() };
         registers.transfer(PTRACE_GETREGSET, tid)?;
@@ -39,13 +39,13 @@ impl Registers {
     }
 
     /// Writes the registers to a stopped tracee with `PTRACE_SETREGSET`.
-    pub(crate) fn write(&self, tid: Tid) -> io::Complete<()> {
+    pub(crate) fn write(&self, tid: Tid) -> io::Result<()> {
         let mut registers = *self;
         registers.transfer(PTRACE_SETREGSET, tid)
     }
 
-    fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Complete<()> {
-        transfer_regset(request, tid, NT_PRSTATUS, &mut self.general_registers)?;
+    fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Result<()> {
+        transfer_regset(request, tid, NT_PRSTATUS, &mut self.general)?;
         transfer_regset(request, tid, NT_ARM_SYSTEM_CALL, &mut self.syscall_number)
     }
 
@@ -56,12 +56,12 @@ impl Registers {
 
     /// Returns the system call argument at `index`, which must be below 6.
     pub(crate) fn arg(&self, index: usize) -> u64 {
-        self.general_registers.regs[index]
+        self.general.regs[index]
     }
 
     /// Sets the system call argument at `index`, which must be below 6.
     pub(crate) fn set_arg(&mut self, index: usize, value: u64) {
-        self.general_registers.regs[index] = value;
+        self.general.regs[index] = value;
     }
 
     /// Restores an argument at system call exit. Skips the first, because `x0` holds the result.
@@ -78,7 +78,7 @@ impl Registers {
 
     /// Returns the return value of a completed system call.
     pub(crate) fn return_value(&self) -> i64 {
-        self.general_registers.regs[0].cast_signed()
+        self.general.regs[0].cast_signed()
     }
 
     /// Skips the system call and sets its return value.
@@ -89,59 +89,56 @@ impl Registers {
 
     /// Overwrites the return value of a completed system call.
     pub(crate) fn set_return_value(&mut self, value: i64) {
-        self.general_registers.regs[0] = value.cast_unsigned();
+        self.general.regs[0] = value.cast_unsigned();
     }
 
     /// Returns whether, at a signal stop, the system call was interrupted before it had any effect.
     /// In that case the kernel has already rewound `pc` to the `svc`.
     pub(crate) fn was_interrupted(&self, memory: TraceeMemory) -> bool {
-        memory.bytes(self.general_registers.pc) == Some(SYSCALL_INSTRUCTION)
+        memory.read_array(self.general.pc) == Some(SYSCALL_INSTRUCTION)
     }
 
     /// Rewinds `pc` so that the thread makes system call `number` when it resumes.
     pub(crate) fn restart_syscall(&mut self, number: i64) {
-        self.prepare_syscall(
-            self.general_registers.pc - SYSCALL_INSTRUCTION.len() as u64,
-            number,
-        );
+        self.prepare_syscall(self.general.pc - SYSCALL_INSTRUCTION.len() as u64, number);
     }
 
     /// Returns `sp`.
     pub(crate) fn stack_pointer(&self) -> u64 {
-        self.general_registers.sp
+        self.general.sp
     }
 
     /// Sets `sp`.
     pub(crate) fn set_stack_pointer(&mut self, address: u64) {
-        self.general_registers.sp = address;
+        self.general.sp = address;
     }
 
     /// Returns `pc`.
     pub(crate) fn instruction_pointer(&self) -> u64 {
-        self.general_registers.pc
+        self.general.pc
     }
 
     /// Cancels any current system call and sets up call `number` to run from the `svc` at
     /// `address`.
     pub(crate) fn prepare_syscall(&mut self, address: u64, number: i64) {
-        self.general_registers.pc = address;
-        self.general_registers.regs[8] = number.cast_unsigned();
+        self.general.pc = address;
+        self.general.regs[8] = number.cast_unsigned();
         self.syscall_number = NO_SYSCALL;
     }
 
     /// Writes `value` to `register` and advances `pc`. Register 31 (`xzr`) discards the value.
     pub(super) fn complete_instruction(&mut self, register: usize, value: u64) {
-        if let Some(register) = self.general_registers.regs.get_mut(register) {
+        if let Some(register) = self.general.regs.get_mut(register) {
             *register = value;
         }
-        self.general_registers.pc += 4;
+        self.general.pc += 4;
     }
 }
 
-fn transfer_regset<T>(request: c_uint, tid: Tid, kind: usize, set: &mut T) -> io::Complete<()> {
+fn transfer_regset<T>(request: c_uint, tid: Tid, kind: usize, set: &mut T) -> io::Result<()> {
     let mut iov = iovec {
         iov_base: std::ptr::from_mut(set).cast(),
         iov_len: size_of::<T>(),
     };
-    ask(request, tid, kind, (&raw mut iov) as usize)
+    ptrace(request, tid, kind, (&raw mut iov) as usize)
 }

@@ -64,7 +64,7 @@ pub(crate) fn trampoline_area(site_address: u64) -> Option<u64> {
     ];
     areas
         .into_iter()
-        .find(|trampoline_area| trampoline_area.abs_diff(site_address) < JUMP_RANGE_BYTES)
+        .find(|area| area.abs_diff(site_address) < JUMP_RANGE_BYTES)
 }
 
 /// Builds the patch for a site that contains `bytes`, with its trampoline at `trampoline_address`.
@@ -91,7 +91,7 @@ pub(crate) fn build_patch(
     let mut code = bytes;
     code[..4].copy_from_slice(&encode_branch(site_address, trampoline_address)?);
     Some(SitePatch {
-        at: site_address,
+        address: site_address,
         code,
         trampoline: Some(trampoline),
     })
@@ -116,9 +116,9 @@ mod tests {
 
     #[test]
     fn site_branches_to_trampoline_and_back() {
-        let build_patch = patch_site(MOV_X8, 0x40_1000).expect("the site is patchable");
-        assert_eq!(build_patch.code, [0x00, 0x04, 0x00, 0x14, 0x01, 0, 0, 0xd4]);
-        let trampoline = build_patch.trampoline.expect("the patch has a trampoline");
+        let patch = patch_site(MOV_X8, 0x40_1000).expect("the site is patchable");
+        assert_eq!(patch.code, [0x00, 0x04, 0x00, 0x14, 0x01, 0, 0, 0xd4]);
+        let trampoline = patch.trampoline.expect("the patch has a trampoline");
         let word = |code: &[u8], at: usize| u32::from_le_bytes(code.as_chunks().0[at / 4]);
         assert_eq!(
             [SYSCALL_BRANCH_OFFSET, RETURN_BRANCH_OFFSET].map(|at| word(TRAMPOLINE_CODE, at)),

@@ -1,7 +1,7 @@
 # The code of the clock page: what the functions of the vDSO are redirected to, and what answers
 # system calls where they are made.
 #
-# It is mapped at 0x20000 in every traced process; the layout stands in image/page.rs. Only one thread
+# It is mapped at 0x20000 in every traced process; the layout is in image/page.rs. Only one thread
 # of a world runs at a time, and it is stopped at system calls only, so nothing needs a lock. A read
 # of a clock takes a microsecond of the process's own time. What the page does not know goes to the
 # system call, which is trapped; so does every read once the process's time is past LIMIT, or a
@@ -176,7 +176,7 @@ free_call:
     add qword ptr [LOCAL], CALL_NS
 .endm
 
-# What a look in vain costs: see model/looks.rs. Changes rax and rcx.
+# Charges for an empty poll: see model/poll_backoff.rs. Changes rax and rcx.
 .macro look_in_vain
     mov ecx, [IDLE]
     inc dword ptr [IDLE]
