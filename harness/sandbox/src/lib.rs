@@ -8,17 +8,11 @@
 //! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.
 //! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
+//! - `sys`: async-signal-safe system call wrappers.
 //! - `linux`: combines the layers. `unsupported`: a stub for other platforms.
 #![expect(
     unsafe_code,
     reason = "only raw system calls are safe between fork and exec"
-)]
-#![cfg_attr(
-    target_os = "linux",
-    expect(
-        clippy::cast_lossless,
-        reason = "`call!` casts both integers and pointers to `c_long`"
-    )
 )]
 
 // System call arguments are assumed to be 64-bit, and seccompiler reads them as little-endian.
@@ -29,14 +23,14 @@ cfg_if::cfg_if! {
         target_endian = "little",
         not(feature = "portable"),
     ))] {
-        #[macro_use]
-        mod linux;
         mod filter;
         mod layers;
         mod limits;
+        mod linux;
         mod mounts;
         mod namespaces;
         mod ruleset;
+        mod sys;
         mod view;
 
         pub use linux::{IS_SUPPORTED, Sandbox};

@@ -2,6 +2,7 @@
 
 use std::ffi::{CStr, CString, OsStr};
 use std::io;
+use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -9,22 +10,10 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::layers::LANDLOCK_ABI_REFER;
-use crate::namespaces::{exit, wait};
-use crate::{ForkResult, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset};
+use crate::{ForkResult, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset, sys};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
 pub const IS_SUPPORTED: bool = true;
-
-/// Makes a raw system call and returns an `io::Result`. Does not allocate or take locks.
-macro_rules! call {
-    ($name:ident $(, $arg:expr)*) => {
-        // SAFETY: callers pass integers, and pointers to memory that outlives the call.
-        match unsafe { libc::syscall(libc::$name $(, $arg as libc::c_long)*) } {
-            -1 => Err(std::io::Error::last_os_error()),
-            result => Ok(result as libc::c_int),
-        }
-    };
-}
 
 /// The precomputed state that a process needs to confine itself.
 #[derive(Debug)]
@@ -76,7 +65,8 @@ impl Sandbox {
     pub fn wrap_command(self, command: &mut Command) {
         let enter = move || {
             if let Some((namespaces, _)) = &self.namespaces {
-                namespaces.enter_as_child()?;
+                // SAFETY: this runs in a forked child, which then only confines itself and execs.
+                unsafe { namespaces.enter_as_child() }?;
             }
             self.confine()
         };
@@ -94,8 +84,10 @@ impl Sandbox {
     /// The child may only make raw system calls until it execs or exits.
     pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<ForkResult> {
         match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
-            Some((namespaces, _)) => namespaces.fork(),
-            None => Ok(match namespaces::fork(0)? {
+            // SAFETY: the caller constrains the child.
+            Some((namespaces, _)) => unsafe { namespaces.fork() },
+            // SAFETY: there are no flags, and the caller constrains the child.
+            None => Ok(match unsafe { sys::fork(0) }? {
                 0 => ForkResult::Child,
                 child => ForkResult::Parent { child, init: None },
             }),
@@ -111,7 +103,7 @@ impl Sandbox {
         if let Some((_, mounts)) = &self.namespaces {
             mounts.apply()?;
         }
-        call!(SYS_chdir, self.working_dir.as_ptr())?;
+        sys::chdir(&self.working_dir)?;
         limits::drop_privileges()?;
         if let Some(ruleset) = &self.ruleset {
             ruleset.apply()?;
@@ -127,7 +119,7 @@ impl Layers {
     pub fn probe() -> Self {
         static DETECTED: OnceLock<Layers> = OnceLock::new();
         *DETECTED.get_or_init(|| {
-            let version = call!(SYS_landlock_create_ruleset, 0, 0, 1).ok();
+            let version = sys::landlock_abi().ok();
             // ABI version 1 forbids moving files between directories, which breaks correct
             // programs.
             let landlock = version
@@ -156,11 +148,11 @@ impl Layers {
             is_traced: false,
             max_memory_bytes: u64::MAX,
         };
-        // SAFETY: the child only makes raw system calls to confine itself, then exits.
         Sandbox::new(&policy, self).is_ok_and(|sandbox| {
+            // SAFETY: the child only makes raw system calls to confine itself, then exits.
             match unsafe { Sandbox::fork(Some(&sandbox)) } {
-                Ok(ForkResult::Child) => exit(sandbox.confine().is_err().into()),
-                Ok(ForkResult::Parent { child, init: _kept }) => wait(child) == 0,
+                Ok(ForkResult::Child) => sys::exit(sandbox.confine().is_err().into()),
+                Ok(ForkResult::Parent { child, init: _kept }) => sys::wait(child, 0) == 0,
                 Err(_) => false,
             }
         })
@@ -182,7 +174,5 @@ pub(crate) fn path_to_cstring(path: &Path) -> CString {
 
 /// Writes to an existing kernel file, such as one in `/proc`, without allocating.
 pub(crate) fn write_kernel_file(path: &CStr, contents: &[u8]) -> io::Result<()> {
-    let file = call!(SYS_openat, libc::AT_FDCWD, path.as_ptr(), libc::O_WRONLY)?;
-    let written = call!(SYS_write, file, contents.as_ptr(), contents.len());
-    call!(SYS_close, file).and(written).map(drop)
+    sys::write(sys::open(path, libc::O_WRONLY)?.as_fd(), contents)
 }

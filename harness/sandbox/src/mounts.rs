@@ -5,10 +5,10 @@ use std::ffi::{CStr, CString};
 use std::io;
 use std::path::Path;
 
-use libc::{AT_FDCWD, MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
+use libc::{MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
 
 use crate::limits::MAX_PROCESSES;
-use crate::{Access, Layers, View, path_to_cstring};
+use crate::{Access, Layers, View, path_to_cstring, sys};
 
 /// Staging directory for the new root. It is safe to cover because no bind mount uses it as source.
 const STAGING_DIR: &str = "/proc";
@@ -117,45 +117,35 @@ impl MountPlan {
 
     /// Builds the new root and pivots into it. The caller must be in new mount and PID namespaces.
     pub(crate) fn apply(&self) -> io::Result<()> {
-        call!(SYS_mount, 0, c"/".as_ptr(), 0, MS_REC | MS_PRIVATE, 0)?;
+        sys::mount(None, c"/", None, MS_REC | MS_PRIVATE, None)?;
         self.0.iter().try_for_each(|(path, step)| step.apply(path))
     }
 }
 
 impl MountStep {
     fn apply(&self, path: &CStr) -> io::Result<()> {
-        let at = path.as_ptr();
-        let result = match self {
-            Self::CreateDir => call!(SYS_mkdirat, AT_FDCWD, at, 0o755),
-            Self::CreateFile => call!(SYS_mknodat, AT_FDCWD, at, libc::S_IFREG, 0),
-            Self::Symlink(to) => call!(SYS_symlinkat, to.as_ptr(), AT_FDCWD, at),
-            Self::Bind(from) => call!(SYS_mount, from.as_ptr(), at, 0, MS_BIND | MS_REC, 0),
-            Self::Mount(kind, options) => {
-                let (kind, flags) = (kind.as_ptr(), MS_NOSUID | MS_NODEV);
-                call!(SYS_mount, kind, at, kind, flags, options.as_ptr())
+        match self {
+            Self::CreateDir => sys::mkdir(path, 0o755),
+            Self::CreateFile => sys::mknod(path, libc::S_IFREG),
+            Self::Symlink(target) => sys::symlink(target, path),
+            Self::Bind(source) => sys::mount(Some(source), path, None, MS_BIND | MS_REC, None),
+            Self::Mount(kind, options) => sys::mount(
+                Some(kind),
+                path,
+                Some(kind),
+                MS_NOSUID | MS_NODEV,
+                Some(options),
+            ),
+            Self::SetReadOnly { recursive } => {
+                let flags = if *recursive { libc::AT_RECURSIVE } else { 0 };
+                sys::mount_setattr(path, flags, libc::MOUNT_ATTR_RDONLY)
             }
-            Self::SetReadOnly {
-                recursive: recursively,
-            } => {
-                let set = [libc::MOUNT_ATTR_RDONLY, 0, 0, 0];
-                let flags = if *recursively { libc::AT_RECURSIVE } else { 0 };
-                call!(
-                    SYS_mount_setattr,
-                    AT_FDCWD,
-                    at,
-                    flags,
-                    set.as_ptr(),
-                    size_of_val(&set)
-                )
-            }
-            Self::Write(text) => return crate::write_kernel_file(path, text.as_bytes()),
+            Self::Write(text) => crate::write_kernel_file(path, text.as_bytes()),
             Self::PivotRoot => {
-                let here = c".".as_ptr();
-                call!(SYS_chdir, at)?;
-                call!(SYS_pivot_root, here, here)?;
-                call!(SYS_umount2, here, libc::MNT_DETACH)
+                sys::chdir(path)?;
+                sys::pivot_root(c".", c".")?;
+                sys::umount2(c".", libc::MNT_DETACH)
             }
-        };
-        result.map(drop)
+        }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::ffi::CString;
 use std::io;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, OwnedFd};
 use std::path::{Path, PathBuf};
 
 use landlock::{
@@ -12,11 +12,10 @@ use landlock::{
 };
 
 use crate::view::dir_entries;
-use crate::{Access, Layers, Policy, path_to_cstring};
+use crate::{Access, Layers, Policy, path_to_cstring, sys};
 
 /// The newest tested Landlock ABI. Older kernels enforce the subset that they support.
 const MAX_ABI: ABI = ABI::V9;
-const LANDLOCK_RULE_PATH_BENEATH: i32 = 1;
 
 /// A Landlock ruleset that is built in the parent and enforced in the child.
 #[derive(Debug)]
@@ -80,26 +79,11 @@ impl Ruleset {
     }
 
     pub(crate) fn apply(&self) -> io::Result<()> {
-        #[repr(C, packed)]
-        struct PathBeneath(u64, i32);
-        let ruleset = self.fd.as_raw_fd();
         for path in &self.private_dirs {
-            let dir = call!(
-                SYS_openat,
-                libc::AT_FDCWD,
-                path.as_ptr(),
-                libc::O_PATH | libc::O_CLOEXEC
-            )?;
-            let rule = PathBeneath(self.private_access, dir);
-            call!(
-                SYS_landlock_add_rule,
-                ruleset,
-                LANDLOCK_RULE_PATH_BENEATH,
-                &raw const rule,
-                0
-            )?;
+            let dir = sys::open(path, libc::O_PATH)?;
+            sys::landlock_add_rule(self.fd.as_fd(), dir.as_fd(), self.private_access)?;
         }
-        call!(SYS_landlock_restrict_self, ruleset, 0).map(drop)
+        sys::landlock_restrict_self(self.fd.as_fd())
     }
 }
 

@@ -1,0 +1,341 @@
+//! System call wrappers. All of them are async-signal-safe: they do not allocate or take locks, so
+//! they may be called between fork and exec.
+#![expect(
+    clippy::cast_lossless,
+    reason = "`syscall!` casts both integers and pointers to `c_long`"
+)]
+
+use std::ffi::CStr;
+use std::io;
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
+use std::ptr;
+
+use libc::{AT_FDCWD, SIGCHLD, c_int, c_long, c_ulong, pid_t};
+
+const LANDLOCK_CREATE_RULESET_VERSION: c_int = 1;
+const LANDLOCK_RULE_PATH_BENEATH: c_int = 1;
+const LINUX_CAPABILITY_VERSION_3: u32 = 0x2008_0522;
+
+/// Makes a raw system call and returns an `io::Result<c_int>`.
+///
+/// # Safety
+/// The macro expands to an unsafe call. The arguments must be valid for the system call, and the
+/// call must not invalidate memory or descriptors that other code owns.
+macro_rules! syscall {
+    ($name:ident $(, $arg:expr)*) => {
+        check_errno(libc::syscall(libc::$name $(, $arg as c_long)*))
+    };
+}
+
+fn check_errno(result: c_long) -> io::Result<c_int> {
+    match result {
+        -1 => Err(io::Error::last_os_error()),
+        _ => Ok(result as c_int),
+    }
+}
+
+fn retry_on_eintr(mut call: impl FnMut() -> io::Result<c_int>) {
+    while call().is_err_and(|error| error.kind() == io::ErrorKind::Interrupted) {}
+}
+
+/// Forks with a raw `clone` system call. Returns 0 in the child.
+///
+/// # Safety
+/// `flags` must be 0 or `CLONE_PARENT`. The child may make only async-signal-safe calls until it
+/// execs or exits, because other threads may have held locks at the time of the fork.
+pub(crate) unsafe fn fork(flags: c_int) -> io::Result<pid_t> {
+    // SAFETY: with these flags, the child shares no memory. The caller constrains the child.
+    unsafe { syscall!(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0) }
+}
+
+/// Forks a child whose PID in its namespace is `pid`. Returns 0 in the child.
+///
+/// # Safety
+/// The child may make only async-signal-safe calls until it execs or exits.
+pub(crate) unsafe fn fork_with_pid(pid: pid_t) -> io::Result<pid_t> {
+    // SAFETY: all fields of `clone_args` are integers, so zero is valid.
+    let mut args: libc::clone_args = unsafe { std::mem::zeroed() };
+    args.exit_signal = SIGCHLD as u64;
+    (args.set_tid, args.set_tid_size) = (&raw const pid as u64, 1);
+    // SAFETY: `args` and `pid` outlive the call. The caller constrains the child.
+    unsafe { syscall!(SYS_clone3, &raw const args, size_of_val(&args)) }
+}
+
+/// Terminates the process without running exit handlers.
+pub(crate) fn exit(code: c_int) -> ! {
+    // SAFETY: `_exit` only terminates the process.
+    unsafe { libc::_exit(code) }
+}
+
+/// Waits for `child` with `wait4` and returns its wait status, or -1 if there is none.
+pub(crate) fn wait(child: pid_t, options: c_int) -> c_int {
+    let mut status = -1;
+    // SAFETY: `status` is a writable `c_int`.
+    retry_on_eintr(|| unsafe { syscall!(SYS_wait4, child, &raw mut status, options, 0) });
+    status
+}
+
+/// Waits until the process behind `pidfd` exits or the timeout expires.
+pub(crate) fn wait_for_exit(pidfd: BorrowedFd<'_>, timeout_s: i64) {
+    let mut entry = libc::pollfd {
+        fd: pidfd.as_raw_fd(),
+        events: libc::POLLIN,
+        revents: 0,
+    };
+    // The kernel updates the remaining time, so retrying after `EINTR` does not extend the wait.
+    let mut remaining = libc::timespec {
+        tv_sec: timeout_s,
+        tv_nsec: 0,
+    };
+    // SAFETY: the pointers refer to one writable `pollfd` and a writable `timespec`.
+    retry_on_eintr(|| unsafe { syscall!(SYS_ppoll, &raw mut entry, 1, &raw mut remaining, 0, 0) });
+}
+
+/// Returns the ID of this process.
+pub(crate) fn getpid() -> pid_t {
+    // SAFETY: the call takes no arguments and cannot fail.
+    unsafe { libc::getpid() }
+}
+
+/// Returns the effective user and group IDs.
+pub(crate) fn effective_ids() -> (libc::uid_t, libc::gid_t) {
+    // SAFETY: the calls take no arguments and cannot fail.
+    unsafe { (libc::geteuid(), libc::getegid()) }
+}
+
+/// Opens a descriptor that refers to a process.
+pub(crate) fn pidfd_open(pid: pid_t) -> io::Result<OwnedFd> {
+    // SAFETY: the call takes no pointers, and the new descriptor has no other owner.
+    unsafe { syscall!(SYS_pidfd_open, pid, 0).map(|fd| OwnedFd::from_raw_fd(fd)) }
+}
+
+/// Sends a signal to a process.
+pub(crate) fn kill(pid: pid_t, signal: c_int) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    unsafe { syscall!(SYS_kill, pid, signal) }.map(drop)
+}
+
+/// Restores the default action of a signal.
+pub(crate) fn reset_signal(signal: c_int) {
+    // SAFETY: `SIG_DFL` installs no handler.
+    unsafe { libc::signal(signal, libc::SIG_DFL) };
+}
+
+/// Ignores a signal.
+pub(crate) fn ignore_signal(signal: c_int) {
+    // SAFETY: `SIG_IGN` installs no handler.
+    unsafe { libc::signal(signal, libc::SIG_IGN) };
+}
+
+/// Sets the mask of blocked signals. Bit 0 represents signal 1.
+pub(crate) fn set_signal_mask(mask: u64) {
+    let (how, size) = (libc::SIG_SETMASK, size_of_val(&mask));
+    // SAFETY: `mask` is readable for `size` bytes.
+    let _ = unsafe { syscall!(SYS_rt_sigprocmask, how, &raw const mask, 0, size) };
+}
+
+/// Moves this process into the new namespaces that `flags` selects.
+pub(crate) fn unshare(flags: c_int) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    unsafe { syscall!(SYS_unshare, flags) }.map(drop)
+}
+
+/// Opens an existing file.
+pub(crate) fn open(path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
+    let flags = flags | libc::O_CLOEXEC;
+    // SAFETY: `path` is a C string, and the new descriptor has no other owner.
+    unsafe {
+        syscall!(SYS_openat, AT_FDCWD, path.as_ptr(), flags, 0).map(|fd| OwnedFd::from_raw_fd(fd))
+    }
+}
+
+/// Makes a single `write` call.
+pub(crate) fn write(fd: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<()> {
+    // SAFETY: the pointer and length describe `bytes`.
+    unsafe { syscall!(SYS_write, fd.as_raw_fd(), bytes.as_ptr(), bytes.len()) }.map(drop)
+}
+
+/// Closes all descriptors except `kept`.
+///
+/// # Safety
+/// The owners of the closed descriptors must never use or drop them.
+pub(crate) unsafe fn close_all_except(kept: Option<BorrowedFd<'_>>) {
+    let kept = kept.map_or(-1, |fd| fd.as_raw_fd());
+    for (first, last) in [(0, kept - 1), (kept + 1, c_int::MAX)] {
+        if first <= last {
+            // SAFETY: the call takes no pointers. The caller gives up the descriptors.
+            let _ = unsafe { syscall!(SYS_close_range, first, last, 0) };
+        }
+    }
+}
+
+/// Marks all descriptors from `first` upward close-on-exec. Before Linux 5.11, stops at 1024.
+pub(crate) fn set_cloexec_from(first: c_int) {
+    // SAFETY: the call takes no pointers, and closes nothing with this flag.
+    if unsafe {
+        syscall!(
+            SYS_close_range,
+            first,
+            c_int::MAX,
+            libc::CLOSE_RANGE_CLOEXEC
+        )
+    }
+    .is_err()
+    {
+        for fd in first..1024 {
+            // SAFETY: `F_SETFD` takes no pointers.
+            let _ = unsafe { syscall!(SYS_fcntl, fd, libc::F_SETFD, libc::FD_CLOEXEC) };
+        }
+    }
+}
+
+/// Changes the working directory.
+pub(crate) fn chdir(path: &CStr) -> io::Result<()> {
+    // SAFETY: `path` is a C string.
+    unsafe { syscall!(SYS_chdir, path.as_ptr()) }.map(drop)
+}
+
+/// Creates a directory.
+pub(crate) fn mkdir(path: &CStr, mode: libc::mode_t) -> io::Result<()> {
+    // SAFETY: `path` is a C string.
+    unsafe { syscall!(SYS_mkdirat, AT_FDCWD, path.as_ptr(), mode) }.map(drop)
+}
+
+/// Creates a file whose type and permissions are given by `mode`.
+pub(crate) fn mknod(path: &CStr, mode: libc::mode_t) -> io::Result<()> {
+    // SAFETY: `path` is a C string.
+    unsafe { syscall!(SYS_mknodat, AT_FDCWD, path.as_ptr(), mode, 0) }.map(drop)
+}
+
+/// Creates a symbolic link to `target` at `path`.
+pub(crate) fn symlink(target: &CStr, path: &CStr) -> io::Result<()> {
+    // SAFETY: both paths are C strings.
+    unsafe { syscall!(SYS_symlinkat, target.as_ptr(), AT_FDCWD, path.as_ptr()) }.map(drop)
+}
+
+/// Mounts a file system or changes a mount, as described in mount(2).
+pub(crate) fn mount(
+    source: Option<&CStr>,
+    target: &CStr,
+    fs_type: Option<&CStr>,
+    flags: c_ulong,
+    options: Option<&CStr>,
+) -> io::Result<()> {
+    let [source, fs_type, options] =
+        [source, fs_type, options].map(|text| text.map_or(ptr::null(), CStr::as_ptr));
+    // SAFETY: each pointer is null or refers to a C string.
+    unsafe { syscall!(SYS_mount, source, target.as_ptr(), fs_type, flags, options) }.map(drop)
+}
+
+/// Sets the `MOUNT_ATTR_*` bits in `attributes` on the mount at `path`.
+pub(crate) fn mount_setattr(path: &CStr, flags: c_int, attributes: u64) -> io::Result<()> {
+    let attr = [attributes, 0, 0, 0];
+    let (path, size) = (path.as_ptr(), size_of_val(&attr));
+    // SAFETY: `path` is a C string, and `attr` has the layout of `struct mount_attr`.
+    unsafe {
+        syscall!(
+            SYS_mount_setattr,
+            AT_FDCWD,
+            path,
+            flags,
+            attr.as_ptr(),
+            size
+        )
+    }
+    .map(drop)
+}
+
+/// Makes `new_root` the root mount, and moves the old root to `put_old`.
+pub(crate) fn pivot_root(new_root: &CStr, put_old: &CStr) -> io::Result<()> {
+    // SAFETY: both paths are C strings.
+    unsafe { syscall!(SYS_pivot_root, new_root.as_ptr(), put_old.as_ptr()) }.map(drop)
+}
+
+/// Unmounts the topmost mount at `path`.
+pub(crate) fn umount2(path: &CStr, flags: c_int) -> io::Result<()> {
+    // SAFETY: `path` is a C string.
+    unsafe { syscall!(SYS_umount2, path.as_ptr(), flags) }.map(drop)
+}
+
+/// Returns the soft and hard limits of an `RLIMIT_*` resource.
+pub(crate) fn getrlimit(resource: i64) -> io::Result<[u64; 2]> {
+    let mut limits = [0u64; 2];
+    // SAFETY: `limits` is writable and has the layout of `struct rlimit64`.
+    unsafe { syscall!(SYS_prlimit64, 0, resource, 0, limits.as_mut_ptr()) }?;
+    Ok(limits)
+}
+
+/// Sets the soft and hard limits of an `RLIMIT_*` resource.
+pub(crate) fn setrlimit(resource: i64, limits: [u64; 2]) -> io::Result<()> {
+    // SAFETY: `limits` has the layout of `struct rlimit64`.
+    unsafe { syscall!(SYS_prlimit64, 0, resource, limits.as_ptr(), 0) }.map(drop)
+}
+
+/// Sets the dumpable flag, which controls core dumps and the ownership of files in `/proc`.
+pub(crate) fn set_dumpable(is_dumpable: bool) -> io::Result<()> {
+    // SAFETY: this option takes no pointers.
+    unsafe { syscall!(SYS_prctl, libc::PR_SET_DUMPABLE, is_dumpable) }.map(drop)
+}
+
+/// Prevents `execve` from granting privileges.
+pub(crate) fn set_no_new_privs() -> io::Result<()> {
+    // SAFETY: this option takes no pointers.
+    unsafe { syscall!(SYS_prctl, libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) }.map(drop)
+}
+
+/// Removes a capability from the bounding set.
+pub(crate) fn drop_bounding_capability(capability: u32) -> io::Result<()> {
+    // SAFETY: this option takes no pointers.
+    unsafe { syscall!(SYS_prctl, libc::PR_CAPBSET_DROP, capability, 0, 0, 0) }.map(drop)
+}
+
+/// The effective, permitted and inheritable sets for capabilities 0 to 31, and then for 32 to 63.
+pub(crate) type CapabilitySets = [u32; 6];
+
+/// Returns the capabilities of this thread.
+pub(crate) fn capget() -> io::Result<CapabilitySets> {
+    let (mut header, mut sets) = ([LINUX_CAPABILITY_VERSION_3, 0], [0; 6]);
+    // SAFETY: both arrays are writable and have the layout that this version specifies.
+    unsafe { syscall!(SYS_capget, header.as_mut_ptr(), sets.as_mut_ptr()) }?;
+    Ok(sets)
+}
+
+/// Sets the capabilities of this thread.
+pub(crate) fn capset(sets: CapabilitySets) -> io::Result<()> {
+    let mut header = [LINUX_CAPABILITY_VERSION_3, 0];
+    // SAFETY: both arrays have the layout that this version specifies, and `header` is writable.
+    unsafe { syscall!(SYS_capset, header.as_mut_ptr(), sets.as_ptr()) }.map(drop)
+}
+
+/// Returns the kernel's Landlock ABI version.
+pub(crate) fn landlock_abi() -> io::Result<c_int> {
+    // SAFETY: with this flag, the call takes no pointers and creates no descriptor.
+    unsafe {
+        syscall!(
+            SYS_landlock_create_ruleset,
+            0,
+            0,
+            LANDLOCK_CREATE_RULESET_VERSION
+        )
+    }
+}
+
+/// Adds a rule that grants the `access` rights beneath `dir`.
+pub(crate) fn landlock_add_rule(
+    ruleset: BorrowedFd<'_>,
+    dir: BorrowedFd<'_>,
+    access: u64,
+) -> io::Result<()> {
+    #[repr(C, packed)]
+    struct PathBeneath(u64, i32);
+    let (ruleset, kind) = (ruleset.as_raw_fd(), LANDLOCK_RULE_PATH_BENEATH);
+    let rule = PathBeneath(access, dir.as_raw_fd());
+    // SAFETY: `rule` has the layout of `struct landlock_path_beneath_attr`.
+    unsafe { syscall!(SYS_landlock_add_rule, ruleset, kind, &raw const rule, 0) }.map(drop)
+}
+
+/// Enforces a ruleset on this thread.
+pub(crate) fn landlock_restrict_self(ruleset: BorrowedFd<'_>) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    unsafe { syscall!(SYS_landlock_restrict_self, ruleset.as_raw_fd(), 0) }.map(drop)
+}
