@@ -5,10 +5,14 @@
 )]
 
 use std::ffi::{CStr, CString, c_char};
-use std::io;
+use std::fs::File;
+use std::io::{self, Read};
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use libc::{c_ulong, pid_t, sock_filter};
+use nix::sys::prctl;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use nix::sys::signal::SigSet;
 use sandbox::{ForkResult, InitProcess, Sandbox};
 
 use super::trace::{self, Stop, WaitResult};
@@ -74,7 +78,7 @@ pub(crate) fn launch(launch: &LaunchConfig<'_>) -> Result<Tracee, LaunchError> {
     // SAFETY: the child makes only async-signal-safe calls until it execs or exits.
     let (tid, init) =
         match unsafe { Sandbox::fork(launch.sandbox) }.map_err(step_error(LaunchStep::Fork))? {
-            // SAFETY: this is the child, and all memory it needs was allocated before the fork.
+            // SAFETY: this is the child. `launch` keeps the strings of both arrays alive.
             ForkResult::Child => unsafe { exec_child(launch, &args, &env, &report_writer) },
             ForkResult::Parent { child, init } => (child, init),
         };
@@ -87,7 +91,7 @@ pub(crate) fn launch(launch: &LaunchConfig<'_>) -> Result<Tracee, LaunchError> {
             WaitResult::Gone | WaitResult::Stop(Stop::Exited(_))
         ) {}
     }
-    let [step, errno, flags] = read_report(&report_reader);
+    let [step, errno, flags] = read_report(report_reader.into());
     let step = match (result, step) {
         (Ok(()), _) => {
             return Ok(Tracee {
@@ -135,26 +139,13 @@ fn step_error(step: LaunchStep) -> impl Fn(io::Error) -> LaunchError {
     }
 }
 
-fn read_report(pipe: &OwnedFd) -> ChildReport {
-    let mut report: ChildReport = [-1, 0, 0];
-    let mut latest = report;
-    loop {
-        // SAFETY: the buffer is valid for writes of the given length.
-        let count = unsafe {
-            libc::read(
-                pipe.as_raw_fd(),
-                report.as_mut_ptr().cast(),
-                size_of::<ChildReport>(),
-            )
-        };
-        if count < 0 && io::Error::last_os_error().raw_os_error() == Some(libc::EINTR) {
-            continue;
-        }
-        if usize::try_from(count) != Ok(size_of::<ChildReport>()) {
-            return latest;
-        }
-        latest = report;
+/// Returns the child's last report.
+fn read_report(mut pipe: File) -> ChildReport {
+    let (mut latest, mut fields) = ([-1, 0, 0], [[0; 4]; 3]);
+    while pipe.read_exact(fields.as_flattened_mut()).is_ok() {
+        latest = fields.map(i32::from_ne_bytes);
     }
+    latest
 }
 
 fn null_terminated_pointers(strings: &[CString]) -> Vec<*const c_char> {
@@ -167,6 +158,10 @@ fn null_terminated_pointers(strings: &[CString]) -> Vec<*const c_char> {
 }
 
 /// Sets up the forked child and calls `execve`. Reports the failed step and exits on error.
+///
+/// # Safety
+/// Must be called only in a forked child, because it closes descriptors that it does not own.
+/// `args` and `env` must be null-terminated arrays of pointers to C strings.
 unsafe fn exec_child(
     launch: &LaunchConfig<'_>,
     args: &[*const c_char],
@@ -221,8 +216,7 @@ unsafe fn exec_child(
             libc::_exit(126);
         }
         libc::kill(libc::getpid(), libc::SIGSTOP);
-        if libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || !install_filter(launch.filter)
-        {
+        if !install_filter(launch.filter) {
             send_report(1, 0);
             libc::_exit(126);
         }
@@ -233,29 +227,27 @@ unsafe fn exec_child(
     }
 }
 
-unsafe fn reset_signals() {
-    // SAFETY: all pointers refer to valid structures. Called between fork and `execve`.
-    unsafe {
-        for signal in 1..=64 {
-            libc::signal(signal, libc::SIG_DFL);
-        }
-        let mut none: libc::sigset_t = std::mem::zeroed();
-        libc::sigemptyset(&raw mut none);
-        libc::sigprocmask(libc::SIG_SETMASK, &raw const none, std::ptr::null_mut());
+/// Restores the default action of every signal, and unblocks all of them. Async-signal-safe.
+fn reset_signals() {
+    for signal in 1..=64 {
+        // SAFETY: `SIG_DFL` installs no handler.
+        unsafe { libc::signal(signal, libc::SIG_DFL) };
+    }
+    let _result = SigSet::empty().thread_set_mask();
+}
+
+/// Sets the soft stack limit to [`STACK_BYTES`], if the hard limit allows it. Async-signal-safe.
+fn limit_stack() {
+    if let Ok((_, hard)) = getrlimit(Resource::RLIMIT_STACK) {
+        let _result = setrlimit(Resource::RLIMIT_STACK, STACK_BYTES.min(hard), hard);
     }
 }
 
-unsafe fn limit_stack() {
-    // SAFETY: `limit` is a valid `rlimit`.
-    unsafe {
-        let mut limit: libc::rlimit = std::mem::zeroed();
-        libc::getrlimit(libc::RLIMIT_STACK, &raw mut limit);
-        limit.rlim_cur = STACK_BYTES.min(limit.rlim_max);
-        libc::setrlimit(libc::RLIMIT_STACK, &raw const limit);
+/// Sets `no_new_privs` and installs a seccomp filter. Returns `false` and sets `errno` on failure.
+fn install_filter(program: &[sock_filter]) -> bool {
+    if prctl::set_no_new_privs().is_err() {
+        return false;
     }
-}
-
-unsafe fn install_filter(program: &[sock_filter]) -> bool {
     let program = libc::sock_fprog {
         len: program.len() as u16,
         filter: program.as_ptr().cast_mut(),
@@ -290,12 +282,8 @@ mod tests {
         ]
         .map(|(code, jt, jf, k)| libc::sock_filter { code, jt, jf, k });
         let thread = std::thread::spawn(move || {
-            // SAFETY: `prctl` takes only integers. The filter affects only this thread and its
-            // children.
-            unsafe {
-                libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-                assert!(super::install_filter(&program));
-            }
+            // The filter affects only this thread and its children.
+            assert!(super::install_filter(&program));
             probe_with_program("/bin/true").map(drop)
         });
         thread.join().expect("the probe thread does not panic")

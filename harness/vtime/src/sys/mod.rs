@@ -1,6 +1,7 @@
 //! Thin, checked system call wrappers that contain no policy. All `unsafe` code is here or in
 //! `arch`.
 
+pub(crate) mod affinity;
 pub(crate) mod fd;
 pub(crate) mod launch;
 pub(crate) mod trace;

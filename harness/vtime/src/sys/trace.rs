@@ -1,12 +1,14 @@
 //! Wrappers for `ptrace` and related calls: tracee stops, registers, memory and signals.
 #![expect(
     unsafe_code,
-    reason = "ptrace, waitpid and process_vm_* have no safe wrapper that supports real-time signals"
+    reason = "the wrappers in nix for ptrace, waitpid and kill do not support real-time signals"
 )]
 
-use std::io;
+use std::io::{self, IoSlice, IoSliceMut};
 
-use libc::{c_int, c_void, iovec, pid_t};
+use libc::{c_int, c_void, pid_t};
+use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
+use nix::unistd::Pid;
 
 use crate::arch::{IS_CODE_COHERENT, Registers};
 use crate::command::ExitStatus;
@@ -62,17 +64,20 @@ pub(crate) enum WaitResult {
 
 /// Sets the `ptrace` options of a stopped tracee. Its children inherit them.
 pub(crate) fn set_options(tid: Tid) -> io::Result<()> {
-    ptrace(libc::PTRACE_SETOPTIONS, tid, UNUSED, OPTIONS as usize)
+    // SAFETY: this request takes no pointers.
+    unsafe { ptrace(libc::PTRACE_SETOPTIONS, tid, UNUSED, OPTIONS as usize) }
 }
 
 /// Resumes a stopped tracee with `PTRACE_CONT`, delivering `signal` unless it is 0.
 pub(crate) fn cont(tid: Tid, signal: c_int) {
-    let _result = ptrace(libc::PTRACE_CONT, tid, UNUSED, signal as usize);
+    // SAFETY: this request takes no pointers.
+    let _result = unsafe { ptrace(libc::PTRACE_CONT, tid, UNUSED, signal as usize) };
 }
 
 /// Resumes a stopped tracee until the next system call entry or exit (`PTRACE_SYSCALL`).
 pub(crate) fn cont_to_syscall(tid: Tid, signal: c_int) {
-    let _result = ptrace(libc::PTRACE_SYSCALL, tid, UNUSED, signal as usize);
+    // SAFETY: this request takes no pointers.
+    let _result = unsafe { ptrace(libc::PTRACE_SYSCALL, tid, UNUSED, signal as usize) };
 }
 
 /// Returns the registers of a stopped tracee, or `None` if it has been killed.
@@ -89,7 +94,8 @@ pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
 /// Returns the signal mask of a stopped tracee. Bit 0 represents signal 1.
 pub(crate) fn signal_mask(tid: Tid) -> u64 {
     let mut mask = 0u64;
-    let _result = ptrace(PTRACE_GETSIGMASK, tid, 8, (&raw mut mask) as usize);
+    // SAFETY: `mask` is writable for the given 8 bytes.
+    let _result = unsafe { ptrace(PTRACE_GETSIGMASK, tid, 8, (&raw mut mask) as usize) };
     mask
 }
 
@@ -111,14 +117,16 @@ pub(crate) type SignalInfo = [u8; 128];
 pub(crate) fn signal_info(tid: Tid) -> Option<SignalInfo> {
     let mut info: SignalInfo = [0; 128];
     let at = info.as_mut_ptr() as usize;
-    ptrace(libc::PTRACE_GETSIGINFO, tid, UNUSED, at).ok()?;
+    // SAFETY: `info` is writable and has the size of a `siginfo_t`.
+    unsafe { ptrace(libc::PTRACE_GETSIGINFO, tid, UNUSED, at) }.ok()?;
     Some(info)
 }
 
 /// Replaces the `siginfo_t` of the signal that caused the tracee's current stop.
 pub(crate) fn set_signal_info(tid: Tid, info: &SignalInfo) {
     let at = info.as_ptr() as usize;
-    let _result = ptrace(libc::PTRACE_SETSIGINFO, tid, UNUSED, at);
+    // SAFETY: `info` has the size of a `siginfo_t` and is only read.
+    let _result = unsafe { ptrace(libc::PTRACE_SETSIGINFO, tid, UNUSED, at) };
 }
 
 /// Waits until the tracee stops or terminates.
@@ -163,44 +171,24 @@ fn decode_status(tid: Tid, status: c_int) -> Stop {
 /// Returns the `ptrace` event message, which is the new thread's ID after a clone or fork.
 fn event_message(tid: Tid) -> Tid {
     let mut value: libc::c_ulong = 0;
-    let _result = ptrace(
-        libc::PTRACE_GETEVENTMSG,
-        tid,
-        UNUSED,
-        (&raw mut value) as usize,
-    );
+    let at = (&raw mut value) as usize;
+    // SAFETY: `value` is a writable `c_ulong`.
+    let _result = unsafe { ptrace(libc::PTRACE_GETEVENTMSG, tid, UNUSED, at) };
     value as Tid
 }
 
 /// Reads the tracee's memory. Returns `false` if any part of the range is unreadable.
 pub(crate) fn read_memory(tid: Tid, address: u64, buffer: &mut [u8]) -> bool {
-    let local = iovec {
-        iov_base: buffer.as_mut_ptr().cast(),
-        iov_len: buffer.len(),
-    };
-    let remote = iovec {
-        iov_base: address as *mut c_void,
-        iov_len: buffer.len(),
-    };
-    // SAFETY: the local buffer is valid for its length, and the kernel checks the remote range.
-    let read = unsafe { libc::process_vm_readv(tid, &raw const local, 1, &raw const remote, 1, 0) };
-    usize::try_from(read) == Ok(buffer.len())
+    let (base, len) = (address as usize, buffer.len());
+    let mut local = [IoSliceMut::new(buffer)];
+    process_vm_readv(Pid::from_raw(tid), &mut local, &[RemoteIoVec { base, len }]) == Ok(len)
 }
 
 /// Writes the tracee's memory. Returns `false` if any part of the range is not writable.
 pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
-    let local = iovec {
-        iov_base: bytes.as_ptr().cast_mut().cast(),
-        iov_len: bytes.len(),
-    };
-    let remote = iovec {
-        iov_base: address as *mut c_void,
-        iov_len: bytes.len(),
-    };
-    // SAFETY: the local buffer is valid and only read, and the kernel checks the remote range.
-    let wrote =
-        unsafe { libc::process_vm_writev(tid, &raw const local, 1, &raw const remote, 1, 0) };
-    usize::try_from(wrote) == Ok(bytes.len())
+    let (base, len) = (address as usize, bytes.len());
+    let local = [IoSlice::new(bytes)];
+    process_vm_writev(Pid::from_raw(tid), &local, &[RemoteIoVec { base, len }]) == Ok(len)
 }
 
 /// Writes 8-byte words with `PTRACE_POKEDATA`, which also works on read-only pages. The kernel
@@ -208,7 +196,8 @@ pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
 pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let (words, rest) = bytes.as_chunks();
     let write = |(word, at): (&[u8; 8], usize)| {
-        ptrace(libc::PTRACE_POKEDATA, tid, at, usize::from_le_bytes(*word)).is_ok()
+        // SAFETY: the address is in the tracee, and the word is passed by value.
+        unsafe { ptrace(libc::PTRACE_POKEDATA, tid, at, usize::from_le_bytes(*word)) }.is_ok()
     };
     let addresses = (address as usize..).step_by(8);
     rest.is_empty() && words.iter().zip(addresses).all(write)
@@ -258,15 +247,18 @@ pub(crate) fn queue_timer_signal(
     }
 }
 
-/// Makes a `ptrace` request. `address` and `data` must be valid for that request.
-pub(crate) fn ptrace(
+/// Makes a `ptrace` request.
+///
+/// # Safety
+/// If the request treats `address` or `data` as a pointer into the tracer, it must be valid for the
+/// reads or writes that ptrace(2) describes for that request.
+pub(crate) unsafe fn ptrace(
     request: libc::c_uint,
     tid: Tid,
     address: usize,
     data: usize,
 ) -> io::Result<()> {
-    // SAFETY: where the request takes a pointer, callers pass one to a live value of the right
-    // type.
+    // SAFETY: the caller guarantees that the arguments are valid for the request.
     let result = unsafe { libc::ptrace(request, tid, address as *mut c_void, data as *mut c_void) };
     if result < 0 {
         Err(io::Error::last_os_error())

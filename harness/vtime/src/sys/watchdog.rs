@@ -1,10 +1,14 @@
 //! A periodic timer that interrupts waits for a tracee, and CPU time readings from `/proc`.
-#![expect(
-    unsafe_code,
-    reason = "POSIX timers and signal handlers have no safe wrapper in std"
-)]
+#![expect(unsafe_code, reason = "nix does not support real-time signals")]
 
+use std::time::Duration;
 use std::{fs, io};
+
+use nix::errno::Errno;
+use nix::sys::signal::{SigEvent, SigSet, SigevNotify};
+use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
+use nix::time::{ClockId, clock_gettime};
+use nix::unistd::gettid;
 
 /// Interval between ticks, in milliseconds.
 pub(crate) const TICK_MS: u64 = 10;
@@ -13,70 +17,54 @@ pub(crate) const TICK_MS: u64 = 10;
 /// only between [`Ticker::enable`] and [`Ticker::disable`], so that the thread's other work, such
 /// as moving files, does not fail with `EINTR`.
 pub(crate) struct Ticker {
-    timer: libc::timer_t,
-    signal: libc::c_int,
+    _timer: Timer,
+    signals: SigSet,
 }
 
 impl Ticker {
     /// Creates a ticker for the calling thread, with its signal blocked.
     pub(crate) fn new() -> io::Result<Self> {
         let signal = libc::SIGRTMAX() - 3;
-        // SAFETY: the structures are valid when zeroed, the handler is a no-op, and the pointers
-        // outlive the calls.
-        unsafe {
-            let mut action: libc::sigaction = std::mem::zeroed();
-            action.sa_sigaction = noop_handler as *const () as usize;
-            if libc::sigaction(signal, &raw const action, std::ptr::null_mut()) != 0 {
-                return Err(io::Error::last_os_error());
-            }
-            let mut event: libc::sigevent = std::mem::zeroed();
-            event.sigev_notify = libc::SIGEV_THREAD_ID;
-            event.sigev_signo = signal;
-            event.sigev_notify_thread_id = libc::syscall(libc::SYS_gettid) as i32;
-            let mut timer: libc::timer_t = std::ptr::null_mut();
-            if libc::timer_create(libc::CLOCK_MONOTONIC, &raw mut event, &raw mut timer) != 0 {
-                return Err(io::Error::last_os_error());
-            }
-            let interval = libc::timespec {
-                tv_sec: 0,
-                tv_nsec: (TICK_MS * 1_000_000).cast_signed(),
-            };
-            let spec = libc::itimerspec {
-                it_interval: interval,
-                it_value: interval,
-            };
-            libc::timer_settime(timer, 0, &raw const spec, std::ptr::null_mut());
-            let ticker = Self { timer, signal };
-            ticker.disable();
-            Ok(ticker)
-        }
+        let signals = install_noop_handler(signal)?;
+        signals.thread_block()?;
+        let mut event = SigEvent::new(SigevNotify::SigevNone).sigevent();
+        event.sigev_notify = libc::SIGEV_THREAD_ID;
+        event.sigev_signo = signal;
+        event.sigev_notify_thread_id = gettid().as_raw();
+        let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, SigEvent::from(&event))?;
+        let interval = Expiration::Interval(Duration::from_millis(TICK_MS).into());
+        timer.set(interval, TimerSetTimeFlags::empty())?;
+        Ok(Self {
+            _timer: timer,
+            signals,
+        })
     }
 
     /// Unblocks the timer signal, so that ticks interrupt blocking calls.
     pub(crate) fn enable(&self) {
-        self.update_signal_mask(libc::SIG_UNBLOCK);
+        let _result = self.signals.thread_unblock();
     }
 
     /// Blocks the timer signal.
     pub(crate) fn disable(&self) {
-        self.update_signal_mask(libc::SIG_BLOCK);
-    }
-
-    fn update_signal_mask(&self, how: libc::c_int) {
-        // SAFETY: `set` is a valid signal set, and only this thread's mask changes.
-        unsafe {
-            let mut set: libc::sigset_t = std::mem::zeroed();
-            libc::sigemptyset(&raw mut set);
-            libc::sigaddset(&raw mut set, self.signal);
-            libc::pthread_sigmask(how, &raw const set, std::ptr::null_mut());
-        }
+        let _result = self.signals.thread_block();
     }
 }
 
-impl Drop for Ticker {
-    fn drop(&mut self) {
-        // SAFETY: the timer came from `timer_create` and is deleted only once.
-        unsafe { libc::timer_delete(self.timer) };
+/// Makes `signal` interrupt blocking calls without any other effect. Returns a set that contains
+/// only this signal.
+fn install_noop_handler(signal: libc::c_int) -> io::Result<SigSet> {
+    // SAFETY: a zeroed `sigaction` is valid, and an empty handler is async-signal-safe.
+    Errno::result(unsafe {
+        let mut action: libc::sigaction = std::mem::zeroed();
+        action.sa_sigaction = noop_handler as *const () as usize;
+        libc::sigaction(signal, &raw const action, std::ptr::null_mut())
+    })?;
+    let mut set = *SigSet::empty().as_ref();
+    // SAFETY: `set` was initialized by `sigemptyset`, and `sigaddset` keeps it valid.
+    unsafe {
+        libc::sigaddset(&raw mut set, signal);
+        Ok(SigSet::from_sigset_t_unchecked(set))
     }
 }
 
@@ -84,13 +72,8 @@ extern "C" fn noop_handler(_signal: libc::c_int) {}
 
 /// Returns `CLOCK_MONOTONIC_COARSE` in milliseconds. Reading this clock does not execute `rdtsc`.
 pub(crate) fn coarse_time_ms() -> u64 {
-    let mut time = libc::timespec {
-        tv_sec: 0,
-        tv_nsec: 0,
-    };
-    // SAFETY: `time` is a valid `timespec`.
-    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut time) };
-    (time.tv_sec * 1_000 + time.tv_nsec / 1_000_000).cast_unsigned()
+    clock_gettime(ClockId::CLOCK_MONOTONIC_COARSE)
+        .map_or(0, |time| Duration::from(time).as_millis() as u64)
 }
 
 /// A thread's state and CPU time, as reported by `/proc`.

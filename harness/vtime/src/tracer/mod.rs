@@ -46,7 +46,7 @@ use crate::model::scheduler::Scheduler;
 use crate::model::stagger::clock_offset_ns;
 use crate::model::timers::TimerQueue;
 use crate::stubs::StubDir;
-use crate::sys::fd::{AffinityGuard, pin_to_one_cpu};
+use crate::sys::affinity::{AffinityGuard, pin_to_one_cpu};
 use crate::sys::watchdog::{TICK_MS, Ticker};
 use state::{Node, Process, ProcessId, Thread, ThreadId, ThreadState, TimerKey};
 

@@ -1,6 +1,6 @@
 //! Parks and wakes threads.
 
-use std::os::fd::AsRawFd;
+use std::os::fd::AsFd;
 
 use super::World;
 use super::state::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
@@ -152,7 +152,7 @@ impl World {
         for &index in &active {
             let node = &self.nodes[index];
             for file in [&node.stdout, &node.stderr] {
-                poll_fds.push((file.as_ref().map_or(-1, AsRawFd::as_raw_fd), libc::POLLIN));
+                poll_fds.push((file.as_ref().map(AsFd::as_fd), libc::POLLIN));
             }
         }
         let may_wake = |p: &&Process| self.nodes[p.node].may_wake && !self.nodes[p.node].paused;
@@ -173,7 +173,11 @@ impl World {
         waiting.sort_unstable();
         for id in &waiting {
             let watched = &self.threads[id].watched_fds;
-            poll_fds.extend(watched.iter().map(|w| (w.descriptor.as_raw_fd(), w.events)));
+            poll_fds.extend(
+                watched
+                    .iter()
+                    .map(|w| (Some(w.descriptor.as_fd()), w.events)),
+            );
         }
         let mut results = poll_all(&poll_fds).into_iter();
         let mut any = |count| {

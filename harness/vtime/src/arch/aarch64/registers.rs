@@ -4,7 +4,7 @@
 //! system call number from `x8` on entry and stores it in a separate register set.
 #![expect(
     unsafe_code,
-    reason = "`user_regs_struct` does not implement `Default`"
+    reason = "ptrace transfers registers through raw pointers"
 )]
 
 use std::io;
@@ -34,19 +34,41 @@ impl Registers {
     pub(crate) fn read(tid: Tid) -> io::Result<Self> {
         // SAFETY: an all-zero register set is a valid value, and the kernel fills it.
         let mut registers: Self = unsafe { std::mem::zeroed() };
-        registers.transfer(PTRACE_GETREGSET, tid)?;
+        // SAFETY: the request is `PTRACE_GETREGSET`.
+        unsafe { registers.transfer(PTRACE_GETREGSET, tid) }?;
         Ok(registers)
     }
 
     /// Writes the registers to a stopped tracee with `PTRACE_SETREGSET`.
     pub(crate) fn write(&self, tid: Tid) -> io::Result<()> {
         let mut registers = *self;
-        registers.transfer(PTRACE_SETREGSET, tid)
+        // SAFETY: the request is `PTRACE_SETREGSET`.
+        unsafe { registers.transfer(PTRACE_SETREGSET, tid) }
     }
 
-    fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Result<()> {
-        transfer_regset(request, tid, NT_PRSTATUS, &mut self.general)?;
-        transfer_regset(request, tid, NT_ARM_SYSTEM_CALL, &mut self.syscall_number)
+    /// Reads or writes both register sets.
+    ///
+    /// # Safety
+    /// `request` must be `PTRACE_GETREGSET` or `PTRACE_SETREGSET`.
+    unsafe fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Result<()> {
+        let sets = [
+            (
+                NT_PRSTATUS,
+                (&raw mut self.general).cast(),
+                size_of::<user_regs_struct>(),
+            ),
+            (
+                NT_ARM_SYSTEM_CALL,
+                (&raw mut self.syscall_number).cast(),
+                size_of::<i32>(),
+            ),
+        ];
+        for (kind, iov_base, iov_len) in sets {
+            let mut iov = iovec { iov_base, iov_len };
+            // SAFETY: `iov` describes a field of `self` for which every bit pattern is valid.
+            unsafe { ptrace(request, tid, kind, (&raw mut iov) as usize) }?;
+        }
+        Ok(())
     }
 
     /// Returns the number of the pending system call.
@@ -133,12 +155,4 @@ impl Registers {
         }
         self.general.pc += 4;
     }
-}
-
-fn transfer_regset<T>(request: c_uint, tid: Tid, kind: usize, set: &mut T) -> io::Result<()> {
-    let mut iov = iovec {
-        iov_base: std::ptr::from_mut(set).cast(),
-        iov_len: size_of::<T>(),
-    };
-    ptrace(request, tid, kind, (&raw mut iov) as usize)
 }

@@ -1,7 +1,7 @@
 //! The registers of a stopped thread.
 #![expect(
     unsafe_code,
-    reason = "`user_regs_struct` does not implement `Default`"
+    reason = "ptrace transfers registers through raw pointers"
 )]
 
 use std::io;
@@ -21,13 +21,15 @@ impl Registers {
     pub(crate) fn read(tid: Tid) -> io::Result<Self> {
         // SAFETY: an all-zero register set is a valid value, and the kernel fills it.
         let mut registers: user_regs_struct = unsafe { std::mem::zeroed() };
-        ptrace(libc::PTRACE_GETREGS, tid, 0, (&raw mut registers) as usize)?;
+        // SAFETY: this request writes one `user_regs_struct`.
+        unsafe { ptrace(libc::PTRACE_GETREGS, tid, 0, (&raw mut registers) as usize) }?;
         Ok(Self(registers))
     }
 
     /// Writes the registers to a stopped tracee with `PTRACE_SETREGS`.
     pub(crate) fn write(&self, tid: Tid) -> io::Result<()> {
-        ptrace(libc::PTRACE_SETREGS, tid, 0, (&raw const self.0) as usize)
+        // SAFETY: this request reads one `user_regs_struct`.
+        unsafe { ptrace(libc::PTRACE_SETREGS, tid, 0, (&raw const self.0) as usize) }
     }
 
     /// Returns the number of the system call that the tracee is entering.

@@ -1,0 +1,29 @@
+//! Pins the tracer thread to one CPU, which its tracees inherit.
+
+use std::io;
+
+use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
+use nix::unistd::Pid;
+
+const CALLING_THREAD: Pid = Pid::from_raw(0);
+
+/// Pins the calling thread to one CPU. Returns a guard that restores the previous affinity.
+pub(crate) fn pin_to_one_cpu() -> io::Result<AffinityGuard> {
+    let previous = sched_getaffinity(CALLING_THREAD)?;
+    // Prefer the current CPU if it is allowed, so that concurrent worlds stay spread out.
+    let mut candidates = sched_getcpu().into_iter().chain(0..CpuSet::count());
+    let cpu = candidates.find(|&cpu| previous.is_set(cpu) == Ok(true));
+    let mut pinned = CpuSet::new();
+    pinned.set(cpu.unwrap_or(0))?;
+    sched_setaffinity(CALLING_THREAD, &pinned)?;
+    Ok(AffinityGuard(previous))
+}
+
+/// A thread's previous CPU affinity, which is restored on drop.
+pub(crate) struct AffinityGuard(CpuSet);
+
+impl Drop for AffinityGuard {
+    fn drop(&mut self) {
+        let _result = sched_setaffinity(CALLING_THREAD, &self.0);
+    }
+}
