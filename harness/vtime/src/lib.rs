@@ -5,13 +5,16 @@
 //! thread is runnable, and jumps to the next deadline when all are blocked. Idle time therefore
 //! costs nothing, and the same seed produces the same output.
 //!
+//! Each of the main modules imports only from those listed above it:
+//!
+//! - `sys`: wrappers for ptrace, seccomp, fork and file descriptors.
+//! - `memory`: typed access to a tracee's memory.
+//! - `arch`: architecture-specific code, one directory per architecture.
 //! - `model`: pure state machines for scheduling, futexes, timers, clocks, IDs, signals and
 //!   entropy.
-//! - `syscalls`: system call handlers, one file per family.
-//! - `tracer`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
 //! - `image`: patches applied to a program's memory after exec.
-//! - `sys`: wrappers for ptrace, seccomp, fork and tracee memory access.
-//! - `arch`: architecture-specific code, one directory per architecture.
+//! - `tracer`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
+//!   `tracer::syscalls` has the system call handlers, one file per family.
 //!
 //! Virtual time requires Linux and an architecture that `build.rs` recognizes. On other targets,
 //! the `unsupported` module reports that it is unavailable. See `docs/concepts/virtual-time.md` for
@@ -23,8 +26,6 @@ mod command;
 cfg_if::cfg_if! {
     if #[cfg(virtual_time)] {
         mod arch;
-        mod syscalls;
-        mod filter;
         mod image;
         mod host_time;
         mod memory;

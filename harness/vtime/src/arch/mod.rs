@@ -36,5 +36,38 @@ pub(crate) use this::{
     legacy, page, sites, tracer_traps,
 };
 
+use crate::sys::trace::{Tid, poke, write_memory};
+
+/// The patch for one system call site, and its trampoline.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct SitePatch {
+    /// Address of the patched instruction.
+    pub(crate) address: u64,
+    /// The patched instruction, followed by the original bytes after it.
+    pub(crate) code: [u8; 8],
+    /// The trampoline, or `None` if the patch jumps to another site in the same function.
+    pub(crate) trampoline: Option<Vec<u8>>,
+}
+
+/// Returns the registers of a stopped tracee, or `None` if it has been killed.
+pub(crate) fn get_registers(tid: Tid) -> Option<Registers> {
+    Registers::read(tid).ok()
+}
+
+/// Sets the registers of a stopped tracee. Errors are ignored, because the tracee may have been
+/// killed.
+pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
+    let _result = registers.write(tid);
+}
+
+/// Writes machine code to writable tracee memory. The length must be a multiple of 8 bytes.
+pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
+    if IS_CODE_COHERENT {
+        write_memory(tid, address, code)
+    } else {
+        poke(tid, address, code)
+    }
+}
+
 #[cfg(test)]
 mod tests;

@@ -11,14 +11,3 @@ pub(crate) const TRAMPOLINE_AREA_BYTES: u64 = 8192;
 
 /// Size of one trampoline.
 pub(crate) const TRAMPOLINE_BYTES: u64 = 64;
-
-/// The patch for one system call site, and its trampoline.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct SitePatch {
-    /// Address of the patched instruction.
-    pub(crate) address: u64,
-    /// The patched instruction, followed by the original bytes after it.
-    pub(crate) code: [u8; 8],
-    /// The trampoline, or `None` if the patch jumps to another site in the same function.
-    pub(crate) trampoline: Option<Vec<u8>>,
-}

@@ -16,7 +16,6 @@ use nix::sys::signal::SigSet;
 use sandbox::{ForkResult, InitProcess, Sandbox};
 
 use super::trace::{self, Stop, WaitResult};
-use crate::arch::Registers;
 
 const ADDR_NO_RANDOMIZE: c_ulong = 0x0004_0000;
 const TSC_SIGSEGV: c_ulong = 2;
@@ -34,6 +33,8 @@ pub(crate) struct LaunchConfig<'a> {
     pub(crate) stderr: &'a OwnedFd,
     pub(crate) filter: &'a [sock_filter],
     pub(crate) sandbox: Option<&'a Sandbox>,
+    /// Checks that the registers of the stopped child are readable, which fails under Rosetta.
+    pub(crate) check_registers: fn(pid_t) -> io::Result<()>,
 }
 
 /// A child that has called `execve` and is stopped before the program's first instruction.
@@ -83,7 +84,7 @@ pub(crate) fn launch(launch: &LaunchConfig<'_>) -> Result<Tracee, LaunchError> {
             ForkResult::Parent { child, init } => (child, init),
         };
     drop(report_writer);
-    let result = wait_for_exec(tid);
+    let result = wait_for_exec(tid, launch);
     if result.is_err() {
         trace::kill(tid, libc::SIGKILL);
         while !matches!(
@@ -114,7 +115,7 @@ pub(crate) fn launch(launch: &LaunchConfig<'_>) -> Result<Tracee, LaunchError> {
 
 /// Runs the child from its first stop to its exec stop. Returns `Err(None)` if the child has
 /// exited, in which case its report holds the cause.
-fn wait_for_exec(tid: pid_t) -> Result<(), Option<LaunchError>> {
+fn wait_for_exec(tid: pid_t, launch: &LaunchConfig<'_>) -> Result<(), Option<LaunchError>> {
     let mut is_first = true;
     loop {
         match trace::wait(tid) {
@@ -124,7 +125,7 @@ fn wait_for_exec(tid: pid_t) -> Result<(), Option<LaunchError>> {
             WaitResult::Stop(_) => {
                 if std::mem::take(&mut is_first) {
                     trace::set_options(tid).map_err(step_error(LaunchStep::Trace))?;
-                    Registers::read(tid).map_err(step_error(LaunchStep::Registers))?;
+                    (launch.check_registers)(tid).map_err(step_error(LaunchStep::Registers))?;
                 }
                 trace::cont(tid, 0);
             }

@@ -1,4 +1,4 @@
-//! Wrappers for `ptrace` and related calls: tracee stops, registers, memory and signals.
+//! Wrappers for `ptrace` and related calls: tracee stops, memory and signals.
 #![expect(
     unsafe_code,
     reason = "the wrappers in nix for ptrace, waitpid and kill do not support real-time signals"
@@ -10,7 +10,6 @@ use libc::{c_int, c_void, pid_t};
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 
-use crate::arch::{IS_CODE_COHERENT, Registers};
 use crate::command::ExitStatus;
 
 /// A real (not virtual) thread ID.
@@ -78,17 +77,6 @@ pub(crate) fn cont(tid: Tid, signal: c_int) {
 pub(crate) fn cont_to_syscall(tid: Tid, signal: c_int) {
     // SAFETY: this request takes no pointers.
     let _result = unsafe { ptrace(libc::PTRACE_SYSCALL, tid, UNUSED, signal as usize) };
-}
-
-/// Returns the registers of a stopped tracee, or `None` if it has been killed.
-pub(crate) fn get_registers(tid: Tid) -> Option<Registers> {
-    Registers::read(tid).ok()
-}
-
-/// Sets the registers of a stopped tracee. Errors are ignored, because the tracee may have been
-/// killed.
-pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
-    let _result = registers.write(tid);
 }
 
 /// Returns the signal mask of a stopped tracee. Bit 0 represents signal 1.
@@ -201,15 +189,6 @@ pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     };
     let addresses = (address as usize..).step_by(8);
     rest.is_empty() && words.iter().zip(addresses).all(write)
-}
-
-/// Writes machine code to writable tracee memory. The length must be a multiple of 8 bytes.
-pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
-    if IS_CODE_COHERENT {
-        write_memory(tid, address, code)
-    } else {
-        poke(tid, address, code)
-    }
 }
 
 /// Sends a signal to one thread.

@@ -3,14 +3,14 @@
 use super::World;
 use super::stalls::StallSamples;
 use super::state::{Fixups, ResumeAction, ThreadId, ThreadState, WaitReason};
-use crate::arch::tracer_traps;
+use super::syscalls;
+use super::syscalls::SyscallAction;
+use crate::arch::{self, tracer_traps};
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::scheduler::MAX_CONSECUTIVE_SYSCALLS;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
-use crate::syscalls;
-use crate::syscalls::SyscallAction;
 
 /// Virtual time charged per system call when a thread is descheduled without blocking, so that a
 /// loop of system calls advances the clock.
@@ -75,7 +75,7 @@ impl World {
 
     fn on_syscall_entry(&mut self, id: ThreadId) {
         self.stats.traps += 1;
-        let Some(registers) = trace::get_registers(self.thread(id).tid) else {
+        let Some(registers) = arch::get_registers(self.thread(id).tid) else {
             // The thread was killed while stopped. The next wait reports its exit.
             return;
         };
@@ -151,7 +151,7 @@ impl World {
     pub(crate) fn set_result(&mut self, id: ThreadId, value: i64) {
         let thread = self.thread_mut(id);
         thread.registers.skip_syscall(value);
-        trace::set_registers(thread.tid, &thread.registers);
+        arch::set_registers(thread.tid, &thread.registers);
     }
 
     /// Lets the kernel execute the system call. Any context switch is deferred until the call
@@ -218,7 +218,7 @@ impl World {
     pub(super) fn apply_fixups(&mut self, id: ThreadId) {
         let thread = self.thread_mut(id);
         let fixups = std::mem::take(&mut thread.fixups);
-        let Some(mut registers) = trace::get_registers(thread.tid) else {
+        let Some(mut registers) = arch::get_registers(thread.tid) else {
             return;
         };
         for (index, value) in fixups.args.iter().enumerate() {
@@ -231,7 +231,7 @@ impl World {
         {
             registers.set_return_value(result);
         }
-        trace::set_registers(thread.tid, &registers);
+        arch::set_registers(thread.tid, &registers);
         if let Some((at, value)) = fixups.memory
             && registers.return_value() >= 0
         {

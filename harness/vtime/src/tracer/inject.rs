@@ -7,7 +7,8 @@
 
 use super::World;
 use super::state::ThreadId;
-use crate::filter;
+use super::syscalls::filter;
+use crate::arch;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid, WaitResult};
 
@@ -27,16 +28,16 @@ impl World {
         for (index, value) in args.into_iter().enumerate() {
             registers.set_arg(index, value);
         }
-        trace::set_registers(tid, &registers);
+        arch::set_registers(tid, &registers);
         if !at_call {
             self.run_to_syscall_entry(id, number)?;
         }
         trace::cont_to_syscall(tid, 0);
         self.wait_for_stop(id, Stop::Syscall, trace::cont_to_syscall)?;
-        let result = trace::get_registers(tid)?.return_value();
+        let result = arch::get_registers(tid)?.return_value();
         let mut restored = saved;
         restored.restart_syscall(saved.syscall_number());
-        trace::set_registers(tid, &restored);
+        arch::set_registers(tid, &restored);
         self.thread_mut(id).at_syscall_entry = false;
         Some(result)
     }

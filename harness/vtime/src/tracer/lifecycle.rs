@@ -5,7 +5,7 @@
 
 use super::World;
 use super::state::{Fixups, ProcessId, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
-use crate::arch::CHILD_TID_ARG;
+use crate::arch::{self, CHILD_TID_ARG};
 use crate::command::ExitStatus;
 use crate::image::page::PageState;
 use crate::memory::TraceeMemory;
@@ -25,7 +25,7 @@ impl World {
     pub(super) fn on_clone(&mut self, parent: ThreadId, child: Tid, is_vfork: bool) {
         let tid = self.thread(parent).tid;
         wait_for_first_stop(child);
-        let Some(registers) = trace::get_registers(tid) else {
+        let Some(registers) = arch::get_registers(tid) else {
             return;
         };
         self.thread_mut(parent).registers = registers;

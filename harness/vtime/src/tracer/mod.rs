@@ -2,6 +2,7 @@
 //!
 //! - `state`: state of nodes, processes and threads.
 //! - `dispatch`: a thread's time slice, from resuming until it next blocks.
+//! - `syscalls`: the seccomp filter and the system call handlers, one file per family.
 //! - `waits`: parking and waking threads.
 //! - `cpu_time`: CPU time accounting.
 //! - `lifecycle`: clone, exec and exit.
@@ -27,6 +28,7 @@ mod stalls;
 mod startup;
 pub(crate) mod state;
 mod stdio;
+mod syscalls;
 mod time;
 mod waits;
 

@@ -2,14 +2,14 @@
 
 use super::World;
 use super::state::{ProcessId, ResumeAction, SiginfoLocation, ThreadId, ThreadState, WaitReason};
-use crate::arch::legacy;
+use super::syscalls;
+use crate::arch::{self, legacy};
 use crate::memory::TraceeMemory;
 use crate::model::signals::{
     BlockedCallKind, SignalAction, SignalEffect, choose_receiver, signal_bit,
 };
 use crate::sys::trace;
 use crate::sys::trace::SignalInfo;
-use crate::syscalls;
 
 /// Byte offsets of the fields in a signal information structure.
 struct SiginfoLayout {
@@ -83,12 +83,12 @@ impl World {
             let local_ns = self.read_clock(id);
             self.node_clock(id).monotonic_ns(local_ns)
         };
-        let updated = trace::get_registers(tid).and_then(|registers| {
+        let updated = arch::get_registers(tid).and_then(|registers| {
             instructions.emulate(registers, TraceeMemory(tid), read_clock_ns)
         });
         self.instructions = instructions;
         if let Some(registers) = &updated {
-            trace::set_registers(tid, registers);
+            arch::set_registers(tid, registers);
         }
         updated.is_some()
     }

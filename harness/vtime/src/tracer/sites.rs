@@ -3,6 +3,7 @@
 
 use super::World;
 use super::state::{ThreadId, ThreadState, WaitReason};
+use crate::arch;
 use crate::arch::sites::{self, SYSCALL_END_OFFSET};
 use crate::command::SchedulingPolicy;
 use crate::image::sites::{TRAMPOLINE_AREA_BYTES, TRAMPOLINE_BYTES};
@@ -49,7 +50,7 @@ impl World {
             }
             let next = trampoline_address + TRAMPOLINE_BYTES;
             if next > area + TRAMPOLINE_AREA_BYTES
-                || !trace::write_code(memory.0, trampoline_address, trampoline)
+                || !arch::write_code(memory.0, trampoline_address, trampoline)
             {
                 return None;
             }

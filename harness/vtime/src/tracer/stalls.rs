@@ -10,6 +10,7 @@ use syscalls::Sysno;
 
 use super::state::{ResumeAction, ThreadId, WaitReason};
 use super::{World, state};
+use crate::arch;
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::sys::fd::pidfd_getfd;
@@ -138,7 +139,7 @@ impl World {
         if !self.interrupt_thread(id) {
             return true;
         }
-        let Some(registers) = trace::get_registers(tid) else {
+        let Some(registers) = arch::get_registers(tid) else {
             return true;
         };
         if !registers.was_interrupted(TraceeMemory(tid)) {

@@ -8,10 +8,10 @@ use super::World;
 use super::state::{
     PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState, WaitReason,
 };
+use super::syscalls::filter;
 use crate::arch::page::{ADDRESS, encode_vdso_redirect};
 use crate::arch::{self, HIDDEN_HWCAPS, Registers, tracer_traps};
 use crate::command::{Command, Error};
-use crate::filter;
 use crate::image::vdso::Vdso;
 use crate::image::{page, stack};
 use crate::memory::TraceeMemory;
@@ -51,6 +51,7 @@ impl World {
             stderr: &err_write,
             filter: &filter::build_program(),
             sandbox: command.sandbox.as_ref(),
+            check_registers: |tid| Registers::read(tid).map(drop),
         })
         .map_err(|error| start_error(error, command))?;
         self.nodes[node].init = tracee.init;
@@ -173,7 +174,7 @@ impl World {
 
     /// Registers a new, stopped thread. Returns `None` if its registers cannot be read.
     pub(super) fn add_thread(&mut self, tid: Tid, process: ProcessId) -> Option<ThreadId> {
-        let registers: Registers = trace::get_registers(tid)?;
+        let registers: Registers = arch::get_registers(tid)?;
         let node = self.processes[&process].node;
         let virtual_id = self.ids.allocate(node);
         self.ids.bind(virtual_id, tid);
@@ -225,7 +226,7 @@ impl World {
         if !step_to_syscall_stop(tid) {
             return;
         }
-        let Some(mut registers) = trace::get_registers(tid) else {
+        let Some(mut registers) = arch::get_registers(tid) else {
             return;
         };
         let memory = TraceeMemory(tid);
@@ -308,7 +309,7 @@ impl World {
         let clock_offsets = self.page_clock_offsets(id);
         let state = self.page_state(id);
         let page = page::build(state, &clock_offsets);
-        if !trace::write_code(injector.tid, ADDRESS, &page[..]) {
+        if !arch::write_code(injector.tid, ADDRESS, &page[..]) {
             return false;
         }
         for (function, offset) in vdso.functions() {
@@ -348,7 +349,7 @@ fn add_runtime_arguments(memory: TraceeMemory, registers: &mut Registers) {
         && memory.write(stack_pointer, &bytes)
     {
         registers.set_stack_pointer(stack_pointer);
-        trace::set_registers(memory.0, registers);
+        arch::set_registers(memory.0, registers);
     }
 }
 
@@ -367,12 +368,12 @@ impl SyscallInjector {
         for (index, value) in args.into_iter().enumerate() {
             registers.set_arg(index, value);
         }
-        trace::set_registers(self.tid, &registers);
+        arch::set_registers(self.tid, &registers);
         let result = (step_to_syscall_stop(self.tid) && step_to_syscall_stop(self.tid))
-            .then(|| trace::get_registers(self.tid))
+            .then(|| arch::get_registers(self.tid))
             .flatten()
             .map(|r| r.return_value());
-        trace::set_registers(self.tid, &self.registers);
+        arch::set_registers(self.tid, &self.registers);
         result
     }
 }

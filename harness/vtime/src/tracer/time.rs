@@ -2,13 +2,13 @@
 
 use super::World;
 use super::state::{ProcessId, ThreadId, TimerKey, WaitReason};
+use super::syscalls::{fd_probe, injected_io};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState};
 use crate::memory::TraceeMemory;
 use crate::model::clock::{CLOCK_READ_COST_NS, ClockKind, NodeClock};
 use crate::model::timers::ExpiredTimer;
 use crate::sys::fd::eventfd_add;
-use crate::syscalls::{fd_probe, injected_io};
 
 impl World {
     /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.

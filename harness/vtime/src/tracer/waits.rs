@@ -4,12 +4,12 @@ use std::os::fd::AsFd;
 
 use super::World;
 use super::state::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
+use super::syscalls;
+use super::syscalls::multiplex::WaitProgress;
+use crate::arch;
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
 use crate::sys::fd::poll_all;
-use crate::sys::trace;
-use crate::syscalls;
-use crate::syscalls::multiplex::WaitProgress;
 
 impl World {
     /// Parks a thread on `wait`, with an optional deadline in virtual time.
@@ -59,7 +59,7 @@ impl World {
         let call = thread.registers.syscall_number();
         let mut registers = thread.registers;
         registers.restart_syscall(call);
-        trace::set_registers(thread.tid, &registers);
+        arch::set_registers(thread.tid, &registers);
         self.make_ready(id, ResumeAction::Continue);
     }
 

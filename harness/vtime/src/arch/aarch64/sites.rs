@@ -10,7 +10,7 @@
 //! The `svc` must stay intact, because blocked threads are rewound to it to run injected calls.
 
 use super::SYSCALL_INSTRUCTION;
-use crate::image::sites::SitePatch;
+use crate::arch::SitePatch;
 
 /// Size of a site: the `svc` and the preceding instruction.
 pub(crate) const SITE_BYTES: usize = 8;

@@ -11,7 +11,7 @@
 //! ```
 
 use super::SYSCALL_INSTRUCTION;
-use crate::image::sites::SitePatch;
+use crate::arch::SitePatch;
 
 /// Trampoline areas, each within jump range of one kind of code: executables at fixed low
 /// addresses, position-independent executables, and libraries (from the gap below the stack).

@@ -8,9 +8,8 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::Path;
 
 use super::Syscall;
-use crate::arch::legacy;
+use crate::arch::{legacy, set_registers};
 use crate::image::page;
-use crate::sys::trace::set_registers;
 use crate::tracer::World;
 use crate::tracer::state::Fixups;
 

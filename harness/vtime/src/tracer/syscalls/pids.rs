@@ -1,7 +1,7 @@
 //! Virtual process and thread IDs. Tracees see small, deterministic numbers.
 
 use super::{Syscall, SyscallAction, fail_with};
-use crate::sys::trace::set_registers;
+use crate::arch::set_registers;
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, Process};
 

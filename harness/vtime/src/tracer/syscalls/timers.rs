@@ -2,11 +2,10 @@
 
 use super::fd_probe::FdProbe;
 use super::{Syscall, SyscallAction, fail_with, fd_probe, injected_io};
-use crate::arch::legacy;
+use crate::arch::{legacy, set_registers};
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
 use crate::sys::fd::eventfd_add;
-use crate::sys::trace::set_registers;
 use crate::tracer::World;
 use crate::tracer::state::{PosixTimer, TimerFd, TimerKey};
 

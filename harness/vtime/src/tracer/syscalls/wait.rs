@@ -138,7 +138,7 @@ fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
     if call.args[rusage_index] != 0 {
         clocks::write_rusage(call, call.args[rusage_index], cpu_ns);
     }
-    crate::sys::trace::set_registers(call.memory.0, &registers);
+    crate::arch::set_registers(call.memory.0, &registers);
     let is_nowait = call.number == libc::SYS_waitid && call.int_arg(3) & libc::WNOWAIT != 0;
     if !is_nowait {
         world.remove_process(child);

@@ -4,6 +4,7 @@
 
 use libc::sock_filter;
 
+use super::fsync;
 use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::arch::{AUDIT_ARCH, legacy};
 use crate::image::page::UNTRAPPED_SYSCALL_IP;
@@ -49,17 +50,6 @@ const UNSUPPORTED: &[i64] = &[
     libc::SYS_futex_waitv,
     libc::SYS_perf_event_open,
     libc::SYS_userfaultfd,
-];
-
-/// System calls that flush data to disk, which are skipped. The page cache survives a killed
-/// process, so programs cannot see the difference, and disk latency is nondeterministic.
-const SKIPPED: &[i64] = &[
-    libc::SYS_fsync,
-    libc::SYS_fdatasync,
-    libc::SYS_sync_file_range,
-    libc::SYS_msync,
-    libc::SYS_sync,
-    libc::SYS_syncfs,
 ];
 
 /// System calls that stop the tracee on entry, most frequent first.
@@ -186,7 +176,11 @@ pub(crate) fn build_program() -> Vec<sock_filter> {
         stmt(BPF_RET, FAIL_ENOSYS),
     ];
     code.extend(allow_page_syscalls());
-    for (calls, action) in [(TRAPPED, TRAP), (UNSUPPORTED, FAIL_ENOSYS), (SKIPPED, SKIP)] {
+    for (calls, action) in [
+        (TRAPPED, TRAP),
+        (UNSUPPORTED, FAIL_ENOSYS),
+        (fsync::SYSCALLS, SKIP),
+    ] {
         // Legacy system calls that this architecture lacks have negative numbers.
         for &call in calls.iter().filter(|call| **call >= 0) {
             code.push(jump(BPF_JEQ, call as u32, 0, 1));

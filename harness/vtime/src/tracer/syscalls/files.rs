@@ -6,12 +6,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use super::{Syscall, SyscallAction, fail_with, fifos, pids};
-use crate::arch::legacy;
+use crate::arch::{legacy, set_registers};
 use crate::image::page;
 use crate::model::entropy::Entropy;
 use crate::model::paths::external::external_path;
 use crate::model::paths::{ProcView, Replacement, find_replacement};
-use crate::sys::trace::set_registers;
 use crate::tracer::World;
 use crate::tracer::state::Fixups;
 

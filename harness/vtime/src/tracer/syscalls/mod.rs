@@ -1,12 +1,15 @@
 //! Handlers for trapped system calls, with one module per family.
 //!
-//! A system call is handled on entry, while the tracee is stopped. The handler emulates the call,
-//! passes it to the kernel, or blocks the thread. The kernel never decides which thread wakes.
+//! `filter` selects the calls to trap. Each is handled on entry, while the tracee is stopped. The
+//! handler emulates the call, passes it to the kernel, or blocks the thread. The kernel never
+//! decides which thread wakes.
 
 mod clocks;
 pub(crate) mod fd_probe;
 mod fifos;
 mod files;
+pub(crate) mod filter;
+mod fsync;
 mod futexes;
 mod host;
 pub(crate) mod injected_io;
