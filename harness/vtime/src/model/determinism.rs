@@ -90,6 +90,7 @@ impl Diagnostics {
     }
 
     fn add(&mut self, node: Option<usize>, message: String, is_nondeterministic: bool) {
+        tracing::debug!(node, is_nondeterministic, "{message}");
         let entry = self
             .entries
             .entry((node, message))

@@ -19,6 +19,8 @@ const SYSCALL_COST_NS: TimeNs = 200;
 impl World {
     /// Runs a thread until it blocks, yields or exits.
     pub(super) fn run_thread(&mut self, id: ThreadId) {
+        debug_assert_eq!(self.interrupted, None, "only one thread runs at a time");
+        debug_assert_eq!(self.thread(id).state, ThreadState::Ready);
         self.stats.time_slices += 1;
         self.mark_active(id);
         let thread = self.thread_mut(id);
@@ -199,11 +201,13 @@ impl World {
     pub(super) fn resume_thread(&mut self, id: ThreadId) {
         self.write_clock_page(id);
         let thread = self.thread_mut(id);
+        debug_assert_eq!(thread.state, ThreadState::Running);
         let signal = std::mem::take(&mut thread.pending_signal);
         trace::cont(thread.tid, signal);
     }
 
     fn resume_until_syscall_exit(&mut self, id: ThreadId) {
+        debug_assert_eq!(self.thread(id).state, ThreadState::Running);
         self.write_clock_page(id);
         trace::cont_to_syscall(self.thread(id).tid, 0);
     }

@@ -48,6 +48,14 @@ impl World {
             }
             None => child,
         };
+        tracing::debug!(
+            node = self.node_index(parent),
+            tid,
+            child,
+            virtual_id,
+            flags,
+            "clone"
+        );
         if flags & CLONE_PARENT_SETTID != 0 {
             TraceeMemory(tid).write(registers.arg(2), &virtual_id.to_le_bytes());
         }
@@ -109,6 +117,11 @@ impl World {
     /// Handles the running thread's exec stop. The other threads of its process are gone.
     pub(super) fn on_exec(&mut self, id: ThreadId) {
         let process = self.thread(id).process;
+        tracing::debug!(
+            node = self.node_index(id),
+            tid = self.thread(id).tid,
+            "exec"
+        );
         let others: Vec<ThreadId> = self.siblings(id);
         for other in others {
             wait_for_exit(self.thread(other).tid);
@@ -242,6 +255,7 @@ impl World {
             TimerKey::Thread(_) => true,
         });
         let process = self.process_mut(id);
+        tracing::debug!(node = process.node, pid = process.tid, %exit, "process exited");
         process.exit_status = Some(exit);
         (process.pidfd, process.page) = (None, None);
         process.timer_fds.clear();

@@ -229,6 +229,7 @@ impl World {
         let node_processes = self.processes.values().filter(|p| p.node == node);
         let latest_ns = node_processes.map(|p| p.local_ns).max().unwrap_or(0);
         let from_ns = from_ns.max(self.now_ns).max(latest_ns);
+        tracing::debug!(node, ?skew, from_ns, "skewing clocks");
         self.nodes[node].clock.set_skew(skew, from_ns);
     }
 
@@ -270,6 +271,7 @@ impl World {
             if let Some(id) = schedule.pick_next(may_run) {
                 self.run_thread(id);
             } else if !self.wake_unblocked_threads() {
+                debug_assert_eq!(self.interrupted, None, "no thread is still running");
                 self.emit_events(events);
                 return Progress::Quiescent;
             }

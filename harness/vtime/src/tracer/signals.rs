@@ -66,6 +66,12 @@ impl World {
             self.virtualize_siginfo(id, &mut info, &SIGINFO);
             trace::set_signal_info(tid, &info);
         }
+        tracing::trace!(
+            node = self.node_index(id),
+            tid,
+            signal,
+            "delivering a signal"
+        );
         if self.is_fatal_signal(id, signal) {
             self.exit_process(id, signal);
         } else {

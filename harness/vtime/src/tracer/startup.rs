@@ -54,6 +54,7 @@ impl World {
             check_registers: |tid| Registers::read(tid).map(drop),
         })
         .map_err(|error| start_error(error, command))?;
+        tracing::debug!(node, pid = tracee.tid, program = ?command.program, "spawned a node");
         self.nodes[node].init = tracee.init;
         self.nodes[node].is_confined = command
             .sandbox

@@ -14,7 +14,14 @@ impl World {
     /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
     /// Timers due before `time_ns` fire late, so do not advance past [`World::next_deadline_ns`].
     pub fn advance_to(&mut self, time_ns: TimeNs) {
-        self.now_ns = self.now_ns.max(time_ns);
+        if time_ns > self.now_ns {
+            tracing::debug!(
+                from_ns = self.now_ns,
+                to_ns = time_ns,
+                "advancing the clock"
+            );
+            self.now_ns = time_ns;
+        }
         for ExpiredTimer {
             key,
             expirations: times,

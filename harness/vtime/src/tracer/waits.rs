@@ -15,6 +15,13 @@ impl World {
     /// Parks a thread on `wait`, with an optional deadline in virtual time.
     pub(crate) fn park(&mut self, id: ThreadId, wait: WaitReason, deadline_ns: Option<TimeNs>) {
         let thread = self.thread_mut(id);
+        debug_assert!(
+            matches!(
+                thread.state,
+                ThreadState::Running | ThreadState::Parked(WaitReason::Kernel)
+            ),
+            "only a running thread blocks, or one whose retry is postponed"
+        );
         thread.state = ThreadState::Parked(wait);
         thread.deadline_ns = deadline_ns;
         let key = TimerKey::Thread(id);
@@ -39,6 +46,10 @@ impl World {
     pub(crate) fn make_ready(&mut self, id: ThreadId, resume: ResumeAction) {
         self.timers.clear(TimerKey::Thread(id));
         let thread = self.thread_mut(id);
+        debug_assert!(
+            matches!(thread.state, ThreadState::Running | ThreadState::Parked(_)),
+            "a thread is queued at most once, and never after it has exited"
+        );
         thread.state = ThreadState::Ready;
         thread.resume = resume;
         if resume == ResumeAction::Continue {
@@ -49,6 +60,7 @@ impl World {
 
     /// Completes the system call that a thread is parked in with `result`, and makes it runnable.
     pub(crate) fn complete_wait(&mut self, id: ThreadId, result: i64) {
+        debug_assert!(self.wait_reason(id).is_some(), "the thread is parked");
         self.set_result(id, result);
         self.make_ready(id, ResumeAction::Continue);
     }
@@ -77,6 +89,10 @@ impl World {
             return;
         };
         let deadline_ns = self.thread(id).deadline_ns;
+        debug_assert!(
+            deadline_ns.is_some_and(|ns| ns <= self.now_ns),
+            "a wait never times out early"
+        );
         let process = self.thread_process_mut(id);
         process.local_ns = process.local_ns.max(deadline_ns.unwrap_or(0));
         match wait {

@@ -26,6 +26,8 @@ mod timers;
 pub(crate) mod wait;
 mod writes;
 
+use syscalls::Sysno;
+
 use crate::arch::legacy;
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
@@ -98,9 +100,25 @@ impl Syscall {
 /// Dispatches the system call that a thread is entering to its handler.
 pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> SyscallAction {
     let call = Syscall::from_thread(world, id, is_retry);
-    fd_probe::charge_repeated_lookup(world, &call);
-    if let Some(redirected) = shm::redirect(world, &call) {
-        return metadata::pass_and_amend(&call, redirected);
+    let (node, time_ns) = (world.node_index(id), world.now_ns);
+    let action = dispatch_call(world, &call);
+    tracing::trace!(
+        node,
+        tid = call.memory.0,
+        time_ns,
+        name = Sysno::new(call.number as usize).map(|number| number.name()),
+        args = ?call.args,
+        is_retry,
+        ?action,
+        "system call"
+    );
+    action
+}
+
+fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
+    fd_probe::charge_repeated_lookup(world, call);
+    if let Some(redirected) = shm::redirect(world, call) {
+        return metadata::pass_and_amend(call, redirected);
     }
     match call.number {
         libc::SYS_clock_gettime
@@ -108,31 +126,31 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
         | legacy::SYS_time
         | libc::SYS_clock_getres
         | libc::SYS_times
-        | libc::SYS_getrusage => clocks::handle(world, &call),
+        | libc::SYS_getrusage => clocks::handle(world, call),
         libc::SYS_nanosleep | libc::SYS_clock_nanosleep | libc::SYS_sched_yield => {
-            sleeps::handle(world, &call)
+            sleeps::handle(world, call)
         }
-        libc::SYS_futex => futexes::handle(world, &call),
+        libc::SYS_futex => futexes::handle(world, call),
         legacy::SYS_poll
         | libc::SYS_ppoll
         | legacy::SYS_select
         | libc::SYS_pselect6
         | legacy::SYS_epoll_wait
         | libc::SYS_epoll_pwait
-        | libc::SYS_epoll_pwait2 => multiplex::handle(world, &call),
+        | libc::SYS_epoll_pwait2 => multiplex::handle(world, call),
         libc::SYS_read
         | libc::SYS_readv
         | libc::SYS_recvfrom
         | libc::SYS_recvmsg
         | libc::SYS_accept
-        | libc::SYS_accept4 => reads::handle(world, &call),
-        libc::SYS_write => writes::handle(world, &call),
+        | libc::SYS_accept4 => reads::handle(world, call),
+        libc::SYS_write => writes::handle(world, call),
         libc::SYS_openat | legacy::SYS_open | legacy::SYS_readlink | libc::SYS_readlinkat => {
-            files::handle(world, &call)
+            files::handle(world, call)
         }
         libc::SYS_exit => SyscallAction::ExitThread,
         libc::SYS_exit_group => SyscallAction::ExitProcess,
-        libc::SYS_wait4 | libc::SYS_waitid => wait::handle(world, &call),
+        libc::SYS_wait4 | libc::SYS_waitid => wait::handle(world, call),
         libc::SYS_kill
         | libc::SYS_tkill
         | libc::SYS_tgkill
@@ -144,7 +162,7 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
         | libc::SYS_rt_sigaction
         | libc::SYS_rt_sigsuspend
         | libc::SYS_rt_sigtimedwait
-        | legacy::SYS_pause => signals::handle(world, &call),
+        | legacy::SYS_pause => signals::handle(world, call),
         libc::SYS_timerfd_create
         | libc::SYS_timerfd_settime
         | libc::SYS_timerfd_gettime
@@ -155,14 +173,14 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
         | libc::SYS_timer_delete
         | libc::SYS_setitimer
         | libc::SYS_getitimer
-        | legacy::SYS_alarm => timers::handle(world, &call),
+        | legacy::SYS_alarm => timers::handle(world, call),
         libc::SYS_getrandom
         | libc::SYS_sysinfo
         | libc::SYS_getcpu
         | libc::SYS_sched_getaffinity
         | libc::SYS_sched_setaffinity
-        | libc::SYS_socket => host::handle(world, &call),
-        _ => dispatch_misc(world, &call),
+        | libc::SYS_socket => host::handle(world, call),
+        _ => dispatch_misc(world, call),
     }
 }
 
