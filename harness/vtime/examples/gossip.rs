@@ -19,10 +19,11 @@ const NS_PER_MS: u64 = 1_000_000;
 
 fn main() {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let [seed, nodes, seconds, program @ ..] = &args[..] else {
+    let [seed, nodes, seconds, _, ..] = &args[..] else {
         eprintln!("usage: gossip SEED NODES SECONDS PROGRAM [ARGS]");
-        return;
+        std::process::exit(2);
     };
+    let program = &args[3..];
     let parse_number = |text: &String| text.parse::<u64>().expect("the argument must be a number");
     let (seed, nodes, end_ns) = (
         parse_number(seed),

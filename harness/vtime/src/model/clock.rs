@@ -135,6 +135,11 @@ impl NodeClock {
         clamp(self.remove_drift(i128::from(duration_ns)))
     }
 
+    /// Converts a duration in world time to a duration on the node's clock.
+    pub(crate) fn to_node_duration_ns(&self, duration_ns: TimeNs) -> u64 {
+        clamp(i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION)
+    }
+
     fn remove_drift(&self, duration_ns: i128) -> i128 {
         let rate = MILLION + i128::from(self.skew.drift_ppm);
         // Round up, so that a wait never ends before its deadline on the node's clock.

@@ -36,7 +36,7 @@ pub(crate) enum Replacement {
     Path(Vec<u8>),
 }
 
-/// Returns the replacement for `path`. `to_real` translates a virtual ID to a real one.
+/// Returns the replacement for an absolute `path`. `to_real` translates a virtual ID to a real one.
 pub(crate) fn find_replacement(
     path: &[u8],
     view: &ProcView,

@@ -104,6 +104,13 @@ impl World {
         if is_retry && !matches!(action, SyscallAction::Block(..)) {
             self.thread_mut(id).watched_fds.clear();
         }
+        // An emulated call shows that the thread is past any call that blocked in the kernel.
+        if !matches!(
+            action,
+            SyscallAction::PassThrough | SyscallAction::PassWithFixups(_)
+        ) {
+            self.thread_mut(id).blocked_attempts = 0;
+        }
         match action {
             SyscallAction::Return(woken @ 0..) if self.should_yield_after_wake(id) => {
                 self.set_result(id, woken);

@@ -411,7 +411,7 @@ impl World {
             _ => 0,
         };
         if remaining_address != 0 {
-            let remaining_ns = thread.deadline_ns.unwrap_or(0).saturating_sub(self.now_ns);
+            let remaining_ns = self.remaining_ns(id, thread.deadline_ns.unwrap_or(0));
             TraceeMemory(thread.tid).write_timespec(remaining_address, remaining_ns);
         }
     }

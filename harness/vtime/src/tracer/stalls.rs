@@ -160,7 +160,7 @@ impl World {
                     descriptor: Rc::new(descriptor),
                 }];
             }
-            None => self.schedule_retry(id),
+            None => self.back_off(id),
         }
         true
     }
@@ -172,12 +172,18 @@ impl World {
         let reason = format!("blocked in {call}, which virtual time does not simulate");
         self.diagnostics.record_nondeterminism(Some(node), reason);
         if self.interrupt_thread(id) {
-            self.schedule_retry(id);
+            self.back_off(id);
         }
     }
 
+    /// Parks a thread whose call blocked in the kernel. Each attempt doubles the delay.
+    fn back_off(&mut self, id: ThreadId) {
+        self.thread_mut(id).blocked_attempts += 1;
+        self.schedule_retry(id);
+    }
+
     fn schedule_retry(&mut self, id: ThreadId) {
-        let tries = self.thread(id).interrupt_count.min(20);
+        let tries = self.thread(id).blocked_attempts.min(20);
         let delay_ns = (INITIAL_RETRY_DELAY_NS << tries).min(MAX_RETRY_DELAY_NS);
         let deadline_ns = self.thread_process(id).local_ns + delay_ns;
         self.thread_mut(id).last_attempt_slice = Some(self.stats.time_slices);
@@ -199,7 +205,6 @@ impl World {
         let tid = self.thread(id).tid;
         let process = self.thread_process(id).tid;
         let thread = self.thread_mut(id);
-        thread.interrupt_count += 1;
         thread.pending_sigstops += 1;
         trace::tgkill(process, tid, libc::SIGSTOP);
         loop {

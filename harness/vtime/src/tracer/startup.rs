@@ -206,7 +206,7 @@ impl World {
                 pending_signal: 0,
                 process_directed_signals: 0,
                 pending_sigstops: 0,
-                interrupt_count: 0,
+                blocked_attempts: 0,
                 preempted_at_ticks: None,
                 slices_with_clock_reads: 0,
                 is_busy: false,

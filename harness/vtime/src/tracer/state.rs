@@ -54,8 +54,8 @@ pub(crate) struct Thread {
     pub(crate) process_directed_signals: u64,
     /// Number of `SIGSTOP` signals sent by the tracer that are still pending.
     pub(crate) pending_sigstops: u32,
-    /// Number of times the tracer has interrupted the thread. Determines the retry backoff.
-    pub(crate) interrupt_count: u32,
+    /// Number of attempts at the current call that blocked in the kernel. Determines the backoff.
+    pub(crate) blocked_attempts: u32,
     /// CPU time of the thread's process when the thread was last preempted, in ticks of 10 ms.
     pub(crate) preempted_at_ticks: Option<u64>,
     /// Number of CPU-bound time slices in which the thread read a clock.

@@ -127,6 +127,14 @@ impl World {
         self.thread_process(id).local_ns.saturating_add(world_ns)
     }
 
+    /// Returns the time until `deadline_ns`, measured by the node's clock.
+    pub(crate) fn remaining_ns(&self, id: ThreadId, deadline_ns: TimeNs) -> u64 {
+        // The local time of a blocked process may lag behind the global clock.
+        let now_ns = self.thread_process(id).local_ns.max(self.now_ns);
+        self.node_clock(id)
+            .to_node_duration_ns(deadline_ns.saturating_sub(now_ns))
+    }
+
     /// Returns the virtual time at which the node's `clock` will read `reading_ns`.
     pub(crate) fn absolute_deadline_ns(&self, id: ThreadId, clock: i32, reading_ns: u64) -> TimeNs {
         self.node_clock(id)

@@ -2,7 +2,9 @@
 
 use vtime::{ClockSkew, Event, Settings, World};
 
-use crate::run::{NS_PER_MS, Program, RunOutput, collect_output, run_until, start_world};
+use crate::run::{
+    NS_PER_MS, Program, RunOutput, collect_output, expected_stdout, run_until, start_world,
+};
 
 /// Runs `scenario` on two nodes that print their clocks every 100 ms. Runs it twice and asserts
 /// that the results are identical.
@@ -127,4 +129,23 @@ fn clock_skew_affects_only_one_node() {
     assert_eq!(clock_readings(&output, 0), owned_readings(&expected));
     let unskewed = [100, 200, 300, 400, 500].map(|ms| (format!("{ms} {ms}"), ms));
     assert_eq!(clock_readings(&output, 1), unskewed);
+}
+
+#[test]
+fn remaining_times_follow_the_process_clock() {
+    let Some(program) = Program::compile("remaining") else {
+        return;
+    };
+    for drift_ppm in [0, 250_000] {
+        let mut world = start_world(&Settings::default(), &[program.command(&[])]);
+        let skew = ClockSkew {
+            offset_ns: 0,
+            drift_ppm,
+        };
+        world.set_clock_skew(0, skew, 0);
+        let mut events = Vec::new();
+        run_until(&mut world, &mut events, 1_000 * NS_PER_MS);
+        let stdout = collect_output(&world, events).stdout(0);
+        assert_eq!(stdout, expected_stdout("remaining"), "{drift_ppm} ppm");
+    }
 }

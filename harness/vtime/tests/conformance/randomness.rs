@@ -25,7 +25,14 @@ fn seed_determines_all_randomness() {
         let found = text.lines().find(|line| line.starts_with(word));
         found.expect("the line is in the output").to_owned()
     };
-    for source in ["getrandom", "urandom", "AT_RANDOM", "/proc/sys", "child"] {
+    for source in [
+        "getrandom",
+        "urandom",
+        "readv",
+        "AT_RANDOM",
+        "/proc/sys",
+        "child",
+    ] {
         assert_ne!(line(&text, source), line(&other, source), "{source}");
     }
     let uptimes = [&text, &other].map(|text| line(text, "/proc/uptime"));

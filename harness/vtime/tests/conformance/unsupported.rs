@@ -58,6 +58,14 @@ fn unmodeled_blocking_call_is_reported() {
 }
 
 #[test]
+fn retry_backoff_restarts_for_each_blocked_call() {
+    let Some(output) = run_scenario("backoff") else {
+        return;
+    };
+    assert_eq!(output.stdout(0), "splice: 1, 2 ms\n".repeat(3));
+}
+
+#[test]
 fn spinning_thread_is_preempted() {
     let Some(output) = run_scenario("compute") else {
         return;

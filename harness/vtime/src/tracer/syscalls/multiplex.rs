@@ -95,7 +95,7 @@ pub(crate) fn write_remaining_timeout(world: &World, id: ThreadId) {
     let Some(deadline_ns) = world.thread(id).deadline_ns else {
         return;
     };
-    let remaining_ns = deadline_ns.saturating_sub(world.thread_process(id).local_ns);
+    let remaining_ns = world.remaining_ns(id, deadline_ns);
     match call.number {
         legacy::SYS_select => call.memory.write_timeval(call.args[4], remaining_ns),
         libc::SYS_pselect6 => call.memory.write_timespec(call.args[4], remaining_ns),

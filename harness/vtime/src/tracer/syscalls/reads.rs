@@ -19,7 +19,8 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
     if fd != STDIN {
         let target = fd_probe::fd_target(call, fd);
-        if matches!(&target[..], b"/dev/urandom" | b"/dev/random") && call.number == libc::SYS_read
+        if matches!(&target[..], b"/dev/urandom" | b"/dev/random")
+            && matches!(call.number, libc::SYS_read | libc::SYS_readv)
         {
             return read_random(world, call);
         }
@@ -76,16 +77,34 @@ fn has_dontwait_flag(call: &Syscall) -> bool {
     flags & libc::MSG_DONTWAIT != 0
 }
 
+/// Emulates `read` or `readv` on a random device with the process's seeded byte stream.
 fn read_random(world: &mut World, call: &Syscall) -> SyscallAction {
-    let length = (call.args[2] as usize).min(MAX_RANDOM_BYTES);
-    let mut bytes = vec![0; length];
-    world
-        .thread_process_mut(call.thread)
-        .entropy
-        .fill(&mut bytes);
-    if call.memory.write(call.args[1], &bytes) {
-        SyscallAction::Return(length as i64)
-    } else {
-        fail_with(libc::EFAULT)
+    let [_, address, count, ..] = call.args;
+    let buffers = match call.number {
+        libc::SYS_read => Some(vec![(address, count)]),
+        _ if count > libc::UIO_MAXIOV as u64 => return fail_with(libc::EINVAL),
+        _ => (0..count)
+            .map(|index| read_iovec(call, address, index))
+            .collect(),
+    };
+    let Some(buffers) = buffers else {
+        return fail_with(libc::EFAULT);
+    };
+    let entropy = &mut world.thread_process_mut(call.thread).entropy;
+    let mut total = 0;
+    for (address, length) in buffers {
+        let mut bytes = vec![0; (length as usize).min(MAX_RANDOM_BYTES - total)];
+        entropy.fill(&mut bytes);
+        if !call.memory.write(address, &bytes) {
+            return fail_with(libc::EFAULT);
+        }
+        total += bytes.len();
     }
+    SyscallAction::Return(total as i64)
+}
+
+/// Reads the address and length of entry `index` in an `iovec` array.
+fn read_iovec(call: &Syscall, array: u64, index: u64) -> Option<(u64, u64)> {
+    let at = array.checked_add(index * size_of::<libc::iovec>() as u64)?;
+    Some((call.memory.read_u64(at)?, call.memory.read_u64(at + 8)?))
 }

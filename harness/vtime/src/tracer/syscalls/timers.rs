@@ -136,10 +136,12 @@ fn write_timer(
     format: TimeFormat,
 ) -> SyscallAction {
     let timer = world.timers.get(key);
-    let now_ns = world.thread_process(call.thread).local_ns;
-    let interval_ns = timer.as_ref().map_or(0, |t| t.interval_ns);
+    let clock = world.node_clock(call.thread);
+    let interval_ns = timer
+        .as_ref()
+        .map_or(0, |t| clock.to_node_duration_ns(t.interval_ns));
     // An armed timer never reports zero remaining time, which would mean that it is disarmed.
-    let remaining_ns = timer.map_or(0, |t| t.next_ns.saturating_sub(now_ns).max(1_000));
+    let remaining_ns = timer.map_or(0, |t| world.remaining_ns(call.thread, t.next_ns).max(1_000));
     let written = match format {
         TimeFormat::Timespec => {
             call.memory.write_timespec(address, interval_ns)
@@ -193,11 +195,10 @@ fn handle_itimer(world: &mut World, call: &Syscall) -> SyscallAction {
 fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
     const SECOND_NS: u64 = 1_000_000_000;
     let key = TimerKey::Alarm(world.thread(call.thread).process);
-    let now_ns = world.thread_process(call.thread).local_ns;
     let remaining_ns = world
         .timers
         .get(key)
-        .map_or(0, |t| t.next_ns.saturating_sub(now_ns));
+        .map_or(0, |t| world.remaining_ns(call.thread, t.next_ns));
     let seconds = u64::from(call.int_arg(0).cast_unsigned());
     set_timer(
         world,

@@ -5,6 +5,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
+#include <sys/uio.h>
 
 static void show(const char *what, const void *bytes, int count) {
     printf("%s ", what);
@@ -28,6 +29,8 @@ int main(void) {
     int fd = open("/dev/urandom", O_RDONLY);
     MUST(read(fd, bytes, 8) == 8);
     show("urandom", bytes, 8);
+    MUST(readv(fd, (struct iovec[]){{bytes, 3}, {NULL, 0}, {bytes + 3, 5}}, 3) == 8);
+    show("readv", bytes, 8);
     show("AT_RANDOM", (void *)getauxval(AT_RANDOM), 16);
     show_file("/proc/sys/kernel/random/uuid", 100);
     printf("its own chance %lx\n", chance_of_processor());

@@ -25,6 +25,23 @@ static void splice_nothing(void) {
     splice(from[0], NULL, to[1], NULL, 1, 0);
 }
 
+static void *write_soon(void *fd) {
+    sleep_ms(1);
+    MUST(write(*(int *)fd, "x", 1) == 1);
+    return NULL;
+}
+
+static void splice_repeatedly(void) {
+    int from[2], to[2];
+    MUST(pipe(from) == 0 && pipe(to) == 0);
+    for (int i = 0; i < 3; i++) {
+        pthread_t writer;
+        pthread_create(&writer, NULL, write_soon, &from[1]);
+        TOOK("splice", splice(from[0], NULL, to[1], NULL, 1, 0));
+        sleep_ms(1);
+    }
+}
+
 static void named_pipe(void) {
     MUST(mkfifo("pipe", 0600) == 0);
     open("pipe", O_RDONLY);
@@ -64,6 +81,7 @@ int main(int count, char **words) {
     case 'l': lock(); break;
     case 'n': named_pipe(); break;
     case 's': splice_nothing(); break;
+    case 'b': splice_repeatedly(); break;
     case 'c': compute(); break;
     case 'p': priority(); break;
     case 'k': file(words[2], 1); break;
