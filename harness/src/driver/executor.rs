@@ -2,8 +2,9 @@
 
 use workloads::Event;
 
-use crate::engine::{Engine, EngineOutcome, Input, Output, TimeNs};
+use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::ClockSkew;
+use crate::supervisor::{ExitStatus, ExitSummary};
 
 /// A backend that runs the nodes, either as processes or as in-process state machines.
 pub(super) trait NodeBackend {
@@ -76,6 +77,16 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     pub(super) fn step(&mut self, input: Input<'_>) {
         self.core.step(self.now_ns, input, &mut self.out);
         self.execute_outputs();
+    }
+
+    /// Passes the exit of a node's process to the engine.
+    pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, summary: ExitSummary) {
+        let exit = ExitInfo {
+            is_success: status == ExitStatus::Code(0),
+            description: summary.description,
+            error: summary.error,
+        };
+        self.step(Input::Exited(node, exit));
     }
 
     /// Records a node's output after its last newline, to diagnose a missing newline on a timeout.

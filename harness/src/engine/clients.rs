@@ -6,7 +6,7 @@ use std::sync::Arc;
 use checker::history::{Invocation, OpError};
 use protocol::{Reply, Request};
 use serde_json::Value;
-use workloads::event::{MessageEventKind, Problem};
+use workloads::event::{DropReason, MessageEventKind, Problem};
 use workloads::random::RandomStream;
 use workloads::{ClientContext, Event, GeneratedOp, Generator, OpOutcome};
 
@@ -213,12 +213,12 @@ impl Engine<'_> {
         slot: usize,
         op: &GeneratedOp,
         invocation: Invocation,
-        reason: &str,
+        reason: DropReason,
     ) {
         let error = OpError {
             code: None,
             name: "node-down".to_owned(),
-            text: reason.to_owned(),
+            text: reason.to_string(),
         };
         let process = self.client_view(slot);
         self.generator.on_op_error(process, op, &error);

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue, Service};
-use serde_json::Number;
-use workloads::event::{MessageEventKind, Problem};
+use serde_json::{Number, Value};
+use workloads::event::{DropReason, Excerpt, MessageEventKind, Problem};
 
 use super::Engine;
 use super::recorder::{Message, ProblemDetails};
@@ -28,17 +28,9 @@ enum InReplyTo {
     Invalid,
 }
 
-/// Maximum number of bytes of a line to quote in a problem description.
-const MAX_QUOTE_BYTES: usize = 160;
-
 /// Quotes a line for display. Truncates it, and replaces control characters and invalid UTF-8.
 pub(super) fn quote(line: &[u8]) -> String {
-    let prefix = &line[..line.len().min(MAX_QUOTE_BYTES)];
-    let text = String::from_utf8_lossy(prefix).replace(|c: char| c.is_control(), "\u{fffd}");
-    match line.len() {
-        length if length > prefix.len() => format!("`{text}...` ({length} bytes)"),
-        _ => format!("`{text}`"),
-    }
+    Excerpt::new(line).to_string()
 }
 
 impl Engine<'_> {
@@ -113,7 +105,7 @@ impl Engine<'_> {
             Address::Unknown => {
                 let message = self.recorder.new_message(&src, &dest, body, false);
                 self.record_send(from, &message);
-                self.record_drop(&message, "there is nobody of this name");
+                self.record_drop(&message, DropReason::UnknownDestination);
                 self.report_unknown_destination(from, &message);
             }
         }
@@ -192,7 +184,7 @@ impl Engine<'_> {
         let id = &self.nodes[from].id;
         let description = format!(
             "{id} wrote a line of more than {limit} bytes, which was dropped; it begins with {}.",
-            quote(&prefix[..prefix.len().min(MAX_QUOTE_BYTES)])
+            quote(&prefix[..prefix.len().min(Excerpt::MAX_BYTES)])
         );
         self.report_problem(
             from,
@@ -281,9 +273,15 @@ impl Engine<'_> {
     }
 }
 
+/// Returns whether `line` starts with a complete JSON value, regardless of the rest.
+fn starts_with_json_value(line: &[u8]) -> bool {
+    let mut values = serde_json::Deserializer::from_slice(line).into_iter::<Value>();
+    values.next().is_some_and(|value| value.is_ok())
+}
+
 /// Returns a hint if the line shows a common serialization error, such as a printed Python dict.
 fn serialization_hint(line: &[u8], error: &EnvelopeError) -> Option<&'static str> {
-    let EnvelopeError::NotJson(error) = error else {
+    let EnvelopeError::NotJson(_) = error else {
         return None;
     };
     if line.starts_with(b"{'") {
@@ -294,7 +292,7 @@ fn serialization_hint(line: &[u8], error: &EnvelopeError) -> Option<&'static str
         Some("A message must stand on one line: print JSON without indentation.")
     } else if line.starts_with(b"map[") {
         Some("This is how Go prints a map. Print what json.Marshal makes of it.")
-    } else if line.starts_with(b"{") && error.starts_with("trailing characters") {
+    } else if line.starts_with(b"{") && starts_with_json_value(line) {
         Some("Two messages on one line? Each needs a line of its own, with a newline at its end.")
     } else {
         None

@@ -69,9 +69,8 @@ pub enum Input<'a> {
     LineTooLong(usize, &'a [u8], usize),
     /// A node exited in the middle of a line.
     PartialLine(usize, &'a [u8]),
-    /// A node's process exited. Contains a description of the exit status, and the error that the
-    /// node printed, if any.
-    Exited(usize, String, Option<String>),
+    /// A node's process exited.
+    Exited(usize, ExitInfo),
     /// A line could not be delivered because the node is not reading its stdin.
     NotReading(usize),
     /// A node has spent CPU time without a single system call.
@@ -82,6 +81,17 @@ pub enum Input<'a> {
     Interrupt(String),
     /// No further events can occur.
     Idle,
+}
+
+/// The exit of a node's process.
+#[derive(Debug)]
+pub struct ExitInfo {
+    /// Whether the exit code was 0.
+    pub is_success: bool,
+    /// A description of the exit status.
+    pub description: String,
+    /// The error that the node printed, if any.
+    pub error: Option<String>,
 }
 
 /// An action that the driver must execute.
@@ -246,9 +256,7 @@ impl<'a> Engine<'a> {
             Input::Line(node, line) => self.on_line(node, line),
             Input::LineTooLong(node, prefix, limit) => self.on_line_too_long(node, prefix, limit),
             Input::PartialLine(node, partial) => self.on_partial_line(node, partial),
-            Input::Exited(node, status, error) => {
-                self.on_node_exited(node, &status, error.as_deref())
-            }
+            Input::Exited(node, exit) => self.on_node_exited(node, &exit),
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Tick => {}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use workloads::event::NodeEventKind;
+use workloads::event::{DropReason, NodeEventKind};
 
 use super::phases::Phase;
 use super::{Engine, Output, Timer};
@@ -79,7 +79,7 @@ impl Engine<'_> {
         if self.nodes[node].kill() {
             self.record_node_event(node, NodeEventKind::Killed);
             self.outputs.push(Output::Kill(node));
-            self.drop_held_messages(node, "the node was killed");
+            self.drop_held_messages(node, DropReason::NodeKilled);
             self.abandon_ops_on_node(node, "the node was killed before it answered");
         }
     }

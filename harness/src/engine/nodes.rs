@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::{BodyHeader, Request, init_request};
-use workloads::event::{MessageEventKind, NodeEventKind, Problem};
+use workloads::event::{DropReason, MessageEventKind, NodeEventKind, Problem};
 
 use super::admin::PendingRequest;
 use super::diagnose::hints::{describe_exit, describe_setup_timeout, exit_hint};
 use super::lines::quote;
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
-use super::{Engine, NS_PER_MS, Output, Timer};
+use super::{Engine, ExitInfo, NS_PER_MS, Output, Timer};
 
 /// The engine's state for one node.
 pub(super) struct Node {
@@ -83,13 +83,13 @@ impl Node {
     }
 
     /// Returns why the node is unreachable, if it is. During the first start, messages are held.
-    pub(super) fn unreachable_reason(&self) -> Option<&'static str> {
+    pub(super) fn unreachable_reason(&self) -> Option<DropReason> {
         match self.state {
-            NodeState::Down => Some("the node is down"),
-            NodeState::Dead => Some("the node has ended"),
-            NodeState::InitTimedOut => Some("the node has not answered init"),
+            NodeState::Down => Some(DropReason::NodeDown),
+            NodeState::Dead => Some(DropReason::NodeExited),
+            NodeState::InitTimedOut => Some(DropReason::InitTimedOut),
             NodeState::Starting | NodeState::Initializing if self.incarnation > 1 => {
-                Some("the node is starting")
+                Some(DropReason::NodeRestarting)
             }
             _ => None,
         }
@@ -223,11 +223,11 @@ impl Engine<'_> {
             ..ProblemDetails::default()
         };
         self.report_problem(node, Problem::StartFailed, description, details);
-        self.drop_held_messages(node, "the node could not be started");
+        self.drop_held_messages(node, DropReason::NodeStartFailed);
         self.start_queued_nodes();
     }
 
-    pub(super) fn on_node_exited(&mut self, node: usize, status: &str, error: Option<&str>) {
+    pub(super) fn on_node_exited(&mut self, node: usize, exit: &ExitInfo) {
         if matches!(
             self.nodes[node].state,
             NodeState::Down | NodeState::Dead | NodeState::Queued
@@ -240,16 +240,16 @@ impl Engine<'_> {
         );
         let last = self.nodes[node].last_message.take();
         let last = last.filter(|_| !before_init);
-        let description = describe_exit(&self.nodes[node].id, status, error, last.as_ref());
+        let description = describe_exit(&self.nodes[node].id, exit, last.as_ref());
         self.nodes[node].state = NodeState::Dead;
         self.nodes[node].paused = false;
         let details = ProblemDetails {
-            hint: Some(exit_hint(status)),
+            hint: Some(exit_hint(exit)),
             message: last.map(|message| message.id),
             ..ProblemDetails::default()
         };
         self.report_problem(node, Problem::Exited, description, details);
-        self.drop_held_messages(node, "the node has ended");
+        self.drop_held_messages(node, DropReason::NodeExited);
         self.abandon_ops_on_node(node, "the node ended before it answered");
         self.start_queued_nodes();
     }
@@ -455,7 +455,7 @@ impl Engine<'_> {
     }
 
     /// Drops the messages held for a node.
-    pub(super) fn drop_held_messages(&mut self, node: usize, reason: &'static str) {
+    pub(super) fn drop_held_messages(&mut self, node: usize, reason: DropReason) {
         self.nodes[node].held_bytes = 0;
         for message in std::mem::take(&mut self.nodes[node].held) {
             self.record_drop(&message, reason);

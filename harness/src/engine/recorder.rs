@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use protocol::RawValue;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemEvent,
-    WRITTEN_BY_PREFIX,
+    FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEvent, NodeEventKind, Problem,
+    ProblemEvent,
 };
 use workloads::{Event, OpRecorder};
 
@@ -83,7 +83,7 @@ impl Engine<'_> {
         &mut self,
         step: MessageEventKind,
         message: &Message,
-        note: Option<Arc<str>>,
+        note: Option<MessageNote>,
     ) {
         self.emit(Event::Message(MessageEvent {
             time_ns: self.now_ns,
@@ -100,12 +100,12 @@ impl Engine<'_> {
     /// Records that a node sent a message. Names the actual sender if it differs from `src`.
     pub(super) fn record_send(&mut self, from: usize, message: &Message) {
         let writer = &self.nodes[from].id;
-        let note = (*writer != message.src).then(|| format!("{WRITTEN_BY_PREFIX}{writer}").into());
+        let note = (*writer != message.src).then(|| MessageNote::WrittenBy(Arc::clone(writer)));
         self.record_message(MessageEventKind::Send, message, note);
     }
 
     /// Records that a message was dropped, with the reason.
-    pub(super) fn record_drop(&mut self, message: &Message, reason: impl Into<Arc<str>>) {
+    pub(super) fn record_drop(&mut self, message: &Message, reason: impl Into<MessageNote>) {
         self.record_message(MessageEventKind::Drop, message, Some(reason.into()));
     }
 

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use nodes::{ErrorReply, ServiceReply, Services};
 use protocol::Service;
-use workloads::event::{MessageEventKind, Problem, STALE_PREFIX};
+use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem};
 use workloads::random::RandomStream;
 
 use super::Engine;
-use super::lines::{Address, quote};
+use super::lines::Address;
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
 use super::service_memory::ServiceMemory;
@@ -42,8 +42,6 @@ const SERVICE_FAULTS: [ServiceFault; 5] = [
 ];
 
 /// The reason that is recorded for an injected service failure.
-const SERVICE_FAILED: &str = "the service failed";
-const OUT_OF_MEMORY: &str = "the services reached their memory limit";
 
 impl ServiceHost {
     pub(super) fn new(plan: &Plan) -> Self {
@@ -82,12 +80,13 @@ impl ServiceHost {
         fault: Option<ServiceFault>,
     ) -> ServiceReply {
         let mut execute = || self.services.execute(service, &request.src, &request.body);
+        let text: &str = DropReason::ServiceFailed.into();
         let failure = match fault {
-            Some(ServiceFault::Unavailable) => ErrorReply::unavailable(SERVICE_FAILED),
-            Some(ServiceFault::CrashBefore) => ErrorReply::crash(SERVICE_FAILED),
+            Some(ServiceFault::Unavailable) => ErrorReply::unavailable(text),
+            Some(ServiceFault::CrashBefore) => ErrorReply::crash(text),
             Some(ServiceFault::CrashAfter) => {
                 execute();
-                ErrorReply::crash(SERVICE_FAILED)
+                ErrorReply::crash(text)
             }
             _ => return execute(),
         };
@@ -122,7 +121,7 @@ impl Engine<'_> {
             .sample_fault(self.plan.options.service_failure);
         let fault = fault.filter(|_| matches!(self.phase, Phase::Main { .. }));
         if fault == Some(ServiceFault::RequestLost) {
-            return self.record_drop(request, SERVICE_FAILED);
+            return self.record_drop(request, DropReason::ServiceFailed);
         }
         if !self
             .services
@@ -130,8 +129,8 @@ impl Engine<'_> {
             .try_reserve(service, &request.src, &request.body)
         {
             self.checks.on_interrupt();
-            self.abort_reason = Some(OUT_OF_MEMORY);
-            return self.record_drop(request, OUT_OF_MEMORY);
+            self.abort_reason = Some(DropReason::ServiceOutOfMemory.into());
+            return self.record_drop(request, DropReason::ServiceOutOfMemory);
         }
         self.record_message(MessageEventKind::Deliver, request, None);
         let ServiceReply { body, newest } = self.services.reply(service, request, fault);
@@ -140,17 +139,22 @@ impl Engine<'_> {
         let reply = self
             .recorder
             .new_message(&request.dest, &request.src, body.into(), to_node);
-        let stale =
-            newest.map(|value| format!("{STALE_PREFIX}{}", quote(value.to_string().as_bytes())));
-        self.record_message(MessageEventKind::Send, &reply, stale.map(Arc::from));
+        let current = newest.map(|value| Excerpt::new(value.to_string().as_bytes()));
+        self.record_message(
+            MessageEventKind::Send,
+            &reply,
+            current.map(MessageNote::Stale),
+        );
         match receiver {
-            _ if fault == Some(ServiceFault::ReplyLost) => self.record_drop(&reply, SERVICE_FAILED),
+            _ if fault == Some(ServiceFault::ReplyLost) => {
+                self.record_drop(&reply, DropReason::ServiceFailed)
+            }
             Address::Node(node) => {
                 self.transmit(self.router.service_endpoint(service), node, &reply)
             }
             // The node forwarded a client's request with the client as `src`.
             Address::Client(slot) => self.deliver_to_client(slot, sender, &reply),
-            _ => self.record_drop(&reply, "services answer nodes and clients"),
+            _ => self.record_drop(&reply, DropReason::InvalidServiceClient),
         }
     }
 }

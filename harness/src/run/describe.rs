@@ -1,17 +1,46 @@
 //! Formats journal lines for display.
 
+use std::fmt;
+
 use checker::report::display_text;
 use results::run_dir::{JournalEvent, JournalLine};
 
-/// Returns the time and description of a journal line, or the raw line if it cannot be parsed.
-pub(super) fn describe_line(line: &[u8]) -> String {
-    match JournalLine::parse(line) {
-        Ok(parsed) => format!(
-            "{}  {}",
-            format_seconds(parsed.time),
-            describe_event(&parsed)
-        ),
-        Err(_) => String::from_utf8_lossy(line).into_owned(),
+/// A journal line, prepared for display.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DescribedLine {
+    /// The time of the event in nanoseconds, or `None` if `text` is the raw line.
+    pub time_ns: Option<u64>,
+    /// A description of the event, or the raw line.
+    pub text: String,
+}
+
+impl DescribedLine {
+    /// Describes a journal line. Keeps the raw line if it cannot be parsed.
+    pub(super) fn new(line: &[u8]) -> Self {
+        match JournalLine::parse(line) {
+            Ok(parsed) => Self {
+                time_ns: Some(parsed.time),
+                text: describe_event(&parsed),
+            },
+            Err(_) => Self::raw(line),
+        }
+    }
+
+    /// Keeps a journal line as it is.
+    pub(super) fn raw(line: &[u8]) -> Self {
+        Self {
+            time_ns: None,
+            text: String::from_utf8_lossy(line).into_owned(),
+        }
+    }
+}
+
+impl fmt::Display for DescribedLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.time_ns {
+            Some(time_ns) => write!(f, "{}  {}", format_seconds(time_ns), self.text),
+            None => f.write_str(&self.text),
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Summarizes the comparison of two journals, and shortens journal lines for display.
 
-use super::describe::format_seconds;
+use super::describe::{DescribedLine, format_seconds};
 use super::journal_diff::Comparison;
 
 /// Summarizes the comparison in one or two sentences, for use in a table.
@@ -15,26 +15,23 @@ pub(super) fn format_summary(comparison: &Comparison) -> String {
     };
     let number = format_thousands(divergence.line);
     let prefix = "A second run of the same plan diverged:";
-    // Splits a line into its time and description. An unparsable line has no time.
-    let parts = |line: &str| match line.split_once("  ") {
-        Some((time, description)) => (time.to_owned(), excerpt(description, 0).0),
-        None => (String::new(), excerpt(line, 0).0),
-    };
-    let first = divergence.first.as_deref().map(parts);
-    let second = divergence.second.as_deref().map(parts);
-    if let (Some((first_time, description)), Some((second_time, second_description))) =
-        (&first, &second)
-        && description == second_description
-    {
-        return format!(
-            "{prefix} journal line {number}, `{description}`, occurred at {first_time} in the first run \
-             and at {second_time} in the second."
-        );
-    }
-    let quote = |part: Option<(String, String)>| match part {
-        Some((_, description)) => format!("`{description}`"),
+    let (first, second) = (divergence.first.as_ref(), divergence.second.as_ref());
+    let quote = |line: Option<&DescribedLine>| match line {
+        Some(line) => format!("`{}`", excerpt(&line.text, 0).0),
         None => "missing".to_owned(),
     };
+    if let (Some(a), Some(b)) = (first, second)
+        && let (Some(first_ns), Some(second_ns)) = (a.time_ns, b.time_ns)
+        && a.text == b.text
+    {
+        return format!(
+            "{prefix} journal line {number}, {}, occurred at {} in the first run and at {} in the \
+             second.",
+            quote(first),
+            format_seconds(first_ns),
+            format_seconds(second_ns)
+        );
+    }
     format!(
         "{prefix} journal line {number}, at {}, was {} in the first run and {} in the \
          second.",

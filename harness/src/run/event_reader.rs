@@ -7,13 +7,14 @@ use checker::EventKind;
 use checker::history::{Completion, HistoryLine, Invocation, Operation};
 use protocol::{RawValue, Service};
 use results::RunDir;
-use results::run_dir::{HISTORY_FILE, JOURNAL_FILE, JournalEvent, JournalLine, RunDirError};
+use results::run_dir::{
+    FaultRecord, HISTORY_FILE, JOURNAL_FILE, JournalEvent, JournalLine, RunDirError,
+};
 use serde::Deserialize;
 use workloads::Event;
 use workloads::event::{
     FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemEvent,
 };
-use workloads::options::Fault;
 
 use super::recorder::{KILLED_TEXT, PAUSED_TEXT, READY_TEXT, RESUMED_TEXT};
 use crate::plan::Plan;
@@ -135,13 +136,6 @@ struct JournalDecoder<'a> {
 }
 
 #[derive(Deserialize)]
-struct FaultDetails {
-    fault: Fault,
-    begins: bool,
-    nodes: Vec<String>,
-}
-
-#[derive(Deserialize)]
 struct ProblemDetails {
     problem: String,
     hint: String,
@@ -157,16 +151,13 @@ impl JournalDecoder<'_> {
             JournalEvent::Deliver => MessageEventKind::Deliver,
             JournalEvent::Drop => MessageEventKind::Drop,
             JournalEvent::Fault => {
-                let details: FaultDetails = serde_json::from_str(line.body?.get()).ok()?;
+                let record = FaultRecord::from_line(line)?;
                 return Some(Event::Fault(FaultEvent {
                     time_ns: line.time,
-                    fault: details.fault,
-                    is_start: details.begins,
-                    description: text
-                        .rsplit_once(" (")
-                        .map_or(text, |(description, _)| description)
-                        .to_owned(),
-                    nodes: details.nodes,
+                    fault: serde_json::from_value(record.kind.into()).ok()?,
+                    is_start: record.is_start,
+                    description: record.description.to_owned(),
+                    nodes: record.nodes,
                 }));
             }
             JournalEvent::Node => return self.decode_node_event(line, text),
@@ -186,7 +177,7 @@ impl JournalDecoder<'_> {
             is_internal: Service::from_address(dest).is_some()
                 || is_node(dest) && (is_node(src) || Service::from_address(src).is_some()),
             body: self.bodies.get(&id).cloned()?,
-            note: line.why.as_deref().map(Into::into),
+            note: text.parse().ok(),
         }))
     }
 

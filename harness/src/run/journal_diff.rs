@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use results::run_dir::{JournalLine, JournalReader, RunDirError};
 
-use super::describe::describe_line;
+use super::describe::DescribedLine;
 
 /// Number of context lines that are kept for each node or client.
 const CONTEXT_LINES: usize = 10;
@@ -34,9 +34,9 @@ pub struct Divergence {
     /// Time of the earlier of the two lines, in nanoseconds.
     pub time_ns: u64,
     /// Description of the line in the first journal; `None` if that journal ended.
-    pub first: Option<String>,
+    pub first: Option<DescribedLine>,
     /// Description of the line in the second journal; `None` if that journal ended.
-    pub second: Option<String>,
+    pub second: Option<DescribedLine>,
     /// Nodes and clients named in the two lines.
     pub endpoints: Vec<String>,
     /// The most recent preceding lines that involve any of `endpoints`. These lines are identical
@@ -112,11 +112,10 @@ fn divergence_at(
             endpoints.push(name.clone());
         }
     }
-    let (mut first, mut second) = (a.map(describe_line), b.map(describe_line));
+    let (mut first, mut second) = (a.map(DescribedLine::new), b.map(DescribedLine::new));
     if first == second {
         // The descriptions hide the difference, so show the raw lines.
-        let raw = |line: Option<&[u8]>| line.map(|l| String::from_utf8_lossy(l).into_owned());
-        (first, second) = (raw(a), raw(b));
+        (first, second) = (a.map(DescribedLine::raw), b.map(DescribedLine::raw));
     }
     Comparison::Diverged(Box::new(Divergence {
         line: number,
@@ -184,7 +183,7 @@ impl RecentLines {
         by_number
             .values()
             .skip(last)
-            .map(|line| describe_line(line))
+            .map(|line| DescribedLine::new(line).to_string())
             .collect()
     }
 }

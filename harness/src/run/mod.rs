@@ -46,6 +46,7 @@ use crate::supervisor::{Program, StopReason, program_argv};
 pub use clock::ClockMode;
 use clock::{Reproducibility, SelectedClock, select_clock};
 pub use command::{grade_command, replay_command, rerun_command, test_command};
+pub use describe::DescribedLine;
 pub(crate) use document::{base_verdict, build_stats, save_verdict};
 pub use journal_diff::{Comparison, Divergence, compare_journals};
 pub use recheck::recheck;

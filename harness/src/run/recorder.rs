@@ -5,7 +5,9 @@ use std::borrow::Cow;
 use checker::history::HistoryLine;
 use protocol::RawValue;
 use results::RunDir;
-use results::run_dir::{HistoryWriter, JournalEvent, JournalLine, JournalWriter, RunDirError};
+use results::run_dir::{
+    FaultRecord, HistoryWriter, JournalEvent, JournalLine, JournalWriter, RunDirError,
+};
 use serde_json::json;
 use workloads::Event;
 use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
@@ -71,10 +73,10 @@ impl RunRecorder {
             "fault": fault.fault.as_str(), "begins": fault.is_start, "nodes": fault.nodes,
         });
         let body = serde_json::value::to_raw_value(&details).unwrap_or_default();
-        let verb = if fault.is_start { "begins" } else { "ends" };
+        let why = FaultRecord::format_why(&fault.description, fault.is_start);
         self.journal.write(&JournalLine {
             body: Some(&body),
-            why: Some(Cow::Owned(format!("{} ({verb})", fault.description))),
+            why: Some(Cow::Owned(why)),
             ..JournalLine::new(fault.time_ns, JournalEvent::Fault)
         })
     }
@@ -132,7 +134,7 @@ fn message_line(message: &MessageEvent) -> JournalLine<'_> {
         src: Some(Cow::Borrowed(&message.src)),
         dest: Some(Cow::Borrowed(&message.dest)),
         body: (message.kind == MessageEventKind::Send).then_some(&*message.body),
-        why: message.note.as_deref().map(Cow::Borrowed),
+        why: message.note.as_ref().map(|note| note.to_string().into()),
         ..JournalLine::new(message.time_ns, event)
     }
 }

@@ -110,13 +110,16 @@ fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocume
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::journal_diff::Divergence;
+    use crate::run::{DescribedLine, Divergence};
 
     fn divergence() -> Comparison {
         Comparison::Diverged(Box::new(Divergence {
             line: 812,
             time_ns: 12_034_000_000,
-            first: Some("12.034000000 s  n2 sends message 7 to n0: {\"ids\":[3,9]}".to_owned()),
+            first: Some(DescribedLine {
+                time_ns: Some(12_034_000_000),
+                text: "n2 sends message 7 to n0: {\"ids\":[3,9]}".to_owned(),
+            }),
             second: None,
             endpoints: vec!["n2".to_owned(), "n0".to_owned()],
             context: vec![],
@@ -136,10 +139,10 @@ mod tests {
         let Comparison::Diverged(mut later) = divergence() else {
             panic!("expected a divergence");
         };
-        later.second = later
-            .first
-            .as_ref()
-            .map(|line| line.replace("12.034", "12.035"));
+        later.second = later.first.clone().map(|line| DescribedLine {
+            time_ns: Some(12_035_000_000),
+            ..line
+        });
         let check = replay_check(&Comparison::Diverged(later), Path::new("x~"));
         assert_eq!(
             check.summary,

@@ -85,6 +85,9 @@ pub struct WitnessOp {
     pub end_line: Option<u32>,
     /// The process that invoked the operation.
     pub process: String,
+    /// The function name, such as `write` (Jepsen's `:f`).
+    #[serde(default)]
+    pub f: String,
     /// The function and its value, such as `write 3` or `read 4`.
     pub op: String,
     /// Whether the operation definitely did not take effect.

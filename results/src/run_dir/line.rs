@@ -85,6 +85,16 @@ impl<'a> JournalLine<'a> {
         serde_json::from_slice(line)
     }
 
+    /// Returns the name of the problem that a node event reports, such as `not-json`.
+    pub(crate) fn problem_name(&self) -> Option<String> {
+        #[derive(Deserialize)]
+        struct ProblemBody {
+            problem: String,
+        }
+        let body: ProblemBody = serde_json::from_str(self.body?.get()).ok()?;
+        Some(body.problem)
+    }
+
     /// Appends the line to `out` as JSON, followed by a newline. The serializer is hand-written for
     /// speed, because every message produces two lines.
     pub fn write_to(&self, out: &mut Vec<u8>) {

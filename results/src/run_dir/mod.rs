@@ -10,6 +10,7 @@
 mod create;
 mod error;
 mod excerpt;
+mod fault_record;
 mod files;
 mod history;
 mod journal;
@@ -26,6 +27,7 @@ use serde::Serialize;
 
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
+pub use fault_record::FaultRecord;
 pub(crate) use files::MAX_RECORD_BYTES;
 use files::read_text;
 pub use files::{open_regular_file, read_json, write_atomically, write_json};

@@ -14,13 +14,16 @@ pub struct Trace {
     /// The names of all participants: nodes first, then clients and services in order of
     /// appearance.
     pub(crate) names: Vec<String>,
-    /// Maps each name to its index in `names`. Used only while the journal is read.
+    /// Maps each name to its index in `names`. Used only while the trace is loaded.
     pub(crate) name_indices: BTreeMap<String, usize>,
     pub(crate) node_count: usize,
     /// The messages, sorted by ID.
     pub(crate) messages: Vec<Message>,
     /// The events, in journal order.
     pub(crate) events: Vec<TraceEvent>,
+    /// The positions of node events in `events`, by node index and the name of the reported
+    /// problem, if any.
+    pub(crate) node_events: BTreeMap<(usize, Option<String>), Vec<usize>>,
     pub(crate) faults: Vec<Fault>,
     /// The stderr lines of each node, with their timestamps in microseconds.
     pub(crate) logs: Vec<Vec<(u64, String)>>,
@@ -55,7 +58,14 @@ pub(crate) struct TraceEvent {
 /// The interval during which a fault was active. `end_us` is `None` if it was never healed.
 #[derive(Debug, Serialize)]
 pub(crate) struct Fault {
+    /// The kind of fault, such as `partition` or `kill`.
+    pub(crate) kind: String,
+    /// The description to display.
     pub(crate) text: String,
+    /// The affected nodes.
+    pub(crate) nodes: Vec<String>,
+    /// The nodes on the smaller side of a two-sided partition.
+    pub(crate) minority: Vec<String>,
     pub(crate) begin_us: u64,
     pub(crate) end_us: Option<u64>,
 }
@@ -119,4 +129,6 @@ pub struct Finding {
     pub messages: Vec<u64>,
     /// The IDs of further messages that show how the written values propagated.
     pub related: Vec<u64>,
+    /// The positions of the node events that report the anomaly.
+    pub node_events: Vec<usize>,
 }

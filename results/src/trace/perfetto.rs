@@ -158,11 +158,13 @@ impl Trace {
             });
         }
         let end_ns = self.events.last().map_or(0, |step| step.time_ns);
-        for fault in &self.faults {
-            let track = format!(
-                "nemesis: {}",
-                fault.text.split(':').next().unwrap_or_default()
-            );
+        for (at, fault) in self.faults.iter().enumerate() {
+            // Slices on one track must not overlap, but faults of one kind can in a cluster run.
+            let overlaps = self.faults[..at].iter().any(|other| {
+                other.kind == fault.kind && other.end_us.is_none_or(|us| us > fault.begin_us)
+            });
+            let name = if overlaps { &fault.text } else { &fault.kind };
+            let track = format!("nemesis: {name}");
             writer.push_slice(
                 &track,
                 [

@@ -10,7 +10,8 @@ use super::model::{Fault, Finding, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::truncate_middle_bytes;
 use crate::run_dir::{
-    JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError, read_timestamped_log,
+    FaultRecord, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
+    read_timestamped_log,
 };
 
 /// Size budget shared by the bodies of all messages.
@@ -144,6 +145,7 @@ impl Trace {
                 }
             }
         }
+        let is_cluster = run.stats.links.is_some();
         for anomaly in run
             .failed_checks()
             .into_iter()
@@ -154,11 +156,35 @@ impl Trace {
                 summary: anomaly.summary.clone(),
                 lines: anomaly.ops.iter().map(|index| index + 1).collect(),
                 messages: anomaly.messages.clone(),
+                node_events: trace.find_node_events(
+                    anomaly.kind.as_str(),
+                    &anomaly.nodes,
+                    is_cluster,
+                ),
                 ..Finding::default()
             });
             trace.findings.push(finding);
         }
         Ok(trace)
+    }
+
+    /// Returns the positions of the events that report an anomaly of this kind on `nodes`.
+    pub(super) fn find_node_events(
+        &self,
+        kind: &str,
+        nodes: &[String],
+        is_cluster: bool,
+    ) -> Vec<usize> {
+        // A cluster run records only failures as node events, and does not name their kind. In
+        // other runs, an anomaly describes the first occurrence of a problem.
+        let (problem, limit) = match is_cluster {
+            true => (None, usize::MAX),
+            false => (Some(kind.to_owned()), 1),
+        };
+        let nodes = nodes.iter().filter_map(|node| self.name_indices.get(node));
+        let events = nodes.filter_map(|node| self.node_events.get(&(*node, problem.clone())));
+        let events = events.flat_map(|positions| positions.iter().take(limit));
+        events.copied().collect()
     }
 
     fn intern_name(&mut self, name: Option<&str>) -> usize {
@@ -181,8 +207,6 @@ impl Trace {
         line: &JournalLine<'_>,
         max_body_bytes: usize,
     ) -> Option<()> {
-        let description = checker::report::display_text(line.why.as_deref().unwrap_or_default());
-        let description = truncate_middle_bytes(description.as_bytes(), 300);
         let subject = match line.event {
             JournalEvent::Send => {
                 let body = line.body.map_or("", |body| body.get());
@@ -208,31 +232,40 @@ impl Trace {
                 .messages
                 .binary_search_by_key(&line.id?, |message| message.id)
                 .ok()?,
-            JournalEvent::Node => self.intern_name(line.src.as_deref()),
-            JournalEvent::Fault => match description.strip_suffix(" (ends)") {
-                Some(text) => {
-                    let at = self.faults.iter().rposition(|fault| fault.text == text)?;
-                    self.faults[at].end_us = Some(line.time / 1000);
-                    at
-                }
-                None => {
-                    let text = description.trim_end_matches(" (begins)").to_owned();
-                    self.faults.push(Fault {
-                        text,
-                        begin_us: line.time / 1000,
-                        end_us: None,
-                    });
-                    self.faults.len() - 1
-                }
-            },
+            JournalEvent::Node => {
+                let node = self.intern_name(line.src.as_deref());
+                let positions = self.node_events.entry((node, line.problem_name()));
+                positions.or_default().push(self.events.len());
+                node
+            }
+            JournalEvent::Fault => self.push_fault(FaultRecord::from_line(line)?, line.time)?,
         };
         self.events.push(TraceEvent {
             time_ns: line.time,
             event: line.event,
             subject,
-            description,
+            description: display_description(line.why.as_deref().unwrap_or_default()),
         });
         Some(())
+    }
+
+    /// Starts or ends a fault, and returns its index. Returns `None` if an unknown fault ends.
+    fn push_fault(&mut self, record: FaultRecord<'_>, time_ns: u64) -> Option<usize> {
+        let text = display_description(record.description);
+        if !record.is_start {
+            let at = self.faults.iter().rposition(|fault| fault.text == text)?;
+            self.faults[at].end_us = Some(time_ns / 1000);
+            return Some(at);
+        }
+        self.faults.push(Fault {
+            kind: record.kind,
+            text,
+            nodes: record.nodes,
+            minority: record.minority,
+            begin_us: time_ns / 1000,
+            end_us: None,
+        });
+        Some(self.faults.len() - 1)
     }
 
     fn push_history_line(
@@ -263,6 +296,11 @@ impl Trace {
             });
         }
     }
+}
+
+/// Rewords and truncates a description from the journal.
+fn display_description(recorded: &str) -> String {
+    truncate_middle_bytes(checker::report::display_text(recorded).as_bytes(), 300)
 }
 
 fn parse_message_type(body: &str) -> String {

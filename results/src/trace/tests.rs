@@ -40,6 +40,34 @@ fn sample_trace() -> Trace {
 }
 
 #[test]
+fn faults_and_node_events_are_indexed_by_their_fields() {
+    let mut trace = sample_trace();
+    let first = trace.events.len();
+    let kill = json!({"fault": "kill", "nodes": ["n1"]});
+    for line in [
+        json!({"time": 7000, "event": "fault", "body": kill, "why": "kill: n1 (begins)"}),
+        json!({"time": 8000, "event": "node", "src": "n2", "body": {"problem": "not-json"}}),
+        json!({"time": 8000, "event": "node", "src": "n2", "body": {"problem": "not-json"}}),
+        json!({"time": 9000, "event": "fault", "body": kill, "why": "kill: n1 (ends)"}),
+    ] {
+        let line = line.to_string();
+        let line = JournalLine::parse(line.as_bytes()).expect("valid journal line");
+        assert_eq!(trace.push_journal_line(&line, 100), Some(()));
+    }
+    let [fault] = &trace.faults[..] else {
+        panic!("expected one fault: {:?}", trace.faults);
+    };
+    assert_eq!(
+        (&*fault.kind, fault.begin_us, fault.end_us),
+        ("kill", 7, Some(9))
+    );
+    assert_eq!(fault.nodes, ["n1"]);
+    let find = |kind, node: &str| trace.find_node_events(kind, &[node.to_owned()], false);
+    assert_eq!(find("not-json", "n2"), [first + 1]);
+    assert!(find("not-json", "n1").is_empty() && find("exited", "n2").is_empty());
+}
+
+#[test]
 fn traces_value_propagation() {
     let finding = sample_trace().with_evidence(Finding {
         lines: vec![1],

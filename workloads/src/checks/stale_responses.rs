@@ -10,7 +10,7 @@ use protocol::{BodyHeader, Service};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
-use crate::event::{Event, MessageEvent, MessageEventKind, STALE_PREFIX};
+use crate::event::{Event, Excerpt, MessageEvent, MessageEventKind, MessageNote};
 
 /// A request to a service and the stale response to it.
 type StaleExchange = Arc<[MessageEvent; 2]>;
@@ -82,10 +82,7 @@ impl StaleResponses {
         } else if is_weak_service(&message.src) && message.kind == MessageEventKind::Send {
             let request = self.request.take()?;
             let key = (Arc::clone(&message.src), request.key());
-            let is_stale = message
-                .note
-                .as_ref()
-                .is_some_and(|reason| reason.starts_with(STALE_PREFIX));
+            let is_stale = latest_value(message).is_some();
             let stale = is_stale.then(|| Arc::new([request, message.clone()]));
             self.in_flight.insert(message.id, (key, stale));
         } else if is_weak_service(&message.src) {
@@ -122,20 +119,19 @@ fn counter_gap(check: &CheckResult, node: &str) -> Option<i128> {
     json_integer(check.figures.get("acknowledged_sum")?)?.checked_sub(actual)
 }
 
-/// Returns the value that the key held at the time of a stale response, in backticks.
-fn latest_value(reply: &MessageEvent) -> &str {
-    reply
-        .note
-        .as_deref()
-        .unwrap_or_default()
-        .trim_start_matches(STALE_PREFIX)
+/// Returns the value that the key held at the time of a response, if the response is stale.
+fn latest_value(reply: &MessageEvent) -> Option<&Excerpt> {
+    match &reply.note {
+        Some(MessageNote::Stale(current)) => Some(current),
+        _ => None,
+    }
 }
 
 /// Returns the amount by which a stale integer was too small. A missing key counts as 0.
 fn lag(reply: &MessageEvent) -> Option<i128> {
     let body: Value = serde_json::from_str(reply.body.get()).ok()?;
     let returned = body.get("value").map_or(Some(0), json_integer)?;
-    let newest: i128 = latest_value(reply).trim_matches('`').parse().ok()?;
+    let newest: i128 = latest_value(reply)?.complete_text()?.parse().ok()?;
     newest.checked_sub(returned)
 }
 
@@ -180,7 +176,7 @@ fn describe(stale: &StaleExchange) -> String {
         "its {kind} of {} at {:.3} s returned {got} when the key held {}",
         truncate(&request.key()),
         reply.time_ns as f64 / 1e9,
-        latest_value(reply),
+        latest_value(reply).map_or_else(String::new, Excerpt::to_string),
     )
 }
 

@@ -1,8 +1,10 @@
 //! The events of a run. The engine emits them, and the checks, the journal, the history and the
 //! progress display consume them. [`Problem`] is the catalog of protocol violations.
 
+mod note;
 mod problem;
 
+pub use note::{DropReason, Excerpt, MessageNote};
 pub use problem::{Problem, ProblemCategory, ProblemDef};
 
 use std::sync::Arc;
@@ -63,19 +65,8 @@ pub struct MessageEvent {
     /// The unparsed message body.
     pub body: Arc<RawValue>,
     /// The reason why the message was dropped, or another note about its delivery.
-    pub note: Option<Arc<str>>,
+    pub note: Option<MessageNote>,
 }
-
-/// Prefix of the `note` on a message that a node sent under another participant's name. The ID of
-/// the actual sender follows.
-pub const WRITTEN_BY_PREFIX: &str = "written by ";
-
-/// Prefix of the `note` on a service response that is based on a stale value. The current value
-/// follows.
-pub const STALE_PREFIX: &str = "stale: the key holds ";
-
-/// The `note` on a message that a lossy link dropped at random.
-pub const LOST_NOTE: &str = "lost";
 
 impl MessageEvent {
     /// Returns the participant that actually sent the message. Meaningful only for `Send` events.
@@ -84,11 +75,10 @@ impl MessageEvent {
     /// client's name, or respond under another node's name.
     #[must_use]
     pub fn actual_sender(&self) -> &str {
-        let other = self
-            .note
-            .as_ref()
-            .and_then(|why| why.strip_prefix(WRITTEN_BY_PREFIX));
-        other.unwrap_or(&self.src)
+        match &self.note {
+            Some(MessageNote::WrittenBy(node)) => node,
+            _ => &self.src,
+        }
     }
 
     /// Returns the `key` field of the body as canonical JSON, or `null` if there is none. Intended

@@ -16,7 +16,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::Verdict;
-use checker::report::display_text;
 use results::document::{GradeDocument, ItemResult};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
@@ -226,9 +225,8 @@ impl<'a> Grader<'a> {
                         self.interrupted = true;
                         return;
                     }
-                    StopReason::Limit(limit) | StopReason::HostFailure(limit) => {
-                        let limit = display_text(&limit).into_owned();
-                        let undecided = |item| points::unknown_result(item, limit.clone());
+                    StopReason::Limit(_) | StopReason::HostFailure(_) => {
+                        let undecided = |item| points::unknown_result(item, cause.to_string());
                         pair.iter().map(|(_, item, _)| undecided(item)).collect()
                     }
                 },

@@ -156,11 +156,8 @@ impl Driver<'_, ProcessBackend<'_>> {
             NodeEventKind::Unterminated(text) => self.record_unterminated(node, &text),
             NodeEventKind::PartialLine(partial) => self.step(Input::PartialLine(node, &partial)),
             NodeEventKind::Exited(exit) => {
-                let ExitSummary {
-                    description: how,
-                    error,
-                } = self.backend.record_exit(node, exit);
-                self.step(Input::Exited(node, how, error));
+                let summary = self.backend.record_exit(node, exit);
+                self.on_exit(node, exit.status, summary);
             }
         }
     }

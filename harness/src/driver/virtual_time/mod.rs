@@ -20,7 +20,7 @@ use crate::engine::{
     MAX_LINES_PER_VIRTUAL_SECOND,
 };
 use crate::plan::Plan;
-use crate::supervisor::{ExitStatus, ExitSummary, OutputSegment, Program, StopReason};
+use crate::supervisor::{ExitStatus, OutputSegment, Program, StopReason};
 use backend::{VirtualBackend, VirtualRun};
 
 /// Runs a plan with `program` in virtual time, and passes each event to `sink` as it happens. A
@@ -176,11 +176,8 @@ impl Driver<'_, VirtualBackend> {
                     vtime::ExitStatus::Code(code) => ExitStatus::Code(code),
                     vtime::ExitStatus::Signal(signal) => ExitStatus::Signal(signal),
                 };
-                let ExitSummary {
-                    description: how,
-                    error,
-                } = self.backend.record_exit(node, status);
-                self.step(Input::Exited(node, how, error));
+                let summary = self.backend.record_exit(node, status);
+                self.on_exit(node, status, summary);
             }
         }
     }

@@ -4,7 +4,7 @@ use workloads::random::Seed;
 use workloads::{Event, RunOptions, workload_by_name};
 
 use crate::driver::in_process;
-use crate::engine::{Engine, HostLimits, Input, Output};
+use crate::engine::{Engine, ExitInfo, HostLimits, Input, Output};
 use crate::plan::{OmittedOps, Plan};
 
 /// Runs the plan and returns the client, time and text of each main-phase invocation.
@@ -72,7 +72,14 @@ fn dead_node_is_not_retried() {
     core.step(0, Input::Started(0), &mut out);
     core.step(
         0,
-        Input::Exited(1, "exit code 1".to_owned(), None),
+        Input::Exited(
+            1,
+            ExitInfo {
+                is_success: false,
+                description: "exit code 1".to_owned(),
+                error: None,
+            },
+        ),
         &mut out,
     );
     let init_ok = br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;

@@ -2,16 +2,15 @@
 
 use workloads::event::Problem;
 
-use crate::engine::Engine;
 use crate::engine::lines::quote;
 use crate::engine::recorder::Message;
+use crate::engine::{Engine, ExitInfo};
 
 /// Describes the unexpected exit of a node, starting with its error if there is one. `last` is the
 /// last message delivered to the node, or `None` if it had not responded to `init`.
 pub(in crate::engine) fn describe_exit(
     id: &str,
-    status: &str,
-    error: Option<&str>,
+    exit: &ExitInfo,
     last: Option<&Message>,
 ) -> String {
     let when = match last {
@@ -24,17 +23,18 @@ pub(in crate::engine) fn describe_exit(
             quote(message.body.get().as_bytes())
         )
     });
-    match error {
+    let status = &exit.description;
+    match &exit.error {
         Some(error) => format!("{error}{after}. {id} ended by itself {when}: {status}."),
         None => format!("{id} ended by itself {when}{after}: {status}."),
     }
 }
 
 /// Returns the hint for a node that exited with code 0, or an empty string for any other status.
-pub(in crate::engine) fn exit_hint(status: &str) -> String {
+pub(in crate::engine) fn exit_hint(exit: &ExitInfo) -> String {
     let text = "The program came to its end without an error. It must go on reading lines until \
                 its input ends.";
-    if status == "exit code 0" { text } else { "" }.to_owned()
+    if exit.is_success { text } else { "" }.to_owned()
 }
 
 /// Returns the message and hint for a node that did not respond to a setup request such as

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::{Envelope, Service};
-use workloads::event::{LOST_NOTE, MessageEventKind};
+use workloads::event::{DropReason, MessageEventKind, MessageNote};
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
 
@@ -248,7 +248,7 @@ impl Engine<'_> {
         let effect = self.router.links.effect(link);
         let to_probability = |percent: u64| percent as f64 / 100.0;
         if samples.loss < self.router.loss.max(to_probability(effect.loss_percent)) {
-            self.record_drop(message, LOST_NOTE);
+            self.record_drop(message, DropReason::RandomLoss);
             return;
         }
         let is_duplicated = samples.duplication
@@ -285,7 +285,7 @@ impl Engine<'_> {
         message: Message,
     ) {
         if self.router.queued_bytes > MAX_QUEUED_BYTES {
-            self.record_drop(&message, "too many messages are on their way");
+            self.record_drop(&message, DropReason::NetworkFull);
             return;
         }
         let at_ns = self.now_ns + latency_ns + extra_delay_ns;
@@ -310,8 +310,8 @@ impl Engine<'_> {
     /// the receiver is unreachable.
     fn on_arrival(&mut self, link: usize, message: &Message) {
         if self.router.links.effect(link).cut {
-            let reason = format!("the link {} > {} is cut", message.src, message.dest);
-            self.record_drop(message, reason);
+            let (src, dest) = (Arc::clone(&message.src), Arc::clone(&message.dest));
+            self.record_drop(message, MessageNote::LinkCut { src, dest });
             return;
         }
         let (from, to) = (
@@ -335,7 +335,7 @@ impl Engine<'_> {
             self.record_drop(message, reason);
         } else if self.should_hold_messages(to) {
             if !self.nodes[to].try_hold(message) {
-                self.record_drop(message, "too many messages wait for the node");
+                self.record_drop(message, DropReason::NodeQueueFull);
             }
         } else {
             self.write_to_node(to, message);

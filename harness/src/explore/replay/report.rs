@@ -92,9 +92,10 @@ fn format_divergence(divergence: &Divergence, is_expected: bool) -> String {
         format_thousands(*line),
         format_seconds(*time_ns)
     );
-    let ended = "(end of journal)".to_owned();
-    let first = first.clone().unwrap_or_else(|| ended.clone());
-    let second = second.clone().unwrap_or(ended);
+    let [first, second] = [first, second].map(|line| match line {
+        Some(line) => line.to_string(),
+        None => "(end of journal)".to_owned(),
+    });
     let at = common_prefix_len(&first, &second);
     let (first, column) = excerpt(&first, at);
     let (second, _) = excerpt(&second, at);

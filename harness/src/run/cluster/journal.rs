@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use results::document::LinkCounts;
-use results::run_dir::{JournalEvent, JournalLine, JournalWriter, RunDirError};
+use results::run_dir::{FaultRecord, JournalEvent, JournalLine, JournalWriter, RunDirError};
 use serde_json::{Value, json};
 use workloads::suite::scenario::FailureMode;
 
@@ -229,9 +229,8 @@ impl Journal {
 
     /// Records the start or end of a fault.
     pub(super) fn record_fault(&mut self, time: Duration, description: &str, is_start: bool) {
-        let verb = if is_start { "begins" } else { "ends" };
         self.write(&JournalLine {
-            why: Some(Cow::Owned(format!("{description} ({verb})"))),
+            why: Some(Cow::Owned(FaultRecord::format_why(description, is_start))),
             ..JournalLine::new(to_nanos(time), JournalEvent::Fault)
         });
         // Flush, so that the journal shows the fault even if the run is killed later.

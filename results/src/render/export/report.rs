@@ -239,12 +239,11 @@ impl TestReport {
             let runs = numbered
                 .find(|(_, cell)| **cell == result.cell)
                 .map(|(number, _)| records.cell_runs(number));
-            let note = format!(
-                "{} of {} runs failed: {}",
-                result.invalid,
-                result.runs,
-                result.note()
-            );
+            let mut note = format!("{} of {} runs failed", result.invalid, result.runs);
+            let details = result.note();
+            if !details.is_empty() {
+                note = format!("{note}: {details}");
+            }
             let verdict = if campaign.void {
                 Verdict::Unknown
             } else {
@@ -253,7 +252,7 @@ impl TestReport {
             let note = if campaign.void {
                 &campaign.summary
             } else {
-                note.trim_end_matches(": ")
+                &note
             };
             ReportCase {
                 flaky: result.flaky > 0,

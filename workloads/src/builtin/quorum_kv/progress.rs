@@ -196,7 +196,7 @@ fn describe_error(error: &OpError) -> String {
         ("refused", _) => "connection refused".to_owned(),
         ("reset", _) => "connection closed before the response".to_owned(),
         ("malformed-answer", None) => "the response was not HTTP".to_owned(),
-        ("timeout", _) => error.text.replacen("answer", "response", 1),
+        ("timeout", _) => checker::report::display_text(&error.text).into_owned(),
         _ => error.text.replacen("answered", "status", 1),
     }
 }

@@ -8,7 +8,7 @@ use super::Explanation;
 use super::drops::DroppedMessages;
 use super::log::LoggedOp;
 use super::timeline::{PeerMessage, Timeline};
-use crate::event::LOST_NOTE;
+use crate::event::DropReason;
 use crate::formatting::pluralize;
 use crate::options::Fault;
 
@@ -76,7 +76,7 @@ fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]
     let faults = &timeline.log.faults;
     let (mut active, mut covers_all) = (BTreeSet::new(), true);
     for drop in messages.iter().filter_map(|message| message.drop_event()) {
-        let is_random_loss = drop.note.as_deref() == Some(LOST_NOTE);
+        let is_random_loss = drop.note == Some(DropReason::RandomLoss.into());
         let is_cause = |at: &usize| {
             let (fault, end_ns) = &faults[*at];
             let applies = match fault.fault {

@@ -11,7 +11,7 @@ use protocol::RawValue;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::event::WRITTEN_BY_PREFIX;
+use crate::event::MessageNote;
 use crate::loader::registry::workload_by_name;
 
 const NODES: [&str; 3] = ["n0", "n1", "n2"];
@@ -49,7 +49,7 @@ impl SideChannelMonitor {
             dest: dest.into(),
             is_internal: true,
             body: Arc::from(RawValue::NULL.to_owned()),
-            note: Some(format!("{WRITTEN_BY_PREFIX}n{writer}").into()),
+            note: Some(MessageNote::WrittenBy(format!("n{writer}").into())),
         }));
     }
 

@@ -147,6 +147,7 @@ fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
         process: history
             .values
             .display(history.processes[operation.process as usize]),
+        f: function.to_string(),
         op: description,
         has_failed: operation.outcome == EventKind::Fail,
         is_told: is_referenced,

@@ -73,10 +73,9 @@ class Diagram {
     const lines = { soft: "", "nemesis dashed": "" };
     const tints = [];
     for (const step of steps) {
-      const active = this.run.faults.filter((fault) => isActive(fault, this.run.time[step])).map((fault) => fault.text);
-      const named = (kind) => active.filter((text) => text.startsWith(kind)).flatMap((text) => text.split(" "));
-      const sides = active.find((text) => text.includes(" | "))?.split(": ").pop().split(" | ") ?? [""];
-      const [dead, paused, cutOff] = [named("kill"), named("pause"), sides.sort((a, b) => a.length - b.length)[0].split(" ")];
+      const active = this.run.faults.filter((fault) => isActive(fault, this.run.time[step]));
+      const affected = (kind) => active.filter((fault) => fault.kind === kind).flatMap((fault) => fault.nodes);
+      const [dead, paused, cutOff] = [affected("kill"), affected("pause"), active.flatMap((fault) => fault.minority)];
       this.run.columns.forEach((name, column) => {
         const [x, y] = [this.x(column), this.y(step) - ROW_PX / 2];
         if (cutOff.includes(name)) tints.push(rect(x - 12, y, 24, ROW_PX, "band"));

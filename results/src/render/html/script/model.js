@@ -78,7 +78,7 @@ function gist(run, message) {
 /** What became of a message at a step. */
 function fate(run, step) {
   const message = run.about[step];
-  if (run.event[step] === DROP) return run.why(step) === "lost" ? "dropped" : `dropped: ${run.why(step)}`;
+  if (run.event[step] === DROP) return `dropped: ${run.why(step)}`;
   const after = duration(run.time[step] - run.time[run.sent[message]]);
   return `${step === run.again[message] ? "delivered again" : "delivered"} after ${after}`;
 }

@@ -25,11 +25,11 @@ function stepsOfFinding(run, finding) {
   const [first, last] = [Math.min(...times), Math.max(...times)];
   // A crash anywhere between them may have lost something.
   const matters = run.faults.map((fault) =>
-    times.some((time) => isActive(fault, time)) || (fault.text.startsWith("kill") && first < fault.begin_us && fault.begin_us < last));
+    times.some((time) => isActive(fault, time)) || (fault.kind === "kill" && first < fault.begin_us && fault.begin_us < last));
   run.event.forEach((event, step) => {
     if (event === FAULT && matters[run.about[step]]) shown[step] = 1;
-    if (event === NODE && finding.summary.includes(run.why(step).slice(0, 60))) shown[step] = 1;
   });
+  for (const step of finding.node_events) shown[step] = 1;
   return shown;
 }
 

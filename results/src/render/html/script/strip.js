@@ -5,7 +5,7 @@ const [BAND_PX, CHART_PX, BIN_PX, EDGE_PX] = [15, 52, 4, 14];
 class Strip {
   constructor(run, state, goTo) {
     Object.assign(this, { run, state, box: $("strip"), end: Math.max(run.time.at(-1), 1000) });
-    this.kinds = [...new Set(run.faults.map((fault) => fault.text.split(/[: ]/)[0]))];
+    this.kinds = [...new Set(run.faults.map((fault) => fault.kind))];
     this.floor = 8 + this.kinds.length * BAND_PX + CHART_PX;
     const { box } = this;
     box.onpointerdown = (event) => {
@@ -56,9 +56,9 @@ class Strip {
   }
 
   bands() {
-    return this.run.faults.map(({ text, begin_us, end_us }) => {
+    return this.run.faults.map(({ kind, text, begin_us, end_us }) => {
       const [left, right] = [this.x(begin_us), this.x(end_us ?? this.end)];
-      const y = 6 + this.kinds.indexOf(text.split(/[: ]/)[0]) * BAND_PX;
+      const y = 6 + this.kinds.indexOf(kind) * BAND_PX;
       return svg("g", {}, svg("title", {}, text), rect(left, y, right - left, BAND_PX - 1, "band"),
         rect(left, y, 1.5, BAND_PX - 1, "solid nemesis"), label(Math.max(left, 0) + 4, y + 11, fitted(text, right - left - 4), "nemesis"));
     });

@@ -79,7 +79,7 @@ impl<'a> Timeline<'a> {
     /// Returns the intervals during which a process held a lock. Each one runs from the completion
     /// of `acquire` to the next invocation of that process.
     fn lock_intervals(&self) -> impl Iterator<Item = (&'a str, Range<usize>)> {
-        let acquired = |op: &WitnessOp| op.op.starts_with("acquire") && !op.has_failed;
+        let acquired = |op: &WitnessOp| op.f == "acquire" && !op.has_failed;
         self.ops.iter().filter_map(move |op| {
             let from = self.event_index(op.end_line.filter(|_| acquired(op))?);
             let next = self.next_op(op);

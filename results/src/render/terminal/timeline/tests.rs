@@ -13,6 +13,7 @@ fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> WitnessOp {
         line,
         end_line,
         process: process.to_owned(),
+        f: op.split(' ').next().unwrap_or_default().to_owned(),
         op: op.to_owned(),
         has_failed: op == "write 0",
         is_told: op.starts_with("read"),
