@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::task::JoinSet;
+use tracing::level_filters::LevelFilter;
 
 /// A pool that runs each job in its own worker process, with a limit on concurrency.
 ///
@@ -64,13 +65,18 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
         command
             .args(["worker", &std::process::id().to_string(), "--"])
             .arg(&self.dir);
+        // If logging is on, the worker's log goes straight to the user.
+        let stderr = match LevelFilter::current() {
+            LevelFilter::OFF => Stdio::piped(),
+            _ => Stdio::inherit(),
+        };
         // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops
         // the workers.
         command
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(Stdio::piped());
+            .stderr(stderr);
         let mut child = command.spawn()?;
         let pid = child.id().ok_or(io::ErrorKind::NotFound)?;
         let pid = Pid::from_raw(pid.cast_signed());

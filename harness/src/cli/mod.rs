@@ -5,6 +5,7 @@
 //! - `flags`: flags that several commands share.
 //! - `output`: terminal output, progress lines, help and man pages.
 //! - `error`, `interrupt`: errors that end a command, and signal handling.
+//! - `logging`: the debug log, which `SPLITBRAIN_LOG` enables.
 //! - `names`, `workload`, `suite`, `store`: find workloads, suites and stored runs.
 //! - `trial_runner`: re-runs recorded plans, for `replay` and `shrink`.
 
@@ -13,6 +14,7 @@ mod commands;
 mod error;
 mod flags;
 mod interrupt;
+mod logging;
 mod names;
 mod output;
 mod store;
@@ -51,6 +53,10 @@ pub fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     record_seed_notation(&matches);
     cli.color.apply();
+    // These commands are programs under test, so their stderr belongs to the run.
+    if !matches!(cli.command, Command::Node { .. } | Command::Variant(_)) {
+        logging::init();
+    }
     let exit = match run(&cli) {
         Ok(exit) => exit,
         Err(CliError { exit, message }) => {

@@ -97,6 +97,7 @@ impl Cancellation {
     /// Sets the wall-clock deadline for a run that starts now and lasts `length_s` seconds.
     pub fn start_run(&mut self, length_s: f64) {
         let limit = self.limits.wall_limit(length_s);
+        tracing::debug!(?limit, "wall-clock limit set");
         self.deadline = Some((Instant::now() + limit, limit));
     }
 

@@ -1,5 +1,6 @@
 //! The logic that all drivers share: stepping the engine and executing its outputs.
 
+use tracing::debug;
 use workloads::Event;
 
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
@@ -81,6 +82,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Passes the exit of a node's process to the engine.
     pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, summary: ExitSummary) {
+        debug!(time_ns = self.now_ns, node, ?status, "node exited");
         let exit = ExitInfo {
             is_success: status == ExitStatus::Code(0),
             description: summary.description,
@@ -103,6 +105,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::Send(node, line) => {
                     self.now_ns += H::LINE_COST_NS;
                     if !self.backend.send(node, &line, self.now_ns) {
+                        debug!(time_ns = self.now_ns, node, "stdin backlog is full");
                         not_reading = Some(node);
                     }
                 }

@@ -18,6 +18,7 @@ impl StopHandle<'_> {
 
     /// Records the reason for stopping, and returns its description.
     pub(crate) fn record(&mut self, cause: StopReason) -> String {
+        tracing::debug!(reason = %cause, "stopping the run");
         let text = cause.as_str().to_owned();
         *self.reason = Some(cause);
         text

@@ -1,18 +1,19 @@
 //! Simulated clients. Each is bound to one node and has at most one pending request.
 
+mod bad_replies;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::history::{Invocation, OpError};
 use protocol::{Reply, Request};
-use serde_json::Value;
-use workloads::event::{DropReason, MessageEventKind, Problem};
+use tracing::debug;
+use workloads::event::{DropReason, MessageEventKind};
 use workloads::random::RandomStream;
 use workloads::{ClientContext, Event, GeneratedOp, Generator, OpOutcome};
 
-use super::lines::quote;
 use super::phases::Phase;
-use super::recorder::{Message, ProblemDetails};
+use super::recorder::Message;
 use super::{Engine, NS_PER_MS, TimeNs, Timer};
 use crate::plan::Plan;
 
@@ -161,6 +162,10 @@ impl Engine<'_> {
 
     /// Assigns an operation its history index and builds its invocation.
     fn new_invocation(&mut self, slot: usize, op: &GeneratedOp, is_final: bool) -> Invocation {
+        debug_assert!(
+            self.clients[slot].is_idle(),
+            "client {slot} has two operations"
+        );
         self.recorder.op_count += 1;
         let (index, process) = self.recorder.history.invoke(slot);
         let node = self.clients[slot].node;
@@ -256,6 +261,8 @@ impl Engine<'_> {
         let Some(pending) = self.clients[slot].pending.take() else {
             return;
         };
+        let (time_ns, op) = (self.now_ns, pending.invocation.index);
+        debug!(time_ns, op, error = name, "operation abandoned");
         self.clients[slot].abandoned.insert(pending.msg_id);
         let error = OpError {
             code: None,
@@ -410,77 +417,6 @@ impl Engine<'_> {
         self.deliver_to_node(node, &message);
     }
 
-    fn report_malformed_reply(
-        &mut self,
-        from: usize,
-        message: &Message,
-        op: &GeneratedOp,
-        invocation: &Invocation,
-        expected: &str,
-    ) {
-        let exchange = self.describe_exchange(from, message, op);
-        let description = format!("{exchange}; expected {expected}.");
-        let details = ProblemDetails {
-            hint: None,
-            message: Some(message.id),
-            op: Some(invocation.index),
-        };
-        self.report_problem(from, Problem::MalformedReply, description, details);
-    }
-
-    /// Describes a request and its response, for use at the start of a problem description.
-    pub(super) fn describe_exchange(
-        &self,
-        from: usize,
-        message: &Message,
-        op: &GeneratedOp,
-    ) -> String {
-        let request = Value::Object(op.request.body.clone()).to_string();
-        format!(
-            "{} answered {} with {}",
-            self.nodes[from].id,
-            quote(request.as_bytes()),
-            quote(message.body.get().as_bytes()),
-        )
-    }
-
-    fn on_unexpected_reply(&mut self, slot: usize, from: usize, message: &Message, msg_id: u64) {
-        let client = &mut self.clients[slot];
-        let problem = if client.abandoned.remove(&msg_id) {
-            Problem::LateReply
-        } else if msg_id >= 1 && msg_id < client.next_msg_id {
-            Problem::DuplicateReply
-        } else {
-            Problem::UnsolicitedReply
-        };
-        self.report_unexpected_reply(from, message, problem);
-    }
-
-    /// Reports a response that is late, a duplicate, or matches no request.
-    pub(super) fn report_unexpected_reply(
-        &mut self,
-        from: usize,
-        message: &Message,
-        problem: Problem,
-    ) {
-        let detail = match problem {
-            Problem::LateReply => "that had been given up",
-            Problem::DuplicateReply => "that was answered already",
-            _ => "that it was never sent",
-        };
-        let description = format!(
-            "{} answered a request of {} {detail}: {}.",
-            self.nodes[from].id,
-            message.dest,
-            quote(message.body.get().as_bytes())
-        );
-        let details = ProblemDetails {
-            message: Some(message.id),
-            ..ProblemDetails::default()
-        };
-        self.report_problem(from, problem, description, details);
-    }
-
     /// Records the completion of an operation.
     fn complete(
         &mut self,
@@ -489,6 +425,14 @@ impl Engine<'_> {
         completion: OpOutcome,
         message: Option<u64>,
     ) {
+        debug_assert!(
+            self.clients[slot].pending.is_none(),
+            "a completed request is pending"
+        );
+        debug_assert!(
+            invocation.time_ns <= self.now_ns,
+            "completion before invocation"
+        );
         let history = &mut self.recorder.history;
         let operation = history.complete(slot, invocation, completion, message, self.now_ns);
         self.track_unanswered_read(self.clients[slot].node, &operation);

@@ -15,6 +15,7 @@
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
 //! - `lines`: parses and routes the lines that nodes write.
+//! - `logging`: writes events to the debug log.
 //! - `timers`: the timer queue.
 //! - `diagnose`: detects common mistakes in nodes, such as message storms and infinite loops.
 
@@ -22,6 +23,7 @@ mod admin;
 mod clients;
 mod diagnose;
 mod lines;
+mod logging;
 mod nemesis;
 mod nodes;
 mod phases;
@@ -222,6 +224,11 @@ impl<'a> Engine<'a> {
             self.on_input(input);
             self.advance_phase();
         }
+        debug_assert!(
+            self.next_deadline_ns()
+                .is_none_or(|at_ns| at_ns >= self.now_ns),
+            "a timer is scheduled in the past"
+        );
         out.append(&mut self.outputs);
     }
 
@@ -290,6 +297,9 @@ impl<'a> Engine<'a> {
     }
 
     fn emit(&mut self, event: Event) {
+        // `now_ns` never decreases, so events are emitted in time order.
+        debug_assert_eq!(event.time_ns(), self.now_ns, "the event has the wrong time");
+        logging::log_event(&event);
         self.checks.on_event(&event);
         let ends_run = self.plan.options.stop_on_violation && self.violation_time_ns.is_none();
         if ends_run && self.checks.is_violated() {
@@ -303,6 +313,10 @@ impl<'a> Engine<'a> {
     /// Completes the checks and returns their results. The run must have finished.
     #[must_use]
     pub fn finish(self) -> EngineOutcome {
+        debug_assert!(
+            self.router.counters_match_queues(),
+            "the router miscounted messages"
+        );
         EngineOutcome {
             report: self.checks.finish(),
             violation_time_ns: self.violation_time_ns,

@@ -34,7 +34,8 @@ impl Engine<'_> {
             self.now_ns + fault.end_ns - fault.begin_ns,
             Timer::FaultEnd(index),
         );
-        self.nemesis.active.insert(index);
+        let is_new = self.nemesis.active.insert(index);
+        debug_assert!(is_new, "fault {index} started twice");
         self.record_fault(fault, true);
         match &fault.action {
             FaultAction::Links { links, effect } => {

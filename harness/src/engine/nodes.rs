@@ -181,6 +181,8 @@ impl Engine<'_> {
     }
 
     fn start_node(&mut self, node: usize) {
+        let state = self.nodes[node].state;
+        debug_assert!(matches!(state, NodeState::Queued | NodeState::Down));
         self.nodes[node].state = NodeState::Starting;
         self.nodes[node].incarnation += 1;
         self.nodes[node].first_line = None;

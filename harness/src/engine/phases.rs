@@ -7,6 +7,7 @@
 
 use checker::history::Operation;
 use protocol::Service;
+use tracing::debug;
 
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 
@@ -64,15 +65,35 @@ impl Phase {
             Self::Done => "done",
         }
     }
+
+    /// Returns whether a run can go directly from this phase to `next`.
+    fn can_precede(self, next: Self) -> bool {
+        match next {
+            Self::Boot => false,
+            Self::Setup => self == Self::Boot,
+            Self::Main { .. } => self == Self::Setup,
+            Self::Recovery => matches!(self, Self::Main { .. }),
+            Self::Final(_) => matches!(self, Self::Recovery | Self::Final(_) | Self::Wait { .. }),
+            Self::Wait { .. } => matches!(self, Self::Recovery | Self::Final(_)),
+            Self::Done => self != Self::Done,
+        }
+    }
 }
 
 impl Engine<'_> {
     /// Performs phase transitions until the current phase has to wait.
     pub(super) fn advance_phase(&mut self) {
         while let Some(next) = self.next_phase() {
-            self.phase = next;
+            self.set_phase(next);
             self.enter_phase();
         }
+    }
+
+    fn set_phase(&mut self, next: Phase) {
+        let phase = self.phase;
+        debug_assert!(phase.can_precede(next), "{next:?} cannot follow {phase:?}");
+        debug!(time_ns = self.now_ns, phase = ?next, "phase changed");
+        self.phase = next;
     }
 
     /// Returns the next phase, if the current one has finished.
@@ -144,6 +165,10 @@ impl Engine<'_> {
 
     /// Invokes the next round of final reads. A round without operations ends the pass.
     fn start_next_round(&mut self, mut pass: FinalPass) -> Phase {
+        debug_assert!(
+            self.nemesis.active.is_empty(),
+            "a fault is active during final reads"
+        );
         if pass.round == 0 {
             pass.is_last = self.now_ns >= pass.deadline_ns;
             self.unanswered_final_ops = 0;
@@ -192,14 +217,19 @@ impl Engine<'_> {
     /// Ends the run immediately, and abandons pending operations with `reason`.
     pub(super) fn interrupt(&mut self, reason: &str) {
         if self.phase != Phase::Done {
-            self.phase = Phase::Done;
+            self.set_phase(Phase::Done);
             self.end_run(reason);
         }
     }
 
     fn end_run(&mut self, reason: &str) {
+        debug!(time_ns = self.now_ns, reason, "run ended");
         self.report_needless_messages();
         self.abandon_all_ops(reason);
+        debug_assert!(
+            (0..self.nodes.len()).all(|node| !self.clients.iter().any(|c| c.is_waiting_for(node))),
+            "an operation is pending after the end of the run"
+        );
         self.outputs.push(Output::Done);
     }
 }

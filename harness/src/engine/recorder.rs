@@ -85,6 +85,15 @@ impl Engine<'_> {
         message: &Message,
         note: Option<MessageNote>,
     ) {
+        debug_assert!(
+            step != MessageEventKind::Send || message.id + 1 == self.recorder.next_message_id,
+            "messages must be sent in the order of their IDs"
+        );
+        debug_assert_eq!(
+            step == MessageEventKind::Drop,
+            note.as_ref().is_some_and(MessageNote::is_drop),
+            "a message has a drop reason if and only if it is dropped"
+        );
         self.emit(Event::Message(MessageEvent {
             time_ns: self.now_ns,
             id: message.id,

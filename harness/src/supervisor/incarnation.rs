@@ -20,6 +20,7 @@ use std::time::Duration;
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use tracing::{debug, trace};
 
 /// Interval at which a node's CPU time is checked.
 const CPU_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -67,6 +68,7 @@ impl Incarnation {
         let Some(next) = state.lifecycle.next_state(step) else {
             return false;
         };
+        trace!(from = ?state.lifecycle, to = ?next, "process state changed");
         state.lifecycle = next;
         if let Some(tree) = &mut state.tree {
             match step {
@@ -173,6 +175,8 @@ pub(super) async fn run(
     };
     // Declared after `child`, so dropped before it: the dead child can then be reaped.
     let _kill_on_drop = KillOnDrop(&incarnation);
+    let (node, number) = (sender.node, incarnation.number);
+    debug!(node, incarnation = number, pid, "process started");
     sender.send(NodeEventKind::Started { pid }).await;
     let Some(stdin) = child.stdin.take() else {
         return;
@@ -182,6 +186,7 @@ pub(super) async fn run(
         tokio::spawn(async move { incarnation.outbox.drain_to(stdin).await })
     };
     let exit = wait_for_exit(&incarnation, &shared, &sender, &mut child).await;
+    debug!(node, pid, ?exit, "process exited");
     feeder.abort();
     incarnation.sweep_until_gone(&shared.tables).await;
     sender.send(NodeEventKind::Exited(exit)).await;
@@ -218,6 +223,7 @@ async fn spawn_serially(
             Some((child, pid.as_raw().unsigned_abs()))
         }
         Err(error) => {
+            debug!(node = sender.node, ?error, "process failed to start");
             incarnation.transition(Transition::SpawnFailed);
             sender.send(NodeEventKind::StartFailed(error)).await;
             None
@@ -282,6 +288,7 @@ async fn wait_for_exit(
                 (status, incarnation.lifecycle() == ProcessState::Killed)
             }
             None => {
+                debug!(node = sender.node, ?limit, "CPU time limit reached");
                 incarnation.kill(&ProcessTable::read());
                 // Only reap the child. Its status is reported as `CpuLimitExceeded`.
                 let _killed = child.wait().await;

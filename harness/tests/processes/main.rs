@@ -4,6 +4,7 @@
 mod faults;
 mod json_schema;
 mod limits;
+mod logging;
 mod proc;
 mod program;
 mod replicas;

@@ -61,6 +61,8 @@ pub(crate) async fn run(
         max_cpu_time: stop.cancellation.limits.cpu_limit(plan.options.time_limit),
         ..NodeLimits::default()
     };
+    let cpu_limit = node_limits.max_cpu_time;
+    tracing::debug!(bin = ?program.bin, ?cpu_limit, "running in real time");
     let processes = ProcessBackend {
         supervisor: Supervisor::new(program, nodes_dir, ids, node_limits, sender)?,
         nodes: vec![NodeState::default(); ids.len()],
@@ -136,6 +138,7 @@ impl Driver<'_, ProcessBackend<'_>> {
         self.step(Input::Tick);
         // Ignore events from a killed process once its replacement has been started.
         if incarnation != self.backend.nodes[node].starts {
+            tracing::trace!(node, incarnation, "event of a replaced process ignored");
             return;
         }
         match kind {

@@ -45,6 +45,7 @@ pub(crate) async fn run(
         max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
     };
     let cpu_limit = stop.cancellation.limits.cpu_limit(plan.options.time_limit);
+    tracing::debug!(bin = ?program.bin, ?cpu_limit, "running in virtual time");
     let nodes = VirtualBackend::new(world, program, nodes_dir, plan, cpu_limit)?;
     let mut driver = Driver::start(Engine::new(plan, workload, limits), nodes, sink);
     let compute_limits = stop.cancellation.limits.compute_limits(&plan.options);

@@ -177,6 +177,12 @@ impl Router {
         self.in_flight
     }
 
+    /// Returns whether `queued_bytes` and `in_flight` agree with the queues. Takes linear time.
+    pub(super) fn counters_match_queues(&self) -> bool {
+        self.queued_bytes == self.messages().map(Message::size_bytes).sum::<usize>()
+            && self.in_flight <= self.messages().count()
+    }
+
     /// Iterates over all queued messages.
     pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
         let queues = self.links.iter().flat_map(|link| &link.queue);
