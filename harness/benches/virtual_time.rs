@@ -16,15 +16,15 @@
 
 #[path = "../tests/exact/programs.rs"]
 mod programs;
+#[path = "../tests/support/mod.rs"]
+mod support;
 
 use std::path::Path;
-use std::process::Command;
 use std::time::Instant;
 
 use programs::{Executable, PROGRAMS, Program};
-use serde_json::Value;
+use support::{CommandExt, splitbrain};
 
-const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 const ONE_MINUTE_FLAGS: &[&str] = &["--time-limit=60", "--rate=1"];
 const FULL_TEST_FLAGS: &[&str] = &[
     "--time-limit=20",
@@ -101,7 +101,7 @@ fn median_run_time_s(ready: &Executable, nodes: u32, flags: &[&str], scratch: &P
 
 fn measure_run_s(ready: &Executable, nodes: u32, flags: &[&str], scratch: &Path) -> f64 {
     let start = Instant::now();
-    let output = Command::new(BIN)
+    let output = splitbrain()
         .current_dir(scratch)
         .args([
             "test",
@@ -116,11 +116,8 @@ fn measure_run_s(ready: &Executable, nodes: u32, flags: &[&str], scratch: &Path)
         .arg(&ready.bin)
         .arg("--")
         .args(&ready.args)
-        .output()
-        .expect("splitbrain");
+        .capture();
     let seconds = start.elapsed().as_secs_f64();
-    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(verdict["verdict"], "valid", "{verdict:#}\n{stderr}");
+    assert_eq!(output.json()["verdict"], "valid", "{output}");
     seconds
 }

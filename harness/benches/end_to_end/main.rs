@@ -13,6 +13,8 @@
 )]
 
 mod scale;
+#[path = "../../tests/support/mod.rs"]
+mod support;
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -20,8 +22,7 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use serde_json::Value;
-
-const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
+use support::{BINARY, splitbrain};
 
 fn main() {
     let args: Vec<String> = std::env::args()
@@ -101,10 +102,10 @@ fn baseline_round_trips_per_s(rounds: u32) -> f64 {
 }
 
 fn echo_command(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Command {
-    let mut command = Command::new(BIN);
+    let mut command = splitbrain();
     command
         .current_dir(scratch)
-        .args(["test", "-w", "echo", "--bin", BIN, "--format", "json"])
+        .args(["test", "-w", "echo", "--bin", BINARY, "--format", "json"])
         .args(["--time", "real"]);
     command.args([
         "--node-count",
@@ -147,7 +148,7 @@ fn median_check_ms(scratch: &Path, count: usize) -> f64 {
     let mut durations_ms: Vec<f64> = (0..count)
         .map(|_| {
             let start = Instant::now();
-            let output = Command::new(BIN)
+            let output = splitbrain()
                 .arg("check")
                 .arg(&file)
                 .args(["--model", "register"])
@@ -166,9 +167,9 @@ fn median_first_message_ms(scratch: &Path, runs: usize) -> f64 {
     let mut times: Vec<f64> = (0..runs)
         .map(|_| {
             let start = Instant::now();
-            let mut child = Command::new(BIN)
+            let mut child = splitbrain()
                 .current_dir(scratch)
-                .args(["test", "-w", "echo", "--bin", BIN, "--node-count", "1"])
+                .args(["test", "-w", "echo", "--bin", BINARY, "--node-count", "1"])
                 .args([
                     "--time-limit",
                     "0.2",

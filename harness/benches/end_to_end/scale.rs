@@ -12,7 +12,8 @@ use workloads::RunOptions;
 use workloads::options::Fault;
 use workloads::random::Seed;
 
-use super::{BIN, peak_rss_kb, run_with_peak_rss};
+use super::{peak_rss_kb, run_with_peak_rss};
+use crate::support::splitbrain;
 
 /// Measures routing throughput in real time, while five nodes relay about 2,500 messages
 /// indefinitely.
@@ -41,7 +42,7 @@ pub(super) fn bench_journals(scratch: &Path) {
 }
 
 fn run_relay_test(scratch: &Path, flags: &str, relay: &str) -> (Value, f64) {
-    let mut command = Command::new(BIN);
+    let mut command = splitbrain();
     command
         .current_dir(scratch)
         .args("test -w g-set --node-count 5 --seed 1 --format json --bin".split(' '))

@@ -1,13 +1,17 @@
 //! End-to-end tests of the output and exit codes of `splitbrain check`.
 
+#[path = "../support/mod.rs"]
+mod support;
+
 use std::io::{Read, Write};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use serde_json::Value;
+use support::{Output, splitbrain};
 
 /// Runs `splitbrain check` with `history` on stdin, and returns its stdout, stderr and exit code.
 fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_splitbrain"))
+    let mut child = splitbrain()
         .args(["check", "-"])
         .args(flags)
         .env("COLUMNS", "80")
@@ -21,13 +25,8 @@ fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
         .write_all(history.as_bytes())
         .expect("stdin is writable");
     drop(stdin);
-    let output = child.wait_with_output().expect("the process exits");
-    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
-    (
-        text(output.stdout),
-        text(output.stderr),
-        output.status.code(),
-    )
+    let output = Output::wait_for(child);
+    (output.stdout, output.stderr, output.exit_code)
 }
 
 /// Builds a sequential history, with an invocation line and a completion line for each operation.
@@ -183,7 +182,7 @@ fn suggested_memory_limit_is_sufficient() {
 
 #[test]
 fn checks_open_pipe_incrementally() {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_splitbrain"))
+    let mut child = splitbrain()
         .args(["check", "-", "--model", "register", "--stop-on-violation"])
         .env("COLUMNS", "80")
         .stdin(Stdio::piped())

@@ -2,12 +2,12 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use serde_json::Value;
 
-/// The path of the `splitbrain` binary under test.
-pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
+use crate::support::{Output, skip, splitbrain};
+
 const REPLICA: &str = include_str!("programs/replica.py");
 const CLIENT: &str = include_str!("programs/client.py");
 
@@ -107,7 +107,7 @@ impl ClusterFixture {
 
     /// Starts `splitbrain cluster` without waiting for it.
     pub(crate) fn start(&self) -> Child {
-        let mut command = Command::new(BINARY);
+        let mut command = splitbrain();
         command.args([
             "cluster", "--quiet", "--format", "json", "--seed", "1", "--dir",
         ]);
@@ -121,9 +121,7 @@ impl ClusterFixture {
 
     /// Waits for a started run to exit, and returns its verdict.
     pub(crate) fn wait(&self, run: Child) -> Value {
-        let output = run.wait_with_output().expect("its output");
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"))
+        Output::wait_for(run).json()
     }
 
     /// Reads a file that one of the run's programs wrote.
@@ -158,7 +156,7 @@ impl ClusterFixture {
 pub(crate) fn has_procfs() -> bool {
     let exists = Path::new("/proc/self").exists();
     if !exists {
-        crate::skip::report("there is no /proc");
+        skip::report("there is no /proc");
     }
     exists
 }

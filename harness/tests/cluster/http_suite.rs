@@ -8,7 +8,7 @@ use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
 use workloads::suite::{ItemKind, built_in};
 
-use crate::fixture::BINARY;
+use crate::support::{BINARY, CommandExt, skip, splitbrain};
 
 /// Number of attempts to catch a bug. Real-time runs on a busy machine can occasionally miss it.
 const MAX_ATTEMPTS: u64 = 4;
@@ -33,7 +33,7 @@ fn write_suite(dir: &Path, items: &[&str]) -> std::path::PathBuf {
 /// Grades the reference replica, optionally with a bug, and returns the item results.
 fn grade(suite: &Path, seed: u64, bug: Option<&str>) -> Vec<Value> {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut command = Command::new(BINARY);
+    let mut command = splitbrain();
     command.args(["grade", "--quiet", "--format", "json", "--bin", BINARY]);
     command
         .args(["--seed", &seed.to_string()])
@@ -43,9 +43,7 @@ fn grade(suite: &Path, seed: u64, bug: Option<&str>) -> Vec<Value> {
     if let Some(bug) = bug {
         command.args(["--bug", bug]);
     }
-    let output = command.output().expect("a process");
-    let document: Value = serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|error| panic!("{error}: {output:?}"));
+    let document = command.capture().json();
     document["items"].as_array().expect("items").clone()
 }
 
@@ -71,17 +69,16 @@ fn reference_gets_full_points() {
 #[ignore = "compiles Go programs"]
 fn go_reference_gets_full_points() {
     if Command::new("go").arg("version").output().is_err() {
-        return crate::skip::report("go is not installed");
+        return skip::report("go is not installed");
     }
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/programs/quorum-go");
     let dir = tempfile::tempdir().expect("a directory");
-    let mut command = Command::new(BINARY);
+    let mut command = splitbrain();
     command.args([
         "grade", "--quiet", "--format", "json", "--seed", "1", "--dir", programs,
     ]);
     command.arg("--out").arg(dir.path()).arg("quorum-kv-http");
-    let output = command.output().expect("a process");
-    let document: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let document = command.capture().json();
     assert_eq!(document["points"], 100, "{document:#}");
 }
 

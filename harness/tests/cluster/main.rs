@@ -6,9 +6,9 @@ mod cleanup;
 mod fixture;
 mod http_suite;
 mod listening;
-#[path = "../exact/skip.rs"]
-mod skip;
 mod suite;
+#[path = "../support/mod.rs"]
+mod support;
 mod workload;
 
 use fixture::{ClusterFixture, check_summaries, read_journal};

@@ -3,7 +3,8 @@
 use workloads::suite::scenario::built_in as scenario;
 use workloads::suite::{ClusterItem, ItemKind, built_in};
 
-use crate::fixture::{BINARY, ClusterFixture};
+use crate::fixture::ClusterFixture;
+use crate::support::BINARY;
 
 /// Returns the id and definition of each item in the suite.
 fn items() -> Vec<(String, ClusterItem)> {

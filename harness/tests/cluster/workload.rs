@@ -2,11 +2,11 @@
 //! all programs. Histories are recorded, checked and linked to the journal.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::Value;
 
-use crate::fixture::{BINARY, check_summaries, read_journal};
+use crate::fixture::{check_summaries, read_journal};
+use crate::support::{BINARY, CommandExt, Output, splitbrain};
 
 /// The base scenario, with three replicas and a read-write workload.
 const BASE_SCENARIO: &str = include_str!("../../../workloads/scenarios/quorum-kv-http.toml");
@@ -17,7 +17,7 @@ const ONE_SECOND_WORKLOAD: &str = "[workload]\ntime_limit_s = 1\n";
 fn run(dir: &Path, more: &str, bug: Option<&str>) -> Value {
     let scenario = dir.join("scenario.toml");
     std::fs::write(&scenario, format!("{BASE_SCENARIO}\n{more}")).expect("written");
-    let mut command = Command::new(BINARY);
+    let mut command = splitbrain();
     command.args(["cluster", "--quiet", "--format", "json", "--seed", "7"]);
     command
         .arg("--bin")
@@ -28,9 +28,7 @@ fn run(dir: &Path, more: &str, bug: Option<&str>) -> Value {
     if let Some(bug) = bug {
         command.args(["--bug", bug]);
     }
-    let output = command.output().expect("a process");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {output:?}"))
+    command.capture().json()
 }
 
 fn temp_dir() -> tempfile::TempDir {
@@ -46,12 +44,11 @@ fn check_levels(verdict: &Value) -> Value {
     ]
     .iter()
     .collect();
-    let mut command = Command::new(BINARY);
+    let mut command = splitbrain();
     command.args([
         "check", "--model", "kv", "--level", "regular", "--format", "json",
     ]);
-    let output = command.arg(history).output().expect("a process");
-    let document: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let document = command.arg(history).capture().json();
     let holds = |level: &Value| match level["verdict"].as_str() {
         Some("valid") => Value::Bool(true),
         Some("invalid") => Value::Bool(false),
@@ -206,7 +203,7 @@ fn interrupted_workload_checks_partial_history() {
         format!("{BASE_SCENARIO}\n[workload]\ntime_limit_s = 600\n"),
     )
     .expect("written");
-    let mut command = Command::new(BINARY);
+    let mut command = splitbrain();
     command.args([
         "cluster", "--quiet", "--format", "json", "--bin", BINARY, "--out",
     ]);
@@ -223,8 +220,7 @@ fn interrupted_workload_checks_partial_history() {
         std::thread::yield_now();
     }
     crate::fixture::interrupt(&process);
-    let output = process.wait_with_output().expect("its output");
-    let verdict: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let verdict = Output::wait_for(process).json();
     assert_eq!(
         (&verdict["interrupted"], &verdict["verdict"]),
         (&Value::Bool(true), &"unknown".into())

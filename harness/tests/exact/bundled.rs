@@ -7,8 +7,9 @@ use nodes::NODES;
 use nodes::starters::{LANGUAGES, Language};
 
 use super::programs::{Executable, assert_success, find_tool};
-use super::run::{BINARY, check_virtual_time, first_difference, run};
-use super::{check_determinism, scratch_dir, skip};
+use super::run::{check_virtual_time, first_difference, run};
+use super::{check_determinism, scratch_dir};
+use crate::support::{BINARY, skip, splitbrain};
 
 const SHORT_RUN_FLAGS: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=5"];
 
@@ -87,11 +88,7 @@ fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<Path
         _ => ("cargo", "--version"),
     };
     find_tool(needed.0, &[needed.1])?;
-    assert_success(
-        Command::new(BINARY)
-            .args(["new", language.name, workload])
-            .arg(dir),
-    );
+    assert_success(splitbrain().args(["new", language.name, workload]).arg(dir));
     if let Some(build) = language.build {
         let mut command = Command::new("sh");
         // The starter's dependencies are also this workspace's, so they are available offline.

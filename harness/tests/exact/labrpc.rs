@@ -6,8 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 use super::programs::{Executable, assert_success, find_tool};
-use super::run::{BINARY, check_virtual_time, run};
-use super::{scratch_dir, skip};
+use super::run::{check_virtual_time, run};
+use super::scratch_dir;
+use crate::support::{skip, splitbrain};
 
 const RAFT_SOURCES: [(&str, &str); 2] = [
     ("raft.go", include_str!("labrpc/raft.go")),
@@ -63,7 +64,7 @@ fn build(dir: &Path, original: &str, replacement: &str) -> Executable {
             .expect("failed to write the source");
     }
     let new = ["new", "labrpc", "raft"];
-    assert_success(Command::new(BINARY).args(new).arg(&adapter));
+    assert_success(splitbrain().args(new).arg(&adapter));
     assert_success(Command::new(adapter.join("build.sh")).arg(&lab));
     Executable {
         bin: adapter.join("node"),
@@ -89,11 +90,7 @@ fn correct_raft_passes_and_replays() {
         assert_eq!(outcome.failure_message(), None);
     }
     // `replay` fails unless it reproduces the journal exactly.
-    assert_success(
-        Command::new(BINARY)
-            .args(["replay", "run"])
-            .current_dir(&dir),
-    );
+    assert_success(splitbrain().args(["replay", "run"]).current_dir(&dir));
 }
 
 #[test]

@@ -11,7 +11,8 @@ mod labrpc;
 mod programs;
 mod repeat;
 mod run;
-mod skip;
+#[path = "../support/mod.rs"]
+mod support;
 mod table;
 
 use std::fs;
@@ -20,6 +21,7 @@ use std::path::{Path, PathBuf};
 
 use programs::{Executable, PROGRAMS};
 use run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
+use support::skip;
 
 /// Returns a per-test directory for compiled programs and recorded runs.
 fn scratch_dir(test: &str) -> PathBuf {

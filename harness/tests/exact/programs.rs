@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::support::BINARY;
+
 /// A test program in `programs/` that implements a broadcast node.
 pub(crate) struct Program {
     pub(crate) language: &'static str,
@@ -201,7 +203,7 @@ impl Program {
         build.args((!cfg!(debug_assertions)).then_some("--release"));
         assert_success(build.current_dir(env!("CARGO_MANIFEST_DIR")));
         let name = format!("rust-{}", self.stem().replace('_', "-"));
-        Path::new(env!("CARGO_BIN_EXE_splitbrain")).with_file_name(name)
+        Path::new(BINARY).with_file_name(name)
     }
 
     fn compile_go(&self, build_dir: &Path) -> Result<PathBuf, String> {

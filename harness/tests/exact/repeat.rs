@@ -7,8 +7,9 @@ use std::process::{Child, Command, Stdio};
 
 use super::programs::{Executable, PROGRAMS, Program};
 use super::run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
+use super::scratch_dir;
 use super::table::{Measurements, Row};
-use super::{scratch_dir, skip};
+use crate::support::skip;
 
 /// Flags for timing one virtual minute of three mostly idle nodes.
 const IDLE_MINUTE_FLAGS: &[&str] = &[

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::time::Instant;
 
@@ -10,9 +9,7 @@ use results::RunDir;
 use serde_json::Value;
 
 use super::programs::Executable;
-
-/// The binary under test.
-pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
+use crate::support::{BINARY, CommandExt, splitbrain};
 
 /// Flags for a run with every fault that a broadcast node must tolerate.
 pub(crate) const FAULT_RUN_FLAGS: &[&str] = &[
@@ -29,13 +26,14 @@ pub(crate) const FAULT_RUN_FLAGS: &[&str] = &[
 pub(crate) fn check_virtual_time() -> Result<(), String> {
     static RESULT: OnceLock<Result<(), String>> = OnceLock::new();
     let probe = || {
-        let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("exact/ask");
+        // Every test process runs this probe, so each needs its own directory.
+        let scratch = tempfile::tempdir().expect("a directory");
         let executable = Executable {
             bin: BINARY.into(),
             args: vec!["node".to_owned(), "echo".to_owned()],
         };
         let flags = ["--workload=echo", "--node-count=1", "--time-limit=0.1"];
-        let outcome = run(&executable, &flags, 1, &dir);
+        let outcome = run(&executable, &flags, 1, &scratch.path().join("run"));
         let refused = outcome.document.is_null() && outcome.stderr.contains("virtual");
         (!refused)
             .then_some(())
@@ -63,7 +61,7 @@ pub(crate) fn run(executable: &Executable, flags: &[&str], seed: u64, dir: &Path
         reason = "the table reports wall-clock durations"
     )]
     let start = Instant::now();
-    let output = Command::new(BINARY)
+    let output = splitbrain()
         .args(["test", "--quiet", "--time", "virtual", "--format", "json"])
         .args(flags)
         .args(["--seed", &seed.to_string(), "--out"])
@@ -74,14 +72,12 @@ pub(crate) fn run(executable: &Executable, flags: &[&str], seed: u64, dir: &Path
         .args(&executable.args)
         // Vary the environment between runs, which must not affect the journal.
         .env("PYTHONUNBUFFERED", dir)
-        .stdin(Stdio::null())
-        .output()
-        .expect("failed to run splitbrain");
+        .capture();
     RunOutput {
-        document: serde_json::from_slice(&output.stdout).unwrap_or_default(),
+        document: output.json_or_null(),
         dir: dir.to_owned(),
         wall_ms: start.elapsed().as_secs_f64() * 1000.0,
-        stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+        stderr: output.stderr,
     }
 }
 

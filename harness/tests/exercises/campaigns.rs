@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::test_env::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// Returns a campaign file with a correct and a buggy counter. `settings` is inserted into
 /// `[campaign]`.

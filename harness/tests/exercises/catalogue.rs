@@ -2,7 +2,7 @@
 //! bug must fail its expected check.
 
 use super::{failed_checks, is_caught};
-use crate::test_env::TestEnv;
+use crate::support::test_env::TestEnv;
 
 const CATALOG_DIR: &str = "$ROOT/harness/tests/exercises/catalogue";
 

@@ -1,6 +1,6 @@
 //! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
 
-use crate::test_env::TestEnv;
+use crate::support::test_env::TestEnv;
 
 #[test]
 fn thirty_submissions_get_expected_points() {

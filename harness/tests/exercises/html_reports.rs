@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::test_env::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// Follows the links of an HTML file recursively and asserts that every target exists.
 pub(crate) fn assert_links_resolve(page: &Path) {

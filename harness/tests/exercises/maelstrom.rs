@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::{collect_failures, failed_checks, run};
-use crate::test_env::TestEnv;
+use crate::support::test_env::TestEnv;
 
 const NODE_FLAGS: &str = "--bin $ROOT/harness/tests/exercises/maelstrom/node.py";
 const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 50";

@@ -10,13 +10,12 @@ mod class;
 mod command_line;
 mod html_reports;
 mod maelstrom;
-#[path = "../exact/skip.rs"]
-mod skip;
-mod test_env;
+#[path = "../support/mod.rs"]
+mod support;
 mod untrusted;
 
 use serde_json::Value;
-use test_env::TestEnv;
+use support::test_env::TestEnv;
 use workloads::{Workload, built_in_workloads};
 
 /// The maximum number of seeds to try for each bug.

@@ -3,8 +3,8 @@
 
 use serde_json::Value;
 
-use super::skip;
-use crate::test_env::TestEnv;
+use crate::support::skip;
+use crate::support::test_env::TestEnv;
 
 const FIXTURES_DIR: &str = "$ROOT/harness/tests/exercises/strangers";
 const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";

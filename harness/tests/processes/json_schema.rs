@@ -1,18 +1,15 @@
 //! Checks that `--format json` output conforms to the schemas that `splitbrain schema` prints.
 
-use std::process::Command;
-
 use serde_json::Value;
 
-const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
+use crate::support::{BINARY, CommandExt, splitbrain};
 
 fn run_json(args: &[&str], directory: &std::path::Path) -> Value {
-    let out = Command::new(BIN)
+    splitbrain()
         .args(args)
         .current_dir(directory)
-        .output()
-        .expect("failed to run splitbrain");
-    serde_json::from_slice(&out.stdout).expect("JSON on stdout")
+        .capture()
+        .json()
 }
 
 /// Runs `command` with a correct and a buggy node, and validates both outputs against the named
@@ -23,7 +20,7 @@ fn assert_matches_schema(schema: &str, command: &[&str]) {
     let validator = jsonschema::validator_for(&schema).expect("a schema");
     for (bug, verdict) in [(None, "valid"), (Some("cuts-text"), "invalid")] {
         let mut args = command.to_vec();
-        args.extend(["--bin", BIN, "--format", "json", "--", "node", "echo"]);
+        args.extend(["--bin", BINARY, "--format", "json", "--", "node", "echo"]);
         args.extend(bug.into_iter().flat_map(|bug| ["--bug", bug]));
         let document = run_json(&args, directory.path());
         let errors: Vec<String> = validator

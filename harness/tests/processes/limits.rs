@@ -1,8 +1,9 @@
 //! Checks that a run always terminates, even if nodes loop forever, exchange endless messages or
 //! leave troublesome files.
 
-use crate::program::{python_node, report_skipped};
+use crate::program::python_node;
 use crate::run::{RunBuilder, RunOutput};
+use crate::support::skip;
 
 /// A node that responds to ten requests and then loops forever.
 const SPINNING_NODE: &str = "
@@ -13,7 +14,7 @@ def on(m):
 fn require_virtual_time(outcome: &RunOutput) -> bool {
     let is_virtual = outcome.document["level"] != "real";
     if !is_virtual {
-        report_skipped(&outcome.document["level_why"].to_string());
+        skip::report(&outcome.document["level_why"].to_string());
     }
     is_virtual
 }

@@ -12,4 +12,7 @@ mod restricted;
 mod run;
 mod signals;
 mod skew;
+mod skip_list;
+#[path = "../support/mod.rs"]
+mod support;
 mod tolerance;

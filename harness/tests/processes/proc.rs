@@ -27,7 +27,7 @@ pub(crate) fn poll_until<T>(description: &str, mut probe: impl FnMut() -> Option
 pub(crate) fn require_procfs() -> bool {
     let exists = fs::exists("/proc/self").unwrap_or_default();
     if !exists {
-        crate::program::report_skipped("there is no /proc");
+        crate::support::skip::report("there is no /proc");
     }
     exists
 }

@@ -1,13 +1,12 @@
 //! Test node programs, each in its own temporary directory.
 
 use std::fs;
-use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::OnceLock;
 
 use tempfile::TempDir;
+
+use crate::support::{BINARY, require_python};
 
 /// A node program and the temporary directory that holds it and its runs.
 pub(crate) struct Program {
@@ -39,7 +38,7 @@ impl Program {
     /// Creates a program that runs the named reference node.
     pub(crate) fn reference(node: &str) -> Self {
         let mut program = Self::missing("unused");
-        program.path = super::run::BINARY.into();
+        program.path = BINARY.into();
         program.args = vec!["node".to_owned(), node.to_owned()];
         program
     }
@@ -97,40 +96,9 @@ pub(crate) fn python_node(functions: &str) -> Option<Program> {
 
 /// Creates a Python program from `text`, adding only a shebang line.
 pub(crate) fn python_script(name: &str, text: &str) -> Option<Program> {
-    let interpreter = python_interpreter()?;
+    let interpreter = require_python()?;
     Some(Program::from_source(
         name,
         &format!("#!{interpreter}\n{text}"),
     ))
-}
-
-/// Returns the path of the real interpreter, because `python3` may be a wrapper that is slow to
-/// start.
-fn python_interpreter() -> Option<&'static str> {
-    static INTERPRETER: OnceLock<Option<String>> = OnceLock::new();
-    let find = || {
-        let output = Command::new("python3")
-            .args(["-c", "import sys; print(sys.executable)"])
-            .output();
-        let text = String::from_utf8(output.ok()?.stdout).ok()?;
-        Some(text.trim().to_owned()).filter(|path| !path.is_empty())
-    };
-    let interpreter = INTERPRETER.get_or_init(find).as_deref();
-    if interpreter.is_none() {
-        report_skipped("python3 is not installed");
-    }
-    interpreter
-}
-
-/// Logs that the current test was skipped, both to stderr and to the file that `make test` prints
-/// at the end.
-#[expect(clippy::print_stderr, reason = "shown when the test is run directly")]
-pub(crate) fn report_skipped(reason: &str) {
-    let test = std::thread::current();
-    let line = format!("SKIPPED: {}: {reason}", test.name().unwrap_or("a test"));
-    eprintln!("{line}");
-    if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
-        let file = fs::OpenOptions::new().create(true).append(true).open(path);
-        writeln!(file.expect("failed to open the skip list"), "{line}").expect("write failed");
-    }
 }

@@ -1,26 +1,23 @@
 //! Tests the configuration errors of `splitbrain node quorum-kv` and `quorum-client`.
 
-use std::process::Command;
-
-const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
+use crate::support::{CommandExt, splitbrain};
 
 /// Runs a command that is expected to fail, and returns its exit code and stderr. Asserts that it
 /// creates no files.
 fn run_failing(command: &str, variables: &[(&str, &str)]) -> (i32, String) {
     let directory = tempfile::tempdir().expect("a directory");
-    let output = Command::new(BIN)
+    let output = splitbrain()
         .args(command.split(' '))
         .env_clear()
         .envs(variables.iter().copied())
         .current_dir(directory.path())
-        .output()
-        .expect("failed to run splitbrain");
+        .capture();
     let leftovers: Vec<_> = std::fs::read_dir(directory.path())
         .expect("a directory")
         .collect();
     assert!(leftovers.is_empty(), "unexpected files: {leftovers:?}");
-    let code = output.status.code().expect("an exit code");
-    (code, String::from_utf8_lossy(&output.stderr).into_owned())
+    let code = output.exit_code.expect("an exit code");
+    (code, output.stderr)
 }
 
 #[test]

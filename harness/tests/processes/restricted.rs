@@ -4,8 +4,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use super::program::{Program, report_skipped};
-use super::run::{BINARY, RunBuilder, RunOutput};
+use super::program::Program;
+use super::run::{RunBuilder, RunOutput};
+use crate::support::{BINARY, CommandExt, skip, splitbrain_via};
 
 /// A command prefix that runs a program as the user `nobody`, without capabilities.
 const AS_NOBODY: &[&str] = &[
@@ -60,10 +61,10 @@ fn is_root() -> bool {
 #[test]
 fn unprivileged_user_gets_same_journal_as_root() {
     if !vtime::IS_SUPPORTED {
-        return report_skipped("this build has no virtual time");
+        return skip::report("this build has no virtual time");
     }
     if !is_root() {
-        return report_skipped("only root can become another user");
+        return skip::report("only root can become another user");
     }
     let program = world_executable_node();
     let nobody = run_wrapped(&program, AS_NOBODY, "7");
@@ -86,7 +87,7 @@ fn unprivileged_user_gets_same_journal_as_root() {
 /// `None` if the test must be skipped.
 fn build_container(program: &Program) -> Option<String> {
     if !vtime::IS_SUPPORTED {
-        report_skipped("this build has no virtual time");
+        skip::report("this build has no virtual time");
         return None;
     }
     let container = program.dir().join("container");
@@ -99,7 +100,7 @@ fn build_container(program: &Program) -> Option<String> {
         .arg(&container)
         .status();
     if !built.is_ok_and(|status| status.success()) {
-        report_skipped("cc is not installed");
+        skip::report("cc is not installed");
         return None;
     }
     Some(container.to_string_lossy().into_owned())
@@ -109,10 +110,7 @@ fn build_container(program: &Program) -> Option<String> {
 /// `parts`.
 fn assert_doctor_prints(wrapper: &[&str], parts: &[&str]) {
     let argv = [wrapper, &[BINARY, "doctor"]].concat();
-    let mut command = Command::new(argv[0]);
-    command.args(&argv[1..]).env("COLUMNS", "100");
-    let output = command.output().expect("failed to run doctor").stdout;
-    let output = String::from_utf8_lossy(&output);
+    let output = splitbrain_via(&argv).env("COLUMNS", "100").capture().stdout;
     let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in parts {
         assert!(output.contains(part), "`{part}` is not in: {output}");

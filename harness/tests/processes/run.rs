@@ -9,9 +9,7 @@ use results::run_dir::JournalEvent;
 use serde_json::Value;
 
 use super::program::Program;
-
-/// The binary under test.
-pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
+use crate::support::{BINARY, Output, splitbrain_via};
 
 /// A builder for a `splitbrain test` command line. Defaults to a short run on one node.
 pub(crate) struct RunBuilder<'a> {
@@ -90,12 +88,9 @@ impl<'a> RunBuilder<'a> {
     }
 
     fn command(&self) -> Command {
-        let mut command = Command::new(&self.launcher[0]);
+        let mut command = splitbrain_via(&self.launcher);
         command
-            .args(&self.launcher[1..])
             .current_dir(self.program.dir())
-            // Unbuffered output would hide a node's missing flush.
-            .env_remove("PYTHONUNBUFFERED")
             .args(["test", "--quiet", "--format", "json", "--bin"])
             .arg(&self.program.path)
             .arg("--out")
@@ -104,7 +99,6 @@ impl<'a> RunBuilder<'a> {
             .args(&self.switches)
             .arg("--")
             .args(&self.program.args)
-            .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         command
@@ -133,12 +127,11 @@ pub(crate) struct RunHandle {
 impl RunHandle {
     /// Waits for the run to finish and collects its output.
     pub(crate) fn wait(self) -> RunOutput {
-        let output = self.child.wait_with_output().expect("wait failed");
-        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        let output = Output::wait_for(self.child);
         RunOutput {
-            exit_code: output.status.code(),
-            document: serde_json::from_slice(&output.stdout).unwrap_or_default(),
-            stderr,
+            exit_code: output.exit_code,
+            document: output.json_or_null(),
+            stderr: output.stderr,
             dir: self.dir,
         }
     }

@@ -5,8 +5,9 @@ use std::fs;
 use results::run_dir::JournalEvent;
 use serde_json::Value;
 
-use crate::program::{Program, python_node, report_skipped};
+use crate::program::{Program, python_node};
 use crate::run::{JournalEntry, RunBuilder, RunOutput};
+use crate::support::skip;
 
 /// The wall-clock time at the start of a virtual-time run (2024-01-01), in nanoseconds since the
 /// Unix epoch.
@@ -76,7 +77,7 @@ fn echo_run(program: &Program) -> RunBuilder<'_> {
 fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
     let probe = echo_run(program).output();
     if probe.document["level"] == "real" {
-        report_skipped(&probe.document["level_why"].to_string());
+        skip::report(&probe.document["level_why"].to_string());
         return None;
     }
     fs::remove_dir_all(&probe.dir).expect("failed to remove the probe run");

@@ -2,31 +2,24 @@
 //!
 //! Tests that need deterministic virtual time are skipped on machines that lack it.
 
-#[path = "../exact/skip.rs"]
-mod skip;
 mod stop;
+#[path = "../support/mod.rs"]
+mod support;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Command, Output};
 
 use serde_json::Value;
-
-const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
+use support::{BINARY, CommandExt, Output, skip};
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(BIN);
-    command.args(args).current_dir(dir).env("NO_COLOR", "1");
-    command.output().expect("failed to run splitbrain")
-}
-
-fn stdout(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stdout).into_owned()
-}
-
-fn stderr(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
+    let mut command = support::splitbrain();
+    command
+        .args(args)
+        .current_dir(dir)
+        .env("NO_COLOR", "1")
+        .capture()
 }
 
 fn read_json(path: &Path) -> Value {
@@ -37,7 +30,7 @@ fn read_json(path: &Path) -> Value {
 /// Writes `node.sh`, a script that executes `splitbrain node` with the arguments in `node`.
 fn write_node(dir: &Path, node: &str) {
     let path = dir.join("node.sh");
-    fs::write(&path, format!("#!/bin/sh\nexec {BIN} node {node}\n")).expect("write failed");
+    fs::write(&path, format!("#!/bin/sh\nexec {BINARY} node {node}\n")).expect("write failed");
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("chmod failed");
 }
 
@@ -66,12 +59,7 @@ fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
         skip_nondeterministic(&verdict);
         return None;
     }
-    assert_eq!(
-        verdict["replay"],
-        "splitbrain replay run",
-        "{}",
-        stdout(&output)
-    );
+    assert_eq!(verdict["replay"], "splitbrain replay run", "{output}");
     Some(dir)
 }
 
@@ -84,7 +72,7 @@ fn seed_is_printed_as_given_and_stored_as_hex() {
         let args: Vec<_> = args.split(' ').chain([seed]).collect();
         let output = splitbrain(dir.path(), &args);
         let verdict = read_json(&dir.path().join("runs/latest/verdict.json"));
-        assert_eq!(verdict["seed"], "0x2a", "{}", stderr(&output));
+        assert_eq!(verdict["seed"], "0x2a", "{output}");
         let plan = read_json(&dir.path().join("runs/latest/plan.json"));
         assert_eq!(plan["seed"], "0x2a");
         for (field, prefix) in [("replay", "--seed "), ("run_dir", "-")] {
@@ -101,8 +89,8 @@ fn replay_is_identical_and_leaves_no_files() {
     };
     for run in ["run", "run/verdict.json"] {
         let output = splitbrain(dir.path(), &["replay", run]);
-        assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
-        assert!(stdout(&output).starts_with("The replay is identical: "));
+        assert_eq!(output.exit_code, Some(0), "{output}");
+        assert!(output.stdout.starts_with("The replay is identical: "));
     }
     let mut names: Vec<_> = fs::read_dir(dir.path())
         .expect("readable")
@@ -114,7 +102,7 @@ fn replay_is_identical_and_leaves_no_files() {
     // A replay from another working directory must still find the program.
     let run = dir.path().join("run");
     let output = splitbrain(Path::new("/"), &["replay", &run.to_string_lossy()]);
-    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
+    assert_eq!(output.exit_code, Some(0), "{output}");
 }
 
 #[test]
@@ -124,8 +112,8 @@ fn replay_reports_changed_program_and_first_difference() {
     };
     write_node(dir.path(), "broadcast --bug keeps-msg-id");
     let output = splitbrain(dir.path(), &["replay", "run", "--out", "again"]);
-    assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
-    let text = stdout(&output);
+    assert_eq!(output.exit_code, Some(1), "{output}");
+    let text = output.stdout;
     assert!(
         text.starts_with("The program changed since the run, and the replay now fails.\n"),
         "{text}"
@@ -153,7 +141,7 @@ fn verify_adds_passing_replay_check() {
     assert!(!dir.path().join("run~").exists());
     // The check that `--verify` added must not count as a difference in the replay.
     let output = splitbrain(dir.path(), &["replay", "run"]);
-    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
+    assert_eq!(output.exit_code, Some(0), "{output}");
 }
 
 #[test]
@@ -166,8 +154,8 @@ fn truncated_recording_is_compared_up_to_its_end() {
     let bytes = fs::read(&journal).expect("a journal");
     fs::write(&journal, &bytes[..bytes.len() / 2]).expect("written");
     let output = splitbrain(dir.path(), &["replay", "run"]);
-    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
-    let text = stdout(&output);
+    assert_eq!(output.exit_code, Some(0), "{output}");
+    let text = output.stdout;
     assert!(
         text.starts_with("The replay is identical up to the point where the recording ends: "),
         "{text}"
@@ -228,14 +216,8 @@ fn lost_element_shrinks_to_one_operation_and_replays() {
         return;
     };
     let output = splitbrain(dir.path(), &["shrink", "run"]);
-    assert_eq!(
-        output.status.code(),
-        Some(0),
-        "{}{}",
-        stdout(&output),
-        stderr(&output)
-    );
-    let text = stdout(&output);
+    assert_eq!(output.exit_code, Some(0), "{output}");
+    let text = output.stdout;
     assert!(
         text.replace('\n', " ")
             .contains(" to (1 operation, no faults, 2 nodes, "),
@@ -246,12 +228,12 @@ fn lost_element_shrinks_to_one_operation_and_replays() {
     assert_eq!(shrink_report["replay"], "splitbrain replay run-shrunk");
     assert!(!dir.path().join("run-shrunk~").exists());
     let output = splitbrain(dir.path(), &["replay", "run-shrunk"]);
-    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
+    assert_eq!(output.exit_code, Some(0), "{output}");
     let output = splitbrain(
         dir.path(),
         &["shrink", "run-shrunk", "--out", "less", "--format", "json"],
     );
-    let document: Value = serde_json::from_str(&stdout(&output)).expect("JSON");
+    let document = output.json();
     assert_eq!(document["from"]["operations"], 1);
 }
 
@@ -261,22 +243,21 @@ fn shrink_and_replay_reject_invalid_input() {
         return;
     };
     let output = splitbrain(dir.path(), &["shrink", "run"]);
-    assert_eq!(output.status.code(), Some(65));
+    assert_eq!(output.exit_code, Some(65));
     assert!(
-        stderr(&output).contains("only a failed run can be shrunk"),
-        "{}",
-        stderr(&output)
+        output.stderr.contains("only a failed run can be shrunk"),
+        "{output}"
     );
     assert!(!dir.path().join("run-shrunk").exists());
     let output = splitbrain(dir.path(), &["replay", "nothing"]);
-    assert_eq!(output.status.code(), Some(66));
+    assert_eq!(output.exit_code, Some(66));
     let output = splitbrain(dir.path(), &["replay", "node.sh"]);
-    assert_eq!(output.status.code(), Some(66));
+    assert_eq!(output.exit_code, Some(66));
     let assert_corruption_rejected = |file: &str, content: &[u8], expected_error: &str| {
         fs::write(dir.path().join("run").join(file), content).expect("written");
         let output = splitbrain(dir.path(), &["replay", "run"]);
-        let error = stderr(&output);
-        assert_eq!(output.status.code(), Some(65), "{error}");
+        let error = output.stderr;
+        assert_eq!(output.exit_code, Some(65), "{error}");
         assert!(error.contains(expected_error), "{error}");
     };
     let journal = fs::read(dir.path().join("run/journal.jsonl.zst")).expect("a journal");

@@ -1,7 +1,7 @@
 //! Tests `--stop-on-violation`, which stops a run deterministically as soon as a violation is
 //! certain.
 
-use super::{read_json, splitbrain, stderr, stdout, write_node};
+use super::{read_json, splitbrain, write_node};
 use serde_json::Value;
 
 /// Runs the `unique-ids` workload with `node`, and returns the directory and the verdict.
@@ -13,11 +13,7 @@ fn run(node: &str, time: &str, time_limit: &str) -> (tempfile::TempDir, Value) {
     let mut args: Vec<&str> = args.split_whitespace().collect();
     args.extend([time, "--time-limit", time_limit]);
     let output = splitbrain(dir.path(), &args);
-    assert!(
-        output.status.code().is_some_and(|code| code < 3),
-        "{}",
-        stderr(&output)
-    );
+    assert!(output.exit_code.is_some_and(|code| code < 3), "{output}");
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     (dir, verdict)
 }
@@ -46,7 +42,7 @@ fn stops_at_first_violation_deterministically() {
     assert_eq!(verdict["journal_hash"], rerun["journal_hash"]);
     assert_eq!(verdict["replay"], "splitbrain replay run");
     let replayed = splitbrain(first.path(), &["replay", "run"]);
-    assert_eq!(replayed.status.code(), Some(0), "{}", stdout(&replayed));
+    assert_eq!(replayed.exit_code, Some(0), "{replayed}");
 }
 
 #[test]

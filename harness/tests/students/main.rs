@@ -6,3 +6,5 @@ mod case;
 mod correct;
 mod report_length;
 mod run;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,17 +1,14 @@
 //! Runs test cases with the `splitbrain` binary. Several run in parallel, because they spend most
 //! of their time waiting.
 
-use std::fs;
-use std::io::Write;
 use std::path::PathBuf;
-use std::process::{Command, Output};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::Value;
 
 use super::case::{ExpectedAnomaly, TestCase};
+use crate::support::{CommandExt, Output, require_python, splitbrain};
 
-const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 const WORKER_COUNT: usize = 4;
 
 /// The default flags, which a case can override.
@@ -31,7 +28,7 @@ pub(crate) fn assert_all_parallel<T: Sync>(
     items: &[T],
     check: impl Fn(&T) -> Result<(), String> + Sync,
 ) {
-    if !require_python() {
+    if require_python().is_none() {
         return;
     }
     let next = AtomicUsize::new(0);
@@ -61,8 +58,8 @@ pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
     flags.retain(|(flag, _)| case.flags.iter().all(|(own, _)| own != flag));
     flags.extend(&case.flags);
     let flags: Vec<&str> = flags.iter().flat_map(|(f, v)| [*f, *v]).collect();
-    let output = splitbrain(&["test", "-w", case.workload], case.program, &flags);
-    let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    let output = run_program(&["test", "-w", case.workload], case.program, &flags);
+    let document = output.json_or_null();
     let result = match &case.expected_anomaly {
         None => check_passed(&output, &document),
         Some(expected) => check_anomaly_reported(expected, &output, &document),
@@ -74,11 +71,10 @@ pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
 }
 
 fn check_passed(output: &Output, document: &Value) -> Result<(), String> {
-    let is_valid = output.status.code() == Some(0) && document["verdict"] == "valid";
-    is_valid.then_some(()).ok_or_else(|| {
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        format!("a right program failed: {stderr}")
-    })
+    let is_valid = output.exit_code == Some(0) && document["verdict"] == "valid";
+    is_valid
+        .then_some(())
+        .ok_or_else(|| format!("a correct program failed: {}", output.stderr))
 }
 
 fn check_anomaly_reported(
@@ -86,9 +82,11 @@ fn check_anomaly_reported(
     output: &Output,
     document: &Value,
 ) -> Result<(), String> {
-    if output.status.code() != Some(1) {
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        return Err(format!("a wrong program, {}: {stderr}", output.status));
+    if output.exit_code != Some(1) {
+        return Err(format!(
+            "expected exit code 1, got {:?}: {}",
+            output.exit_code, output.stderr
+        ));
     }
     let checks = document["checks"].as_array().into_iter().flatten();
     let anomalies = checks
@@ -111,43 +109,21 @@ fn check_anomaly_reported(
 
 /// Runs `splitbrain grade` on a program, and returns the exit code and the JSON result.
 pub(crate) fn grade(suite: &str, program: &str) -> (Option<i32>, Value) {
-    let output = splitbrain(&["grade", suite], program, &["--seed", "7"]);
-    let document = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    (output.status.code(), document)
+    let output = run_program(&["grade", suite], program, &["--seed", "7"]);
+    (output.exit_code, output.json_or_null())
 }
 
-fn splitbrain(command: &[&str], program: &str, flags: &[&str]) -> Output {
+fn run_program(command: &[&str], program: &str, flags: &[&str]) -> Output {
     let dir = tempfile::tempdir().expect("a directory");
-    Command::new(BINARY)
+    splitbrain()
         .current_dir(dir.path())
-        // Unbuffered output would hide a node's missing flush.
-        .env_remove("PYTHONUNBUFFERED")
         .args(command)
         .args(["--quiet", "--format", "json", "--bin"])
         .arg(programs_dir().join(program))
         .args(flags)
-        .output()
-        .expect("failed to run splitbrain")
+        .capture()
 }
 
 fn programs_dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/students")
-}
-
-/// Returns whether Python is installed. If it is not, logs the test as skipped, both to stderr and
-/// to the file that `make test` prints at the end.
-#[expect(clippy::print_stderr, reason = "shown when the test is run directly")]
-fn require_python() -> bool {
-    let is_installed = Command::new("python3").arg("--version").output().is_ok();
-    if !is_installed {
-        let test = std::thread::current();
-        let name = test.name().unwrap_or("a test");
-        let line = format!("SKIPPED: {name}: python3 is not installed");
-        eprintln!("{line}");
-        if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
-            let file = fs::OpenOptions::new().create(true).append(true).open(path);
-            writeln!(file.expect("failed to open the skip list"), "{line}").expect("write failed");
-        }
-    }
-    is_installed
 }

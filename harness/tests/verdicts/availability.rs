@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::PROGRAMS_DIR;
-use super::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// Runs `splitbrain` and returns its JSON output. Defaults to seed 1, and expands `./` to the
 /// directory of the test programs.

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::PROGRAMS_DIR;
-use super::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// Returns whether a verdict document has an anomaly of this kind.
 fn has_anomaly(run: &Value, kind: &str) -> bool {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use workloads::suite::{ItemKind, Suite, built_in, scenario};
 
 use super::PROGRAMS_DIR;
-use super::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
 const GO_BUILD: &str =

@@ -2,7 +2,7 @@
 //! zoo.
 
 use super::PROGRAMS_DIR;
-use super::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// Runs `program` and returns `check: anomaly-type` for each check that did not pass.
 fn failures(env: &TestEnv, options: &str, program: &str) -> Vec<String> {

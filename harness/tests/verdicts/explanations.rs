@@ -6,7 +6,7 @@ mod ground_truth;
 use serde_json::Value;
 
 use super::PROGRAMS_DIR;
-use super::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 const ECHO_ARGS: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::PROGRAMS_DIR;
-use crate::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 use crate::virtual_time::ECHO_ARGS;
 
 /// Runs the shell command `setup` and then `splitbrain`. Returns the JSON output, if there is any.
@@ -37,7 +37,7 @@ fn full_disk_gives_unknown_verdict() {
         .status
         .success()
     {
-        return crate::skip::report("cannot mount a small file system");
+        return crate::support::skip::report("cannot mount a small file system");
     }
     env.write(
         "node.sh",

@@ -5,17 +5,14 @@
 mod availability;
 mod basic_suites;
 mod clusters;
-#[path = "../exercises/test_env.rs"]
-#[expect(dead_code, reason = "shared with the `exercises` tests")]
-mod desk;
 mod exercises;
 mod explanations;
 mod limits;
 mod mutation;
 mod replay;
 mod requirements;
-#[path = "../exact/skip.rs"]
-mod skip;
+#[path = "../support/mod.rs"]
+mod support;
 mod virtual_time;
 
 /// The directory of the test programs, for use in shell commands that define `$ROOT`.

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// Runs `check-suite`, and returns the exit code and a map from variant name to outcome.
 fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {

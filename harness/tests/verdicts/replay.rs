@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::PROGRAMS_DIR;
-use crate::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 use crate::virtual_time::ECHO_ARGS;
 
 fn read_json(env: &TestEnv, name: &str) -> Value {
@@ -51,7 +51,7 @@ fn node_directory_is_stable_across_concurrent_runs() {
         "{ECHO_ARGS} --out first --bin {PROGRAMS_DIR}/tells-its-directory.py"
     ));
     if run["sandbox"] != "full" {
-        return crate::skip::report("without namespaces, nodes see their slot");
+        return crate::support::skip::report("without namespaces, nodes see their slot");
     }
     // Both replays have the same plan, so they compete for the same directory slot.
     let both = "splitbrain replay first --out a & splitbrain replay first --out b && wait $!";

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::PROGRAMS_DIR;
-use crate::desk::TestEnv;
+use crate::support::test_env::TestEnv;
 
 /// The arguments for a short run of one echo node.
 pub(crate) const ECHO_ARGS: &str = "test -w echo --node-count 1 --time-limit 1 --seed 1";

@@ -9,8 +9,8 @@ mod processes;
 mod raft_model;
 mod raft_rules;
 mod scale;
-#[path = "../exact/skip.rs"]
-mod skip;
+#[path = "../support/mod.rs"]
+mod support;
 mod transactions;
 mod trial;
 

@@ -1,17 +1,15 @@
 //! Runs the zoo's nodes as real processes in virtual time, through the `splitbrain` binary.
 
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use nodes::NODES;
 use serde_json::Value;
 use workloads::options::{Fault, Topology};
 use workloads::{Bug, RunOptions};
 
+use super::expected_verdict;
 use super::trial::trial_options;
-use super::{expected_verdict, skip};
-
-const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
+use crate::support::{BINARY, CommandExt, skip, splitbrain};
 
 /// The number of seeds that each correct node must pass.
 const CORRECT_NODE_SEEDS: u64 = 3;
@@ -30,30 +28,21 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {
     if dir.exists() {
         std::fs::remove_dir_all(&dir).expect("failed to remove the previous run");
     }
-    let mut command = Command::new(BINARY);
+    let mut command = splitbrain();
     command.args(["test", "--quiet", "--format", "json", "--bin", BINARY]);
     command.args(to_flags(options)).arg("--out").arg(&dir);
     command.arg(format!("--seed={seed}"));
     command.args(["--", "node", node]);
     command.args(bug.into_iter().flat_map(|bug| ["--bug", bug]));
-    let document = json_output(command);
-    let mut check = Command::new(BINARY);
+    let document = command.capture().json();
+    let mut check = splitbrain();
     check.args(["check", "--format", "json"]).arg(&dir);
     assert_eq!(
         document["checks"],
-        self::json_output(check)["checks"],
+        check.capture().json()["checks"],
         "{dir:?}"
     );
     document
-}
-
-fn json_output(mut command: Command) -> Value {
-    let output = command.stdin(Stdio::null()).output();
-    let output = output.expect("failed to run splitbrain");
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|error| {
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        panic!("{command:?}: {error}: {stderr}")
-    })
 }
 
 fn to_flags(options: &RunOptions) -> Vec<String> {

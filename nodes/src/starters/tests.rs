@@ -1,5 +1,8 @@
 //! Generates and runs each starter whose toolchain is installed.
 
+#[path = "../../../harness/tests/support/skip.rs"]
+mod skip;
+
 use super::*;
 use serde_json::{Value, json};
 use std::io::Write;
@@ -90,24 +93,9 @@ fn check_node(dir: &TempDir, bin: &str) {
 fn is_installed(program: &str, argument: &str) -> bool {
     let found = Command::new(program).arg(argument).output().is_ok();
     if !found {
-        let test = std::thread::current();
-        let test = test.name().unwrap_or("a starter's test");
-        record_skipped(&format!("SKIPPED: {test}: {program} is not installed"));
+        skip::report(&format!("{program} is not installed"));
     }
     found
-}
-
-/// Appends `line` to the list of skipped tests that `make test` prints at the end. A file is needed
-/// because test runners hide the output of passing tests.
-fn record_skipped(line: &str) {
-    eprintln!("{line}");
-    if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
-        let file = std::fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(path);
-        writeln!(file.unwrap(), "{line}").unwrap();
-    }
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! A cluster of three replica processes, with a minimal HTTP client.
 
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use nodes::quorum::RESULT_FILE;
@@ -17,25 +18,31 @@ pub(crate) const ROLE_ENV: &str = "QUORUM_TEST_ROLE";
 pub(crate) const BUG_ENV: &str = "QUORUM_TEST_BUG";
 /// The read timeout, far longer than any successful request takes.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
+/// The ports for replicas. They are below the range of `splitbrain cluster` and the ephemeral
+/// range, so that nothing else takes a port while its replica restarts.
+const PORT_RANGE: Range<u16> = 10_000..12_000;
 
-/// Returns an unused port below the ephemeral range, so that no outgoing connection can take it
-/// while a replica restarts.
-fn free_port() -> u16 {
-    static ATTEMPTS: AtomicU32 = AtomicU32::new(0);
-    loop {
-        let attempt = ATTEMPTS.fetch_add(1, Ordering::Relaxed);
-        let port = 10_000 + (std::process::id() * 31 + attempt) % 20_000;
-        let port = u16::try_from(port).expect("the port is below 30000");
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() {
-            return port;
-        }
-    }
+/// Returns an unused port, and a file lock that keeps tests in other processes from choosing it.
+fn reserve_port() -> (u16, File) {
+    let lock_dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("quorum-ports");
+    std::fs::create_dir_all(&lock_dir).expect("create the lock directory");
+    let try_reserve = |port: u16| {
+        let lock = File::create(lock_dir.join(port.to_string())).expect("create the lock file");
+        lock.try_lock().ok()?;
+        TcpListener::bind(("127.0.0.1", port)).ok()?;
+        Some((port, lock))
+    };
+    // Each process starts at a different port, because other checkouts have their own locks.
+    let offset = std::process::id() as usize * 31 % PORT_RANGE.len();
+    let mut ports = PORT_RANGE.skip(offset).chain(PORT_RANGE);
+    ports.find_map(try_reserve).expect("a free port")
 }
 
 /// Three replica processes. Each replica, and the client, has its own working directory.
 pub(crate) struct Cluster {
     pub(crate) dir: PathBuf,
     pub(crate) ports: Vec<u16>,
+    _port_locks: Vec<File>,
     pub(crate) replicas: Vec<Option<Child>>,
     /// The program that each replica runs.
     pub(crate) programs: [Program; 3],
@@ -61,9 +68,11 @@ impl Cluster {
     pub(crate) fn new(name: &str) -> Self {
         let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
         let _ = std::fs::remove_dir_all(&dir);
+        let (ports, port_locks) = (0..3).map(|_| reserve_port()).unzip();
         Self {
             dir,
-            ports: (0..3).map(|_| free_port()).collect(),
+            ports,
+            _port_locks: port_locks,
             replicas: vec![None, None, None],
             programs: [RUST_REPLICA, RUST_REPLICA, RUST_REPLICA],
             bug: None,

@@ -1,11 +1,11 @@
 //! Tests that the Go replica and client pass linting, behave like the Rust ones and interoperate
 //! with them.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::cluster::{Cluster, Program, RUST_CLIENT, RUST_REPLICA};
+use crate::skip;
 
 const PROGRAMS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/programs/quorum-go");
 
@@ -33,15 +33,7 @@ fn skip_without_go() -> bool {
     if Command::new("go").arg("version").output().is_ok() {
         return false;
     }
-    if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
-        let file = std::fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(path);
-        let note = "SKIPPED: quorum in_go: go is not installed";
-        writeln!(file.expect("open the list of skipped tests"), "{note}")
-            .expect("record the skipped test");
-    }
+    skip::report("go is not installed");
     true
 }
 

@@ -7,4 +7,6 @@ mod network;
 mod processes;
 mod properties;
 mod scenarios;
+#[path = "../../../harness/tests/support/skip.rs"]
+mod skip;
 mod stress;

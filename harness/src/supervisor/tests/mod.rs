@@ -4,7 +4,7 @@ mod errors;
 mod lines;
 mod orphans;
 mod signals;
-#[path = "../../../tests/exact/skip.rs"]
+#[path = "../../../tests/support/skip.rs"]
 pub(crate) mod skip;
 mod throughput;
 

@@ -6,8 +6,9 @@ use std::fs;
 use results::run_dir::JournalEvent;
 
 use crate::proc::{self, peak_memory_mb, poll_until};
-use crate::program::{python_node, report_skipped};
+use crate::program::python_node;
 use crate::run::{RunBuilder, RunOutput};
+use crate::support::skip;
 
 const MAX_MEMORY_MB: u64 = 150;
 
@@ -76,7 +77,7 @@ def on(m):
 fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
     let outcome = run.output();
     if outcome.document["level"] == "real" {
-        report_skipped(&outcome.document["level_why"].to_string());
+        skip::report(&outcome.document["level_why"].to_string());
         return None;
     }
     outcome.assert_invalid();

@@ -1,5 +1,8 @@
 //! Checks that the committed machine code matches its assembly source.
 
+#[path = "../../../tests/support/skip.rs"]
+mod skip;
+
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -16,7 +19,7 @@ pub(super) fn run_tool(command: &mut Command) -> Option<Output> {
         }
         Err(error) => {
             assert!(std::env::var_os("CI").is_none(), "{command:?}: {error}");
-            println!("SKIPPED: the_clock_page: {command:?} is not installed");
+            skip::report(&format!("{command:?} is not installed"));
             None
         }
     }

@@ -11,6 +11,7 @@ mod files;
 mod lifecycle;
 mod randomness;
 mod run;
+#[path = "../../../tests/support/skip.rs"]
 mod skip;
 mod unsupported;
 mod waits;

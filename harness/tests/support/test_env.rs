@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use regex::Regex;
 use serde_json::Value;
 
-const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
+use super::{BINARY, require_python, skip};
 
 /// A temporary directory in which a test writes files and runs shell commands.
 pub(crate) struct TestEnv {
@@ -24,7 +24,7 @@ impl TestEnv {
     /// In real time, the runs would take minutes and would not be deterministic.
     pub(crate) fn new() -> Option<Self> {
         if !vtime::IS_SUPPORTED {
-            super::skip::report("this build has no virtual time");
+            skip::report("this build has no virtual time");
             return None;
         }
         Self::with_any_clock()
@@ -32,15 +32,9 @@ impl TestEnv {
 
     /// Like [`Self::new`], for a test that does not need virtual time.
     pub(crate) fn with_any_clock() -> Option<Self> {
-        let output = Command::new("python3")
-            .args(["-c", "import sys; print(sys.executable)"])
-            .output();
-        let python = output
-            .map_err(|_| super::skip::report("python3 is not installed"))
-            .ok()?;
-        let python = String::from_utf8_lossy(&python.stdout);
+        let python = require_python()?;
         let [bin_dir, python] =
-            [BINARY, &python].map(|file| Path::new(file).parent().expect("no parent").display());
+            [BINARY, python].map(|file| Path::new(file).parent().expect("no parent").display());
         let path = format!(
             "{bin_dir}:{python}:{}",
             std::env::var("PATH").unwrap_or_default()
@@ -61,7 +55,7 @@ impl TestEnv {
         };
         let missing = programs.iter().find(is_missing);
         missing
-            .inspect(|name| super::skip::report(&format!("{name} is not installed")))
+            .inspect(|name| skip::report(&format!("{name} is not installed")))
             .is_none()
             .then_some(env)
     }
