@@ -59,10 +59,7 @@ fn register_is_checked_at_requested_level() {
     assert_eq!(check(Level::Regular).verdict, Verdict::Invalid);
     let sequential = check(Level::Sequential);
     assert_eq!(sequential.verdict, Verdict::Valid);
-    assert_eq!(
-        sequential.summary,
-        "The history is sequentially consistent."
-    );
+    insta::assert_snapshot!(sequential.summary, @"The history is sequentially consistent.");
 }
 
 proptest! {

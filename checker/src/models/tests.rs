@@ -146,7 +146,10 @@ fn priority_queue_requires_integers() {
     assert_eq!(verdict_for("-3", "2", "2"), Ok(Verdict::Valid));
     assert_eq!(verdict_for("-3", "2", "-3"), Ok(Verdict::Invalid));
     let error = verdict_for("1.5", "2", "2").expect_err("priorities must be integers");
-    assert!(error.message.contains("values must be integers"), "{error}");
+    insta::assert_snapshot!(
+        error.message,
+        @"priority queue values must be integers, got 1.5. Replace each value with its rank"
+    );
 }
 
 #[test]
@@ -569,6 +572,5 @@ fn plausible_echo_is_treated_as_offset() {
     assert_eq!(verdict(ModelKind::Log, &many), Verdict::Valid);
     let error =
         check_diagram(ModelKind::Log, "0: |- append 1 = -1 -|").expect_err("negative offset");
-    let expected = "an append must return its offset or null, got -1";
-    assert_eq!(error.message, expected);
+    insta::assert_snapshot!(error.message, @"an append must return its offset or null, got -1");
 }

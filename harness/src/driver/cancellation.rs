@@ -152,9 +152,9 @@ mod tests {
         );
         drop(sender);
         let cause = stops.cancelled().await;
-        assert_eq!(
+        insta::assert_snapshot!(
             cause.to_string(),
-            "it exceeded the time limit of 0 s (--wall-limit)"
+            @"it exceeded the time limit of 0 s (--wall-limit)"
         );
         assert!(!cause.is_interrupt());
     }

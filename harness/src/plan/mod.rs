@@ -191,9 +191,10 @@ mod tests {
         assert!(generate(skew.clone()).is_ok());
         let result = validate_for_real_time(&skew, "ptrace is denied");
         let text = result.expect_err("real time").to_string();
-        assert!(
-            text.contains("real time: ptrace is denied. Remove skew"),
-            "{text}"
+        insta::assert_snapshot!(
+            text,
+            @"`--nemesis skew` requires virtual time, but this run would use real time: ptrace is \
+              denied. Remove skew, or run `splitbrain doctor` to check for virtual time support."
         );
         assert!(validate_for_real_time(&options(1, &[Fault::Kill]), "").is_ok());
     }

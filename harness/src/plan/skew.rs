@@ -80,10 +80,7 @@ mod tests {
             };
             change.describe(&[1, 3])
         };
-        assert_eq!(
-            describe(-1_250_000_000, 0),
-            "wall clock 1250 ms behind at n1 n3"
-        );
-        assert_eq!(describe(0, 12_000), "all clocks 1.2% too fast at n1 n3");
+        insta::assert_snapshot!(describe(-1_250_000_000, 0), @"wall clock 1250 ms behind at n1 n3");
+        insta::assert_snapshot!(describe(0, 12_000), @"all clocks 1.2% too fast at n1 n3");
     }
 }

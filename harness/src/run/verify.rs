@@ -130,11 +130,11 @@ mod tests {
     fn replay_check_reports_first_difference() {
         let check = replay_check(&divergence(), Path::new("runs/echo/x~"));
         assert_eq!(check.verdict, Verdict::Unknown);
-        assert_eq!(
+        insta::assert_snapshot!(
             check.summary,
-            "A second run of the same plan diverged: journal line 812, at 12.034000000 s, was `n2 \
-             sends message 7 to n0: {\"ids\":[3,9]}` in the first run and missing in the second. \
-             The second run is in runs/echo/x~."
+            @"A second run of the same plan diverged: journal line 812, at 12.034000000 s, was `n2 \
+              sends message 7 to n0: {\"ids\":[3,9]}` in the first run and missing in the second. \
+              The second run is in runs/echo/x~."
         );
         let Comparison::Diverged(mut later) = divergence() else {
             panic!("expected a divergence");
@@ -144,11 +144,11 @@ mod tests {
             ..line
         });
         let check = replay_check(&Comparison::Diverged(later), Path::new("x~"));
-        assert_eq!(
+        insta::assert_snapshot!(
             check.summary,
-            "A second run of the same plan diverged: journal line 812, `n2 sends message 7 to n0: \
-             {\"ids\":[3,9]}`, occurred at 12.034000000 s in the first run and at 12.035000000 s \
-             in the second. The second run is in x~."
+            @"A second run of the same plan diverged: journal line 812, `n2 sends message 7 to n0: \
+              {\"ids\":[3,9]}`, occurred at 12.034000000 s in the first run and at 12.035000000 s \
+              in the second. The second run is in x~."
         );
         let same = Comparison::Identical {
             lines: 1234,
@@ -157,9 +157,9 @@ mod tests {
         };
         let check = replay_check(&same, Path::new("x"));
         assert_eq!(check.verdict, Verdict::Valid);
-        assert_eq!(
+        insta::assert_snapshot!(
             check.summary,
-            "A second run produced an identical journal (1,234 lines)."
+            @"A second run produced an identical journal (1,234 lines)."
         );
     }
 }

@@ -281,10 +281,7 @@ fn set_violation_names_element() {
     let history = format!("{before}\n{}\n", last.replace("7}", "true}"));
     let (report, _, exit) = check(&history, &["--model", "set"]);
     assert_eq!(exit, Some(1), "{report}");
-    let expected =
-        "FAIL: Read after removal (element 7): op 5 found the element after op 3 had removed it.";
-    assert!(unwrap_lines(&report).starts_with(expected), "{report}");
-    assert!(unwrap_lines(&report).contains("element 7"), "{report}");
+    insta::assert_snapshot!("read_after_removal", strip_timing(&report));
 }
 
 #[test]
@@ -356,19 +353,13 @@ fn reports_weaker_levels_when_not_linearizable() {
     ");
     let (report, _, exit) = check(&stale, &["--model", "register", "--level", "sequential"]);
     assert_eq!(exit, Some(0), "{report}");
-    assert!(
-        report.starts_with("PASS: The history is sequentially consistent."),
-        "{report}"
-    );
+    insta::assert_snapshot!("sequential_pass", strip_timing(&report));
     let (report, _, exit) = check(&stale, &["--model", "register", "--level", "regular"]);
     assert_eq!(exit, Some(1), "{report}");
     let twice = stale + &op(0, "write", "1", 20_000_000);
     let (report, _, exit) = check(&twice, &["--model", "register", "--level", "causal"]);
     assert_eq!(exit, Some(3), "{report}");
-    assert!(
-        unwrap_lines(&report).contains("1 was written more than once"),
-        "{report}"
-    );
+    insta::assert_snapshot!("duplicate_writes", strip_timing(&report));
     let (_, stderr, exit) = check("", &["--model", "stack", "--level", "causal"]);
     assert_ne!(exit, Some(0), "{stderr}");
 }
@@ -390,16 +381,10 @@ fn reads_jepsen_edn_with_independent_keys() {
         &flags,
     );
     assert_eq!(exit, Some(1), "{report}");
-    assert!(
-        report.contains("1 of 2 registers is not linearizable"),
-        "{report}"
-    );
+    insta::assert_snapshot!("independent_keys", strip_timing(&report));
     let (report, _, exit) = check(&(valid + &op(1, "read", "nil", "1")), &flags);
     assert_eq!(exit, Some(65), "{report}");
-    assert!(
-        unwrap_lines(&report).contains("line 5: with --independent, each value must be"),
-        "{report}"
-    );
+    insta::assert_snapshot!("independent_without_key", strip_timing(&report));
 }
 
 #[test]
@@ -407,8 +392,7 @@ fn checks_prefix_before_parse_error() {
     let broken = history(STALE_READ_OPS) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
-    let expected = "Only part of the file was checked: line 7, column 2: Invalid JSON";
-    assert!(unwrap_lines(&report).contains(expected), "{report}");
+    insta::assert_snapshot!("partial_file", strip_timing(&report));
     let broken = history(&STALE_READ_OPS[..2]) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(65), "{report}");
@@ -424,9 +408,9 @@ fn checks_prefix_before_parse_error() {
 fn uncheckable_input_is_data_error_with_location() {
     let (_, stderr, exit) = check(&history(&[("get", "1")]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{stderr}");
-    assert!(
-        stderr.contains("line 1: unknown register function `get`"),
-        "{stderr}"
+    insta::assert_snapshot!(
+        stderr,
+        @"splitbrain: -: line 1: unknown register function `get` (expected read, write or cas)"
     );
     let (_, stderr, exit) = check(&history(&[("cas", "[1,2]")]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{stderr}");
@@ -468,9 +452,10 @@ fn lone_surrogates_are_ordinary_values() {
     let deep = format!("{}{}", "[".repeat(200), "]".repeat(200));
     let (_, stderr, exit) = check(&history(&[("write", &deep)]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{stderr}");
-    assert!(
-        stderr.contains("line 1: Arrays and objects are nested"),
-        "{stderr}"
+    insta::assert_snapshot!(
+        stderr,
+        @"splitbrain: -: line 1: Arrays and objects are nested more than 127 levels deep. Input: \
+          `{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[...`."
     );
 }
 
@@ -507,8 +492,9 @@ fn violation_before_unsupported_operation_is_reported() {
 fn rejects_transactions() {
     let (_, stderr, exit) = check(&history(&[("txn", "[]")]), &["--model", "kv"]);
     assert_eq!(exit, Some(65), "{stderr}");
-    assert!(
-        stderr.contains("line 1: this model does not support transactions"),
-        "{stderr}"
+    insta::assert_snapshot!(
+        stderr,
+        @"splitbrain: -: line 1: this model does not support transactions (`txn`). Use `--model \
+          list-append` or `--model rw-register`"
     );
 }

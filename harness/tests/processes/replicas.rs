@@ -28,9 +28,10 @@ fn reports_missing_environment_variables() {
     let incomplete = [("PORT", "7000"), ("PEER_PEER1_HOST", "127.0.0.1")];
     let (code, stderr) = run_failing("node quorum-kv", &incomplete);
     assert_eq!(code, 78);
-    assert!(
-        stderr.contains("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"),
-        "{stderr}"
+    insta::assert_snapshot!(
+        stderr,
+        @"splitbrain: PEER_PEER1_HOST is set but PEER_PEER1_PORT is not. A peer needs both. \
+          Example: PORT=7000 PEER_PEER1_HOST=127.0.0.1 PEER_PEER1_PORT=7001"
     );
     let (code, stderr) = run_failing("node quorum-client", &[]);
     assert_eq!(code, 1);
@@ -47,8 +48,5 @@ fn rejects_unknown_bug_names() {
     assert!(stderr.contains("did you mean read-one"), "{stderr}");
     let (code, stderr) = run_failing("node quorum-client --bug read-one", &[]);
     assert_eq!(code, 2);
-    assert!(
-        stderr.contains("quorum-client has no bugs to inject"),
-        "{stderr}"
-    );
+    insta::assert_snapshot!(stderr, @"splitbrain: quorum-client has no bugs to inject");
 }

@@ -10,10 +10,7 @@ fn unknown_names_are_reported() {
         built.err().map(|error| error.to_string())
     };
     let node = message("ecko", None);
-    assert_eq!(node.as_deref(), Some("there is no node named \"ecko\""));
+    insta::assert_snapshot!(node.unwrap(), @r#"there is no node named "ecko""#);
     let bug = message("echo", Some("no-gossip"));
-    assert_eq!(
-        bug.as_deref(),
-        Some("node echo has no bug named \"no-gossip\"")
-    );
+    insta::assert_snapshot!(bug.unwrap(), @r#"node echo has no bug named "no-gossip""#);
 }

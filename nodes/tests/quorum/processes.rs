@@ -49,7 +49,8 @@ fn cluster_is_consistent_and_durable() {
     cluster.kill(1);
     let (status, body) = cluster.request(0, "GET", "/kv/x", "");
     assert_eq!(status, 503);
-    assert_eq!(body["error"], "no quorum: 1 of 2 replicas answered");
+    let error = body["error"].as_str().expect("a message");
+    insta::assert_snapshot!(error, @"no quorum: 1 of 2 replicas answered");
     assert_eq!(cluster.put(0, "x", "alone").0, 503);
     // Acknowledged writes survive a restart, and replica 2 catches up on the write that it missed.
     cluster.kill(0);

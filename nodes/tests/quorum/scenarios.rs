@@ -177,8 +177,5 @@ fn concurrent_puts_get_distinct_versions() {
 #[test]
 fn unknown_bug_error_names_the_bug() {
     let error = Replica::new("peer0", [], Some("write-two")).expect_err("no such bug");
-    assert_eq!(
-        error.to_string(),
-        "node quorum-kv has no bug named \"write-two\""
-    );
+    insta::assert_snapshot!(error.to_string(), @r#"node quorum-kv has no bug named "write-two""#);
 }

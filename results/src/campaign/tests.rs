@@ -92,7 +92,7 @@ fn verdict_respects_failure_rate_and_time_budget() {
         assert_eq!(verdict(&all), expected, "{runs}");
     }
     let note = CampaignDocument::from_records(&sample_records(["-i--", "", ""])).cells[0].note();
-    assert_eq!(note, "lost-add, first on run 2; missing runs: 1, 3 to 4");
+    insta::assert_snapshot!(note, @"lost-add, first on run 2; missing runs: 1, 3 to 4");
 }
 
 #[test]

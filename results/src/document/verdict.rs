@@ -222,13 +222,10 @@ mod tests {
         let anomalies = vec![Anomaly::new("lost-add", "an add of 3 is missing")];
         let invalid = CheckResult::from_anomalies("counter", anomalies, "");
         let checks = [valid.clone(), unknown, invalid];
-        assert_eq!(
-            VerdictDocument::summarize(&checks),
-            "an add of 3 is missing"
-        );
-        assert_eq!(
+        insta::assert_snapshot!(VerdictDocument::summarize(&checks), @"an add of 3 is missing");
+        insta::assert_snapshot!(
             VerdictDocument::summarize(&checks[..2]),
-            "the search ran out of budget"
+            @"the search ran out of budget"
         );
         assert_eq!(
             VerdictDocument::summarize(&[valid.clone(), valid]),

@@ -70,8 +70,8 @@ mod tests {
         let path = temp.path().join("run");
         let first = RunDir::create_at(&path).expect("the directory is not locked");
         fs::write(path.join("plan.json"), "{}").expect("write plan");
-        let error = RunDir::create_at(&path).expect_err("in use").to_string();
-        assert!(error.contains("another run is writing"), "{error}");
+        let error = RunDir::create_at(&path).expect_err("in use");
+        assert!(matches!(error, RunDirError::InUse { .. }), "{error}");
         assert!(path.join("plan.json").exists(), "nothing was changed");
         drop(first);
         RunDir::create_at(&path).expect("the lock was released");

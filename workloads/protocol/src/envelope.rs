@@ -152,21 +152,21 @@ mod tests {
     #[test]
     fn parse_errors_are_specific() {
         let message = |line: &[u8]| Envelope::parse(line).expect_err("malformed").to_string();
-        assert_eq!(message(b"{\"a\":\"\xff\"}"), "byte 6 is not valid UTF-8");
-        assert_eq!(message(b"hello"), "not JSON: expected value at column 1");
-        assert_eq!(message(b"[1]"), "JSON, but a list instead of an object");
+        insta::assert_snapshot!(message(b"{\"a\":\"\xff\"}"), @"byte 6 is not valid UTF-8");
+        insta::assert_snapshot!(message(b"hello"), @"not JSON: expected value at column 1");
+        insta::assert_snapshot!(message(b"[1]"), @"JSON, but a list instead of an object");
         assert_eq!(message(br#"{"dest":"n0","body":{}}"#), "`src` is missing");
-        assert_eq!(
+        insta::assert_snapshot!(
             message(br#"{"src":"n0","dest":null,"body":{}}"#),
-            "`dest` is null instead of a string"
+            @"`dest` is null instead of a string"
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             message(br#"{"src":"n0","dest":"n1","body":"x"}"#),
-            "`body` is a string instead of an object"
+            @"`body` is a string instead of an object"
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             message(br#"{"src":"n0","src":"n0","dest":"n1","body":{}}"#),
-            "`src` or `dest` or `body` is given twice"
+            @"`src` or `dest` or `body` is given twice"
         );
     }
 }

@@ -100,9 +100,9 @@ mod tests {
             assert_eq!(result.anomalies[0].kind, "echo-mismatch");
             assert_eq!(result.anomalies[0].ops, [0]);
         }
-        assert_eq!(
+        insta::assert_snapshot!(
             check_echo("\"a\"", "\"b\"").summary,
-            "Echo mismatch: n0 returned \"b\", expected \"a\"."
+            @r#"Echo mismatch: n0 returned "b", expected "a"."#
         );
     }
 }

@@ -140,9 +140,9 @@ mod tests {
         assert_eq!(result.anomalies[0].kind, "duplicate-id");
         assert_eq!(result.anomalies[0].ops, [0, 4]);
         assert_eq!(result.anomalies[0].nodes, ["n0", "n2"]);
-        assert_eq!(
+        insta::assert_snapshot!(
             result.anomalies[0].summary,
-            "Duplicate ID: op 1 on n0 and op 5 on n2 both returned 7.0."
+            @"Duplicate ID: op 1 on n0 and op 5 on n2 both returned 7.0."
         );
         assert_eq!(result.figures["duplicates"], 2);
     }

@@ -96,7 +96,7 @@ fn run_without_requests_is_unknown() {
     let report = check_events(&[]);
     let progress = find_check(&report, "progress");
     assert_eq!(progress.verdict, Verdict::Unknown);
-    assert!(progress.summary.contains("no node became ready"));
+    insta::assert_snapshot!(progress.summary, @"Not tested: no node became ready.");
     let ready = Event::Node(NodeEvent {
         time_ns: 0,
         node: "n0".into(),
@@ -171,9 +171,9 @@ fn note_is_reported_without_failing() {
     let report = check_events(&run);
     let protocol = find_check(&report, "protocol");
     assert_eq!(protocol.verdict, Verdict::Valid);
-    assert_eq!(
+    insta::assert_snapshot!(
         protocol.summary,
-        "No protocol violations. Note (seen 2 times): A request received more than one response."
+        @"No protocol violations. Note (seen 2 times): A request received more than one response."
     );
 }
 
@@ -226,9 +226,9 @@ fn problems_are_grouped_by_kind_and_node() {
     let report = check_events(&run);
     let protocol = find_check(&report, "protocol");
     assert_eq!(protocol.anomalies.len(), 2);
-    assert_eq!(
+    insta::assert_snapshot!(
         protocol.anomalies[0].summary,
-        "n1 did something. Do it otherwise. (41 more like this)"
+        @"n1 did something. Do it otherwise. (41 more like this)"
     );
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
     assert_eq!(protocol.figures["late-reply"], 1);

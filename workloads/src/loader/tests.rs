@@ -31,7 +31,8 @@ fn minimal_file_uses_maelstrom_messages() {
         ]
     );
     let check = &workload.checks[0];
-    assert_eq!((check.name, check.doc), ("kv", "The kv is linearizable."));
+    assert_eq!(check.name, "kv");
+    insta::assert_snapshot!(check.doc, @"The kv is linearizable.");
     let CheckKind::Guarantee(spec) = &check.kind else {
         panic!("expected a guarantee check");
     };

@@ -444,11 +444,12 @@ mod tests {
     #[test]
     fn unknown_keyword_suggests_similar_name() {
         let error = "partitions".parse::<Fault>().expect_err("unknown");
-        assert_eq!(error, "unknown fault `partitions`: did you mean partition?");
+        insta::assert_snapshot!(error, @"unknown fault `partitions`: did you mean partition?");
         let error = "xyzzy".parse::<Topology>().expect_err("unknown");
-        assert!(
-            error.contains("expected one of grid, line, total"),
-            "{error}"
+        insta::assert_snapshot!(
+            error,
+            @"unknown topology `xyzzy`: expected one of grid, line, total, tree, tree2, tree3, \
+              tree4"
         );
     }
 

@@ -121,14 +121,14 @@ fn violation_names_both_conflicting_messages() {
         rule,
         "n0>n1 lead term=1; n1>n0 lead term=2; n2>n0 lead term=1.0",
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         result.summary,
-        r#"Rule "Rule" violated: n2 sent src "n2" for term 1.0, but n0 had sent "n0"."#
+        @r#"Rule "Rule" violated: n2 sent src "n2" for term 1.0, but n0 had sent "n0"."#
     );
     assert_eq!(result.anomalies[0].messages, [0, 2]);
-    assert_eq!(
+    insta::assert_snapshot!(
         run_script(rule, "n0>n1 led term=1").summary,
-        r#"Not tested: no node sent {"type":"lead","term":"{term}"}. Message types seen: led."#
+        @r#"Not tested: no node sent {"type":"lead","term":"{term}"}. Message types seen: led."#
     );
 }
 

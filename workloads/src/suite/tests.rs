@@ -126,19 +126,17 @@ fn suite_more_precedes_item_more() {
 #[test]
 fn reports_unknown_key_with_line() {
     let item = "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\nnode-cuont = 3\n";
-    assert_eq!(
-        errors(item),
-        [
-            "line 9, column 1: unknown key `node-cuont` in [[item]] of kind \"run\": did you mean \
-             `node_count`?\n  9 | node-cuont = 3\n    | ^"
-        ]
-    );
+    insta::assert_snapshot!(errors(item).join("\n"), @r#"
+    line 9, column 1: unknown key `node-cuont` in [[item]] of kind "run": did you mean `node_count`?
+      9 | node-cuont = 3
+        | ^
+    "#);
     let item = "[[item]]\nid='a'\nkind='cluster'\nscenario='x'\nstrict = true\n";
-    assert!(
-        errors(item)[0].contains("of kind \"cluster\": expected one of id, kind, more"),
-        "{:?}",
-        errors(item)
-    );
+    insta::assert_snapshot!(errors(item)[0], @r#"
+    line 9, column 1: unknown key `strict` in [[item]] of kind "cluster": expected one of id, kind, more, points, program, scenario, title, visibility
+      9 | strict = true
+        | ^
+    "#);
     let items = errors("[[items]]\nid='a'\n");
     assert!(items[0].contains("did you mean `item`?"), "{items:?}");
 }
@@ -191,22 +189,29 @@ fn reports_missing_duplicate_and_unknown_entries() {
     assert!(found[0].contains("missing key `output`"), "{found:?}");
     let item = "[[item]]\nid = 'a'\nkind = 'cluster'\nscenario = 'x'\n";
     let found = errors(&format!("{item}{item}"));
-    assert!(
-        found[0].starts_with("line 10, column 6: duplicate item id `a`"),
-        "{found:?}"
-    );
+    insta::assert_snapshot!(found[0], @"
+    line 10, column 6: duplicate item id `a`
+      10 | id = 'a'
+         |      ^
+    ");
     let found = errors("[[item]]\nid='a'\nkind='run'\nworkload='lww-kv'\nwithout=['tie']\n");
-    assert!(found[0].contains("unknown check `tie`: did you mean ties?"));
+    insta::assert_snapshot!(found[0], @"
+    line 9, column 9: unknown check `tie`: did you mean ties?
+      9 | without=['tie']
+        |         ^
+    ");
     let found = errors("[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'ecko'\n");
-    assert!(
-        found[0].contains("unknown workload `ecko`: did you mean echo?"),
-        "{found:?}"
-    );
+    insta::assert_snapshot!(found[0], @"
+    line 8, column 12: unknown workload `ecko`: did you mean echo?
+      8 | workload = 'ecko'
+        |            ^
+    ");
     let found = errors("[[item]]\nid = '../a'\nkind = 'cluster'\nscenario = 'x'\n");
-    assert!(
-        found[0].contains("`id`: expected a string such as \"a-short-name\""),
-        "{found:?}"
-    );
+    insta::assert_snapshot!(found[0], @r#"
+    line 6, column 6: `id`: expected a string such as "a-short-name"
+      6 | id = '../a'
+        |      ^
+    "#);
     let text = parse("[[item]]\nid = 'a'\n").expect_err("the [suite] table is missing");
     assert!(text.to_string().contains("missing table [suite]"));
 }
@@ -223,10 +228,11 @@ fn locates_invalid_regex_and_toml_syntax() {
     );
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].starts_with("line 11, column 1:"), "{found:?}");
-    assert!(
-        found[0].contains("contains \".*\", which is matched literally"),
-        "{found:?}"
-    );
+    insta::assert_snapshot!(found[0], @r#"
+    line 11, column 1: the expected line {"body":{"id":[".*"],"v":"{1, 2}"}} contains ".*", which is matched literally: use "{_}" for any value, or "{_: /regex/}"
+      11 | {"body":{"id":[".*"],"v":"{1, 2}"}}
+         | ^
+    "#);
     assert!(found[0].contains("for any value"), "{found:?}");
     let found = errors("[[item]]\nid = \n");
     assert!(found[0].starts_with("line 6, column"), "{found:?}");

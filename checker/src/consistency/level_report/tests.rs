@@ -81,8 +81,10 @@ fn eventual_consistency_needs_reads_after_the_last_writes() {
         .level(Level::Eventual)
         .expect("the level was checked");
     assert_eq!(level.holds, None, "{level:?}");
-    let reason = "there are not enough reads after the last writes";
-    assert_eq!(level.unknown_reason.as_deref(), Some(reason));
+    insta::assert_snapshot!(
+        level.unknown_reason.as_deref().unwrap(),
+        @"there are not enough reads after the last writes"
+    );
 }
 
 #[test]
@@ -97,9 +99,10 @@ fn duplicate_writes_make_levels_unknown() {
         (level_report.levels.len(), level_report.strongest.len()),
         (0, 0)
     );
-    let reason =
-        "reads cannot be matched to writes, because 1 was written more than once (op 2 and op 2)";
-    assert_eq!(level_report.unknown_reason.as_deref(), Some(reason));
+    insta::assert_snapshot!(
+        level_report.unknown_reason.as_deref().unwrap(),
+        @"reads cannot be matched to writes, because 1 was written more than once (op 2 and op 2)"
+    );
 }
 
 #[test]

@@ -216,9 +216,9 @@ fn rejects_unsupported_operations() {
     let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
     let error = check_linearizability(&registers, &history, &Budget::DEFAULT, false)
         .expect_err("registers do not support enqueue");
-    assert_eq!(
+    insta::assert_snapshot!(
         error.to_string(),
-        "line 1: unknown register function `enqueue` (expected read, write or cas)"
+        @"line 1: unknown register function `enqueue` (expected read, write or cas)"
     );
 }
 

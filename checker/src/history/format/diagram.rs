@@ -196,8 +196,15 @@ mod tests {
                 .to_string()
         };
         assert!(error("write 1").contains("Expected `process: operations`."));
-        assert!(error("a: |-- read --|").contains("The process must be a number."));
-        assert!(error("0: |-- read").contains("line 1, column 4: This operation must end with"));
+        insta::assert_snapshot!(
+            error("a: |-- read --|"),
+            @"line 1, column 1: The process must be a number. Input: `a: |-- read --|`."
+        );
+        insta::assert_snapshot!(
+            error("0: |-- read"),
+            @"line 1, column 4: This operation must end with `|`, `...` or `-x`. Input: `0: |-- \
+              read`."
+        );
         assert!(error("0: |- write ? -|").contains("line 1, column 4"));
     }
 }

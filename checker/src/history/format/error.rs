@@ -231,9 +231,10 @@ mod tests {
         let text = "\u{feff}{\"process\":0}\n".encode_utf16();
         let bytes: Vec<u8> = text.flat_map(u16::to_le_bytes).collect();
         let message = error_message(bytes);
-        assert!(
-            message.starts_with("line 1: This file is UTF-16"),
-            "{message}"
+        insta::assert_snapshot!(
+            message,
+            @"line 1: This file is UTF-16 (the default for `>` in PowerShell). Convert it to UTF-8 \
+              with `iconv -f UTF-16 -t UTF-8 FILE`."
         );
         assert!(!message.contains('\0'), "{message:?}");
     }

@@ -367,26 +367,39 @@ mod tests {
     #[test]
     fn errors_report_location_and_hint() {
         let twice = error_message(&format!("{INVOCATION}\n{INVOCATION}"));
-        assert!(
-            twice.starts_with("line 2: This process invokes an operation while"),
-            "{twice}"
+        insta::assert_snapshot!(
+            twice,
+            @"line 2: This process invokes an operation while its previous one (op 1) is still \
+              pending. Use a separate process for each concurrent operation, and a new process \
+              number after an `info` completion. Input: \
+              `{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":1}`."
         );
-        assert!(twice.contains("previous one (op 1)"), "{twice}");
         let alone = error_message(r#"{"process":0,"type":"ok","f":"read","value":1}"#);
-        assert!(alone.contains("has no matching invocation"), "{alone}");
+        insta::assert_snapshot!(
+            alone,
+            @"line 1: This completion has no matching invocation. Either the invocation is \
+              missing, or the operation has already completed. Input: \
+              `{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":1}`."
+        );
         let other = error_message(&format!(
             "{INVOCATION}\n{}",
             r#"{"process":0,"type":"ok","f":"read","value":1}"#
         ));
-        assert!(
-            other.contains("a different `f` than its invocation (op 1)"),
-            "{other}"
+        insta::assert_snapshot!(
+            other,
+            @"line 2: This completion has a different `f` than its invocation (op 1). The two must \
+              match. Input: `{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":1}`."
         );
         let cut = error_message(r#"{"process":0,"type":"in"#);
         assert!(cut.contains("is incomplete"), "{cut}");
         let word = error_message(r#"{"process":0,"type":"begin","f":"read"}"#);
-        assert!(word.contains("unknown variant `begin`"), "{word}");
-        assert!(word.contains("invoke, ok, fail or info"), "{word}");
+        insta::assert_snapshot!(
+            word,
+            @"line 1, column 27: unknown variant `begin`, expected one of `invoke`, `ok`, `fail`, \
+              `info`. An event needs the fields `process` (a number or a name), `type` (invoke, \
+              ok, fail or info), `f` and `value`, and may have `key` and `time`. Input: \
+              `{\"process\":0,\"type\":\"begin\",\"f\":\"read\"}`."
+        );
         assert!(error_message("write 1").contains("line 1, column 1: Invalid JSON"));
     }
 }

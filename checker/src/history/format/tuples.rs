@@ -94,9 +94,9 @@ mod tests {
             .split_key_tuples()
             .expect_err("the value is not a pair")
             .to_string();
-        assert_eq!(
+        insta::assert_snapshot!(
             error,
-            "line 1: with --independent, each value must be [key, value], got 1"
+            @"line 1: with --independent, each value must be [key, value], got 1"
         );
     }
 }

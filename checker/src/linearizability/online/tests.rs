@@ -434,9 +434,9 @@ fn stale_read_after_cut() -> (HistoryBuilder, StreamChecker<Registers>) {
 fn explanation_uses_full_history_after_cut() {
     let (builder, mut stream) = stale_read_after_cut();
     let found = stream.flush(builder.history(), &Budget::DEFAULT);
-    assert_eq!(
-        found.map(|violation| violation.summary).as_deref(),
-        Some("Stale read: op 161 read 3, after op 159 had read the newer value 4.")
+    insta::assert_snapshot!(
+        found.map(|violation| violation.summary).unwrap(),
+        @"Stale read: op 161 read 3, after op 159 had read the newer value 4."
     );
 }
 
@@ -445,16 +445,13 @@ fn fallback_violation_reports_state_at_cut() {
     let (builder, stream) = stale_read_after_cut();
     let (part, cut) = (&stream.subhistories.all[0], stream.progress[0].cut.as_ref());
     let violation = stream.violation_since_cut(part, cut, builder.history());
-    assert_eq!(
+    insta::assert_snapshot!(
         violation.summary,
-        "No valid order: the operations on this register from op 129 onward cannot be linearized."
+        @"No valid order: the operations on this register from op 129 onward cannot be linearized."
     );
-    assert_eq!(
-        violation.steps,
-        [
-            "The earlier operations leave only one possible state: the register held 3 before op \
-             129."
-        ]
+    insta::assert_snapshot!(
+        violation.steps.join("\n"),
+        @"The earlier operations leave only one possible state: the register held 3 before op 129."
     );
     assert_eq!((violation.witness[0], violation.witness.len()), (64, 17));
 }

@@ -113,7 +113,7 @@ fn run_error_gives_unknown_verdict() {
     let runs = vec![Err("no such workload".to_owned())];
     let row = points::score_runs(&item(), Verdict::Valid, runs);
     assert_eq!(row.verdict, Verdict::Unknown);
-    assert_eq!(row.note, "could not be run: no such workload");
+    insta::assert_snapshot!(row.note, @"could not be run: no such workload");
 }
 
 const SUITE: &str = r#"
@@ -240,16 +240,13 @@ fn grades_suite_with_points_per_item() {
     assert_eq!(exit_code(&document), Exit::Invalid);
     assert!(document.items[1].weak);
     let wrong = &document.items[2];
-    assert_eq!(
-        wrong.note,
-        "expected line 1 of 1, echo: expected \"ho\", got \"hi\""
-    );
+    insta::assert_snapshot!(wrong.note, @r#"expected line 1 of 1, echo: expected "ho", got "hi""#);
     assert_eq!(
         wrong.mismatches[0].what,
         "echo: expected \"ho\", got \"hi\""
     );
     assert!(wrong.details[0].contains("expected line 1"));
-    assert_eq!(document.items[3].note, "the scenario was not loaded");
+    insta::assert_snapshot!(document.items[3].note, @"the scenario was not loaded");
     assert_eq!(observer.started, ["right", "wrong", "run", "cluster"]);
     assert_eq!(observer.finished, observer.started);
     assert!(observer.events > 10);

@@ -220,10 +220,9 @@ mod tests {
             .0;
         assert_eq!(list, [Fault::Partition, Fault::Kill, Fault::Loss]);
         assert_eq!(parse_faults("").expect("an empty list is valid").0, []);
-        assert!(
-            parse_faults("partition,kil")
-                .expect_err("`kil` is not a fault")
-                .contains("did you mean kill")
+        insta::assert_snapshot!(
+            parse_faults("partition,kil").expect_err("`kil` is not a fault"),
+            @"unknown fault `kil`: did you mean kill?"
         );
     }
 }

@@ -142,12 +142,10 @@ mod tests {
         });
         let reported = reported.expect("an endless loop");
         assert_eq!(reported.problem, Problem::EndlessLoop);
-        assert!(
-            reported
-                .description
-                .contains("endless loop since message 2"),
-            "{}",
-            reported.description
+        insta::assert_snapshot!(
+            reported.description,
+            @"n0 is in an endless loop since message 2: it has computed for 5 s without \
+              responding, while a request waits."
         );
         assert!(matches!(out.last(), Some(Output::Done)));
     }

@@ -80,10 +80,7 @@ mod tests {
             invalid("counter", "lost-add"),
         ];
         let target = FailureSignature::from_checks(&checks).expect("a failed check");
-        assert_eq!(
-            target.to_string(),
-            "the check `counter` fails with lost-add"
-        );
+        insta::assert_snapshot!(target.to_string(), @"the check `counter` fails with lost-add");
         assert!(target.matches(&checks));
         assert!(!target.matches(&checks[..1]));
         assert!(!target.matches(&[invalid("counter", "phantom")]));

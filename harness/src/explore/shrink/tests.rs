@@ -143,18 +143,16 @@ fn summaries_list_every_reduction() {
             row.step, row.from, row.to, row.runs
         ));
     }
-    assert_eq!(
-        text,
-        "500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s \
-         in 52 runs\n\
-         nodes: 5 > 2, 5 runs\n\
-         faults: 15 > 1, 6 runs\n\
-         time: 20 s > 3.523 s, 14 runs\n\
-         operations: 500 > 2, 24 runs\n\
-         fault duration: 26.632 s > 0.001 s, 1 runs\n\
-         network: 20 ms exponential, 5% lost > default, 1 runs\n\
-         thread schedule: explored, 1 in 8 > fair, 1 runs\n"
-    );
+    insta::assert_snapshot!(text, @"
+    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 52 runs
+    nodes: 5 > 2, 5 runs
+    faults: 15 > 1, 6 runs
+    time: 20 s > 3.523 s, 14 runs
+    operations: 500 > 2, 24 runs
+    fault duration: 26.632 s > 0.001 s, 1 runs
+    network: 20 ms exponential, 5% lost > default, 1 runs
+    thread schedule: explored, 1 in 8 > fair, 1 runs
+    ");
 }
 
 #[test]
@@ -167,9 +165,9 @@ fn unconditional_failure_shrinks_in_few_runs() {
         latency: false,
     };
     let shrinker = shrink(&plan(1), &oracle);
-    assert_eq!(
+    insta::assert_snapshot!(
         shrinker.sizes().1.to_string(),
-        "no operations, no faults, 1 node, 0.01 s"
+        @"no operations, no faults, 1 node, 0.01 s"
     );
     assert_eq!(shrinker.run_count(), 6);
 }
@@ -208,15 +206,12 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
             TrialOutcome::NotReproduced
         })
     });
-    assert_eq!(
-        target.to_string(),
-        "the check `broadcast` fails with lost-element"
-    );
+    insta::assert_snapshot!(target.to_string(), @"the check `broadcast` fails with lost-element");
     let (from, to) = shrinker.sizes();
-    assert_eq!(
+    insta::assert_snapshot!(
         format!("{from} to {to} in {} runs", shrinker.run_count()),
-        "415 operations, 16 faults, 5 nodes, 20 s to 1 operation, 1 fault, 2 nodes, 1.327 s in \
-         52 runs"
+        @"415 operations, 16 faults, 5 nodes, 20 s to 1 operation, 1 fault, 2 nodes, 1.327 s in 52 \
+          runs"
     );
     let best = shrinker.best();
     assert!(

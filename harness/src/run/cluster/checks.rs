@@ -267,6 +267,6 @@ mod tests {
         let (kind, message) =
             check_file(Path::new("/dev"), "zero", &contains).expect_err("not a file");
         assert_eq!(kind, "no-file");
-        assert_eq!(message, "Cannot read zero: it is not a regular file.");
+        insta::assert_snapshot!(message, @"Cannot read zero: it is not a regular file.");
     }
 }

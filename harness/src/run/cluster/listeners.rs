@@ -161,22 +161,24 @@ mod tests {
             addresses.collect::<BTreeSet<SocketAddr>>()
         };
         let hint_for = |texts: &[&str]| listen_hint(34567, &[34567, 34568], &parse_addrs(texts));
-        assert_eq!(
+        insta::assert_snapshot!(
             hint_for(&[
                 "0.0.0.0:7000",
                 "[::]:7000",
                 "127.0.0.1:34568",
                 "127.0.0.1:7001"
             ]),
-            "It listens on 7000 and 7001: does it read PORT from its environment?"
+            @"It listens on 7000 and 7001: does it read PORT from its environment?"
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             hint_for(&["[::1]:34567"]),
-            "It listens on this port, but only on the address ::1: it has to listen on 127.0.0.1."
+            @"It listens on this port, but only on the address ::1: it has to listen on 127.0.0.1."
         );
-        let default_hint = "It has to listen on the port in the variable PORT.";
-        assert_eq!(hint_for(&["127.0.0.1:34568"]), default_hint);
-        assert_eq!(hint_for(&[]), default_hint);
+        insta::assert_snapshot!(
+            hint_for(&["127.0.0.1:34568"]),
+            @"It has to listen on the port in the variable PORT."
+        );
+        assert_eq!(hint_for(&[]), hint_for(&["127.0.0.1:34568"]));
         let both = parse_addrs(&["0.0.0.0:1", "[::1]:2", "127.0.0.2:3", "[::]:4"]);
         let missing = [1, 2, 3, 4, 5].map(|port| first_closed_port(&[port], &both));
         assert_eq!(missing, [None, Some(2), Some(3), None, Some(5)]);

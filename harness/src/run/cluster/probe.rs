@@ -125,18 +125,15 @@ mod tests {
                 .await
                 .expect_err("bad response")
         };
-        assert_eq!(
+        insta::assert_snapshot!(
             error_for("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok").await,
-            "the body was still shorter than its Content-Length of 3 when the connection closed."
+            @"the body was still shorter than its Content-Length of 3 when the connection closed."
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             error_for("+OK\r\n").await,
-            "expected an HTTP response, but had received data starting with \"+OK\\r\\n\" when \
-             the connection closed."
+            @"expected an HTTP response, but had received data starting with \"+OK\\r\\n\" when \
+              the connection closed."
         );
-        assert_eq!(
-            error_for("").await,
-            "the connection closed without a response."
-        );
+        insta::assert_snapshot!(error_for("").await, @"the connection closed without a response.");
     }
 }

@@ -70,9 +70,9 @@ fn program_that_does_not_exit_is_stopped_and_passes() {
 fn reports_wrong_response() {
     let run = run(&case(5000), &CORRECT_SCRIPT.replace(":5}", ":3}"));
     assert_eq!(run.result.verdict, Verdict::Invalid);
-    assert_eq!(
+    insta::assert_snapshot!(
         run.result.note,
-        "expected line 2 of 2, body.value: expected 5, got 3"
+        @"expected line 2 of 2, body.value: expected 5, got 3"
     );
 }
 
@@ -82,12 +82,12 @@ fn responses_after_eof_pass_with_warning() {
         + &CORRECT_SCRIPT.replace("read line; ", "");
     let run = run(&case(1000), &late);
     assert_eq!(run.result.verdict, Verdict::Valid);
-    assert!(
-        run.result.note.contains("only after stdin was closed"),
-        "{}",
-        run.result.note
+    insta::assert_snapshot!(
+        run.result.note,
+        @"the responses arrived only after stdin was closed, which never happens in a cluster. \
+          Read line by line and flush after each line: use print(..., flush=True), or run the \
+          program with python3 -u"
     );
-    assert!(run.result.note.contains("print(..., flush=True)"));
 }
 
 #[test]
@@ -95,11 +95,11 @@ fn silent_program_gets_flush_hint() {
     let run = run(&case(300), "exec sleep 1000");
     assert_eq!(run.result.verdict, Verdict::Invalid);
     assert_eq!(run.termination, Termination::TimedOut);
-    assert_eq!(
+    insta::assert_snapshot!(
         run.result.note,
-        "the program wrote nothing to stdout; timed out after 300 ms; the output may be stuck in \
-         a buffer, so flush after each line: use print(..., flush=True), or run the program with \
-         python3 -u"
+        @"the program wrote nothing to stdout; timed out after 300 ms; the output may be stuck in \
+          a buffer, so flush after each line: use print(..., flush=True), or run the program with \
+          python3 -u"
     );
 }
 
@@ -108,10 +108,10 @@ fn reports_startup_exception() {
     let shell = r#"echo '  File "node.py", line 3' >&2; echo 'NameError: x' >&2; exit 1"#;
     let run = run(&case(5000), shell);
     assert_eq!(run.result.verdict, Verdict::Invalid);
-    assert_eq!(
+    insta::assert_snapshot!(
         run.result.note,
-        "NameError: x in node.py:3; the program exited with exit code 1; the program wrote \
-         nothing to stdout"
+        @"NameError: x in node.py:3; the program exited with exit code 1; the program wrote \
+          nothing to stdout"
     );
     assert_eq!(run.stderr_tail.len(), 2);
 }
@@ -121,11 +121,9 @@ fn late_crash_fails_only_if_no_output_is_expected() {
     let shell = format!("{CORRECT_SCRIPT}\nexit 3");
     let crashed = run(&case(5000), &shell);
     assert_eq!(crashed.result.verdict, Verdict::Valid);
-    assert!(
-        crashed
-            .result
-            .note
-            .ends_with("the program exited with exit code 3 (stderr was empty)")
+    insta::assert_snapshot!(
+        crashed.result.note,
+        @"the program exited with exit code 3 (stderr was empty)"
     );
     let no_output_case = Case {
         expected: Vec::new(),
@@ -158,7 +156,12 @@ fn reports_start_failure() {
 fn stops_at_output_limit() {
     let run = run(&case(20_000), "exec yes");
     assert_eq!(run.termination, Termination::OutputLimitExceeded);
-    assert!(run.result.note.ends_with("wrote more than 10000 lines"));
+    insta::assert_snapshot!(
+        run.result.note,
+        @"expected line 1 of 2, the line: expected \
+          {\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}, got y (1 more \
+          missing); stopped because it wrote more than 10000 lines"
+    );
 }
 
 #[test]

@@ -31,24 +31,22 @@ async fn missing_file_suggests_similar_names() {
     fs::write(dir.path().join("unrelated"), "").unwrap();
     let file = dir.path().join("nod.py");
     let (error, hint) = start_error(dir.path(), &file).await;
-    assert_eq!(
-        error.to_string(),
-        format!("there is no file {}", file.display())
-    );
-    assert_eq!(hint, "did you mean node.py?");
+    let suggestions = vec!["node.py".to_owned()];
+    assert_eq!(error, StartError::NotFound { file, suggestions });
+    insta::assert_snapshot!(hint, @"did you mean node.py?");
 }
 
 #[tokio::test]
 async fn reports_name_not_in_path() {
     let dir = tempfile::tempdir().unwrap();
     let (error, hint) = start_error(dir.path(), "no-such-node").await;
-    assert_eq!(
+    insta::assert_snapshot!(
         error.to_string(),
-        "there is no program no-such-node in the directories of PATH"
+        @"there is no program no-such-node in the directories of PATH"
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         hint,
-        "install no-such-node, or give the path of a file, such as ./no-such-node"
+        @"install no-such-node, or give the path of a file, such as ./no-such-node"
     );
 }
 

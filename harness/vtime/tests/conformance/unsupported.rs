@@ -51,9 +51,9 @@ fn unmodeled_blocking_call_is_reported() {
     };
     assert_eq!(output.stdout(0), "");
     assert!(output.is_nondeterministic);
-    assert_eq!(
-        output.diagnostics,
-        ["blocked in splice(pipe), which virtual time does not simulate"]
+    insta::assert_snapshot!(
+        output.diagnostics.join("\n"),
+        @"blocked in splice(pipe), which virtual time does not simulate"
     );
 }
 
@@ -84,9 +84,9 @@ fn pi_futex_fails_and_is_reported() {
         return;
     };
     assert_eq!(output.stdout(0), "ENOSYS\n");
-    assert_eq!(
-        output.diagnostics,
-        ["used futex operation 6, which virtual time does not support"]
+    insta::assert_snapshot!(
+        output.diagnostics.join("\n"),
+        @"used futex operation 6, which virtual time does not support"
     );
 }
 

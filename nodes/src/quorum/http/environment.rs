@@ -188,12 +188,12 @@ mod tests {
         Environment::from_vars(text.split_whitespace().map(pair))
     }
 
-    fn error_message(text: &str) -> String {
+    fn error(text: &str) -> EnvironmentError {
         let error = environment(text).and_then(|e| {
             e.port()?;
             e.names(Path::new("/cluster/peer0"))
         });
-        error.expect_err("the environment is invalid").to_string()
+        error.expect_err("the environment is invalid")
     }
 
     #[test]
@@ -219,20 +219,39 @@ mod tests {
         let given = environment(&format!("{pair} NAME=left")).expect("complete");
         let names = given.names(Path::new("/cluster/peer0")).expect("names");
         assert_eq!(names.0, "left");
-        assert!(error_message(&format!("PORT=1 NAME=peer1 {pair}")).contains("one of its peers"));
+        assert_eq!(
+            error(&format!("PORT=1 NAME=peer1 {pair}")),
+            EnvironmentError::DuplicateName("peer1".to_owned())
+        );
     }
 
     #[test]
     fn reports_missing_and_invalid_variables() {
-        assert!(error_message("").starts_with("PORT is not set"));
-        assert!(error_message("PORT=1").starts_with("no peers are configured"));
-        let half = error_message("PORT=1 PEER_PEER1_HOST=h");
-        assert!(half.starts_with("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"));
-        let half = error_message("PORT=1 PEER_PEER1_PORT=2");
-        assert!(half.starts_with("PEER_PEER1_PORT is set but PEER_PEER1_HOST is not"));
-        let bad = "PORT=0 PEER_PEER1_HOST=h PEER_PEER1_PORT=2";
-        assert!(error_message(bad).starts_with("PORT is \"0\": expected a port"));
-        let bad = "PORT=1 PEER_PEER1_HOST=h/x PEER_PEER1_PORT=2";
-        assert!(error_message(bad).starts_with("PEER_PEER1_HOST is \"h/x\""));
+        assert_eq!(error(""), EnvironmentError::NoPort);
+        assert_eq!(error("PORT=1"), EnvironmentError::NoPeers);
+        for (present, missing) in [
+            ("PEER_PEER1_HOST", "PEER_PEER1_PORT"),
+            ("PEER_PEER1_PORT", "PEER_PEER1_HOST"),
+        ] {
+            let expected = EnvironmentError::IncompletePeer {
+                present: present.to_owned(),
+                missing: missing.to_owned(),
+            };
+            assert_eq!(error(&format!("PORT=1 {present}=2")), expected);
+        }
+        assert_eq!(
+            error("PORT=0 PEER_PEER1_HOST=h PEER_PEER1_PORT=2"),
+            EnvironmentError::InvalidPort {
+                variable: "PORT".to_owned(),
+                value: "0".to_owned()
+            }
+        );
+        assert_eq!(
+            error("PORT=1 PEER_PEER1_HOST=h/x PEER_PEER1_PORT=2"),
+            EnvironmentError::InvalidHost {
+                variable: "PEER_PEER1_HOST".to_owned(),
+                value: "h/x".to_owned()
+            }
+        );
     }
 }

@@ -117,16 +117,13 @@ mod tests {
     fn cluster_stats_summarize_link_traffic() {
         let text = |links| link_lines(&links, Some(1.5)).join("; ");
         let quiet = LinkCounts::default();
-        assert_eq!(text(quiet), "no connections between programs in 1.5 s");
+        insta::assert_snapshot!(text(quiet), @"no connections between programs in 1.5 s");
         let non_http = LinkCounts {
             connections: 1,
             bytes: 6,
             ..quiet
         };
-        assert_eq!(
-            text(non_http),
-            "1 connection, 6 bytes in 1.5 s, no HTTP traffic"
-        );
+        insta::assert_snapshot!(text(non_http), @"1 connection, 6 bytes in 1.5 s, no HTTP traffic");
         let http = LinkCounts {
             connections: 12,
             broken: 2,
@@ -135,9 +132,10 @@ mod tests {
             lost: 1,
             bytes: 5310,
         };
-        assert_eq!(
+        insta::assert_snapshot!(
             text(http),
-            "12 connections (2 broken), 5310 bytes in 1.5 s; 11 HTTP requests, 10 responses, 1 lost"
+            @"12 connections (2 broken), 5310 bytes in 1.5 s; 11 HTTP requests, 10 responses, 1 \
+              lost"
         );
     }
 
@@ -149,15 +147,15 @@ mod tests {
             ..Stats::default()
         };
         let text = |stats: &Stats| render_stats("kv", stats, Style::default());
-        assert_eq!(
+        insta::assert_debug_snapshot!(
             text(&stats),
-            "Scenario kv: no connections between programs in 1.2 s\n"
+            @r#""Scenario kv: no connections between programs in 1.2 s\n""#
         );
         stats.ops.invoked = 2;
-        assert_eq!(
+        insta::assert_debug_snapshot!(
             text(&stats),
-            "Scenario kv: 2 ops (0 ok) in 1.2 s\n0.0 inter-node messages per op\n\
-             no connections between programs\n"
+            @"\"Scenario kv: 2 ops (0 ok) in 1.2 s\\n0.0 inter-node messages per op\\nno \
+              connections between programs\\n\""
         );
     }
 }

@@ -112,18 +112,18 @@ mod tests {
     fn level_summary_includes_reason() {
         let held = [Level::Regular, Level::MonotonicReads];
         let explanation = Some("Op 3 read nothing.".to_owned());
-        assert_eq!(
+        insta::assert_snapshot!(
             describe_levels(&held, (&[Level::Linearizable], explanation), (&[], None)),
-            "Quorum visibility and monotonic reads hold. Linearizability does not hold. Op 3 read \
-             nothing."
+            @"Quorum visibility and monotonic reads hold. Linearizability does not hold. Op 3 read \
+              nothing."
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             describe_levels(
                 &[Level::Regular],
                 (&[], None),
                 (&[Level::Eventual], Some("too short".into()))
             ),
-            "Quorum visibility holds. Eventual consistency could not be checked (too short)."
+            @"Quorum visibility holds. Eventual consistency could not be checked (too short)."
         );
     }
 }

@@ -182,17 +182,13 @@ fn reports_strongest_level() {
         (1, read(), read_ok("c0-1", 1)),
     ]);
     let [progress, consistency] = run_checks(Level::Regular, &record);
-    assert_eq!(
-        (progress.verdict, progress.summary.as_str()),
-        (Verdict::Valid, "1 of 1 writes and 1 of 1 reads succeeded.")
-    );
-    assert_eq!(
-        (consistency.verdict, consistency.summary.as_str()),
-        (
-            Verdict::Valid,
-            "The store was linearizable, which is stronger than required: every read returned the \
-             latest write."
-        )
+    assert_eq!(progress.verdict, Verdict::Valid);
+    insta::assert_snapshot!(progress.summary, @"1 of 1 writes and 1 of 1 reads succeeded.");
+    assert_eq!(consistency.verdict, Verdict::Valid);
+    insta::assert_snapshot!(
+        consistency.summary,
+        @"The store was linearizable, which is stronger than required: every read returned the \
+          latest write."
     );
     assert_eq!(consistency.figures["points"], 10);
     assert_eq!(consistency.figures["quorum_visible_reads"], 1);
@@ -208,12 +204,12 @@ fn stale_read_is_reported_with_ops_and_stats() {
     ]);
     let [_, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
-    assert_eq!(
+    insta::assert_snapshot!(
         consistency.summary,
-        "Monotonic reads hold. Quorum visibility and linearizability do not hold. Stale read on \
-         key \"k0\": op 5 read \"c0-1\" on peer1, although it comes after a newer write (op 3 \
-         wrote \"c0-2\" on peer0). 1 of 1 reads returned a \
-         stale value, lagging by at most 1 version and 1 ms."
+        @"Monotonic reads hold. Quorum visibility and linearizability do not hold. Stale read on \
+          key \"k0\": op 5 read \"c0-1\" on peer1, although it comes after a newer write (op 3 \
+          wrote \"c0-2\" on peer0). 1 of 1 reads returned a stale value, lagging by at most 1 \
+          version and 1 ms."
     );
     let anomaly = &consistency.anomalies[0];
     assert_eq!(anomaly.kind, "stale-read");
@@ -273,11 +269,11 @@ fn version_tie_fails_even_if_linearizable() {
     ]);
     let [_, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
-    assert_eq!(
+    insta::assert_snapshot!(
         consistency.summary,
-        "Version conflict on key k0: two values have version 1. peer0 assigned that version to \
-         \"c0-1\" (op 1), and peer1 assigned that version to \"c1-1\" (op 3). The store was \
-         linearizable, which is stronger than required: every read returned the latest write."
+        @"Version conflict on key k0: two values have version 1. peer0 assigned that version to \
+          \"c0-1\" (op 1), and peer1 assigned that version to \"c1-1\" (op 3). The store was \
+          linearizable, which is stronger than required: every read returned the latest write."
     );
     assert_eq!(consistency.anomalies.len(), 1);
     assert_eq!(consistency.anomalies[0].kind, "version-tie");
@@ -297,31 +293,25 @@ fn store_without_successful_ops_fails_progress() {
         .iter()
         .map(|a| a.summary.as_str())
         .collect();
-    assert_eq!(
-        summaries,
-        [
-            "No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 404 `404 page \
-             not found`. If your program uses a different path or method, set it in \
-             [workload.write].",
-            "No read returned a value: GET /kv/{key} reported a missing key in 1 response. That \
-             may be correct because no write was acknowledged.",
-        ]
-    );
+    insta::assert_snapshot!(summaries.join("\n"), @"
+    No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 404 `404 page not found`. If your program uses a different path or method, set it in [workload.write].
+    No read returned a value: GET /kv/{key} reported a missing key in 1 response. That may be correct because no write was acknowledged.
+    ");
     assert_eq!(consistency.figures["points"], 0);
     let page = response(501, "<html>\n  <p>Unsupported method");
     let record = record_history(&[(0, write("c0-1"), page), (1, read(), response(200, "null"))]);
     let [progress, _] = run_checks(Level::Regular, &record);
-    assert!(
-        progress
-            .summary
-            .contains("status 501 `<html> <p>Unsupported method`")
+    insta::assert_snapshot!(
+        progress.summary,
+        @"No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 501 `<html> \
+          <p>Unsupported method`. If your program uses a different path or method, set it in \
+          [workload.write]. (1 more anomaly)"
     );
-    assert!(progress.summary.contains("a different path or method"));
-    assert_eq!(
+    insta::assert_snapshot!(
         progress.anomalies[1].summary,
-        "No read succeeded. GET /kv/{key} failed 1 of 1 times: status 200 `null` without \
-         {\"value\":\"{value}\"} in `body`. Describe the response format with `ok` in \
-         [workload.read]."
+        @"No read succeeded. GET /kv/{key} failed 1 of 1 times: status 200 `null` without \
+          {\"value\":\"{value}\"} in `body`. Describe the response format with `ok` in \
+          [workload.read]."
     );
     let [progress, _] = run_checks(Level::Regular, &[]);
     assert_eq!(progress.verdict, Verdict::Unknown, "no requests were sent");

@@ -204,9 +204,10 @@ mod tests {
             check_message(&expected, ""),
             r#"found nothing, expected "k1=alpha\nk2=beta""#
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             check_message(&expected, "k1=alpha\nk2="),
-            r#"found "k1=alpha\nk2=", expected "k1=alpha\nk2=beta": line 2 is "k2=", expected "k2=beta""#
+            @"found \"k1=alpha\\nk2=\", expected \"k1=alpha\\nk2=beta\": line 2 is \"k2=\", \
+              expected \"k2=beta\""
         );
         assert!(check_message(&expected, "k1=alpha").ends_with(r#"missing line 2: "k2=beta""#));
         assert!(
@@ -250,15 +251,15 @@ mod tests {
             check_message(&ExpectedText::contains("beta"), "alphabetabeta"),
             "right"
         );
-        assert_eq!(
+        insta::assert_snapshot!(
             check_message(&ExpectedText::contains("gamma"), "x"),
-            r#"found "x", expected text containing "gamma""#
+            @r#"found "x", expected text containing "gamma""#
         );
         let pattern = ExpectedText::Matches(Regex::new("^k[12]=").expect("the pattern is valid"));
         assert_eq!(check_message(&pattern, "k2=3"), "right");
-        assert_eq!(
+        insta::assert_snapshot!(
             check_message(&pattern, "k3=3"),
-            r#"found "k3=3", expected text matching /^k[12]=/"#
+            @r#"found "k3=3", expected text matching /^k[12]=/"#
         );
         let lines = ExpectedText::lines("b\na");
         assert_eq!(check_message(&lines, "a\nb\n"), "right");

@@ -196,15 +196,20 @@ fn clients_need_a_known_workload() {
     let errors = Scenario::parse(&without)
         .expect_err("no workload")
         .to_string();
-    assert!(errors.contains("add workload = \"quorum-kv\""), "{errors}");
-    assert!(
-        errors.contains("add a [[check]] or a `workload`"),
-        "{errors}"
-    );
+    insta::assert_snapshot!(errors, @r#"
+    line 1, column 1: clients need a workload: add workload = "quorum-kv"
+      1 | [scenario]
+        | ^
+
+    line 1, column 1: nothing to check: add a [[check]] or a `workload`
+      1 | [scenario]
+        | ^
+    "#);
     let other = scenario_text("").replace("quorum-kv", "quorumkv");
     let errors = Scenario::parse(&other).expect_err("unknown").to_string();
-    assert!(
-        errors.contains("expected a string such as \"quorum-kv\""),
-        "{errors}"
-    );
+    insta::assert_snapshot!(errors, @r#"
+    line 3, column 10: `workload`: expected a string such as "quorum-kv"
+      3 | workload='quorumkv'
+        |          ^
+    "#);
 }

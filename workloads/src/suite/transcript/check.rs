@@ -263,9 +263,9 @@ mod tests {
         lines[2] = lines[2].replace(":5}", ":3}");
         let result = case(OUTPUT).check(&lines);
         assert_eq!(result.verdict, Verdict::Invalid);
-        assert_eq!(
+        insta::assert_snapshot!(
             result.note,
-            "expected line 3 of 3, body.value: expected 5, got 3"
+            @"expected line 3 of 3, body.value: expected 5, got 3"
         );
         assert_eq!(result.missing[0].nearest.as_ref().map(|n| n.line), Some(3));
     }
@@ -275,22 +275,19 @@ mod tests {
         let mut lines = correct_output();
         lines[2] = lines[2].replace("in_reply_to\":3", "in_reply_to\":2");
         let result = case(OUTPUT).check(&lines);
-        assert_eq!(
+        insta::assert_snapshot!(
             result.note,
-            "expected line 3 of 3, body.in_reply_to: expected 3, got 2"
+            @"expected line 3 of 3, body.in_reply_to: expected 3, got 2"
         );
     }
 
     #[test]
     fn reports_empty_and_partial_output() {
         let none = case(OUTPUT).check::<&str>(&[]);
-        assert_eq!(none.note, "the program wrote nothing to stdout");
+        insta::assert_snapshot!(none.note, @"the program wrote nothing to stdout");
         assert_eq!(none.missing.len(), 3);
         let partial = case(OUTPUT).check(&correct_output()[..1]);
-        assert_eq!(
-            partial.note,
-            "expected line 2 of 3 is missing (1 more missing)"
-        );
+        insta::assert_snapshot!(partial.note, @"expected line 2 of 3 is missing (1 more missing)");
         assert_eq!(partial.missing[0].nearest, None);
     }
 
@@ -306,7 +303,7 @@ mod tests {
         let result = weak.check(&correct_output());
         assert_eq!(result.verdict, Verdict::Valid);
         assert!(result.weak);
-        assert_eq!(result.note, "weakly checked: expects only init_ok");
+        insta::assert_snapshot!(result.note, @"weakly checked: expects only init_ok");
     }
 
     #[test]
@@ -344,10 +341,9 @@ mod tests {
         );
         let swapped = [exact[1], exact[0], exact[2]];
         let result = strict.check(&swapped);
-        assert!(
-            result.note.contains("appeared out of order"),
-            "{}",
-            result.note
+        insta::assert_snapshot!(
+            result.note,
+            @"expected line 2 of 3 appeared out of order, at line 1"
         );
         assert_eq!(result.matched, 2);
     }

@@ -72,13 +72,10 @@ mod tests {
     fn difference_has_path_and_values() {
         let expected = r#"{"dest":"c1","body":{"type":"read_ok","value":5,"ts":1.5}}"#;
         let actual = r#"{"dest":"c1","body":{"type":"read_ok","value":3},"src":"n1"}"#;
-        assert_eq!(
-            diff(expected, actual, false),
-            [
-                "body.ts: expected 1.5, but it is missing",
-                "body.value: expected 5, got 3"
-            ]
-        );
+        insta::assert_snapshot!(diff(expected, actual, false).join("\n"), @"
+        body.ts: expected 1.5, but it is missing
+        body.value: expected 5, got 3
+        ");
     }
 
     #[test]
@@ -135,10 +132,13 @@ mod tests {
 
     #[test]
     fn object_does_not_match_other_types() {
-        assert_eq!(diff("{}", "[]", false), ["the line: expected {}, got []"]);
-        assert_eq!(
-            diff(r#"{"body":{}}"#, r#"{"body":null}"#, false),
-            ["body: expected {}, got null"]
+        insta::assert_snapshot!(
+            diff("{}", "[]", false).join("\n"),
+            @"the line: expected {}, got []"
+        );
+        insta::assert_snapshot!(
+            diff(r#"{"body":{}}"#, r#"{"body":null}"#, false).join("\n"),
+            @"body: expected {}, got null"
         );
     }
 }

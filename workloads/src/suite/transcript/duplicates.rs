@@ -116,12 +116,10 @@ mod tests {
             "{good}\n{}",
             r#"{"dest":"c3","body":{"in_reply_to":3.0}}"#
         ));
-        assert_eq!(
-            message.as_deref(),
-            Some(
-                "duplicate response to request 3 at line 7 of stdout, `{\"in_reply_to\":3.0}`: \
-                 expected exactly one response per request"
-            )
+        insta::assert_snapshot!(
+            message.unwrap(),
+            @"duplicate response to request 3 at line 7 of stdout, `{\"in_reply_to\":3.0}`: \
+              expected exactly one response per request"
         );
         assert!(find_duplicate("{\"in_reply_to\":3}\n{\"in_reply_to\":3}").is_some());
     }

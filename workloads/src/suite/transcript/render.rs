@@ -130,17 +130,16 @@ mod tests {
         let actual = expected.replace(":5}", ":3}");
         let result = case.check(&[actual]);
         let rendered = render_side_by_side(&result, 80).join("\n");
-        assert_eq!(
-            rendered,
-            r#"                    expected line 1                line 1 of stdout
-  body.in_reply_to  3                              3
-  body.type         "read_ok"                      "read_ok"
-! body.value        5                              3
-  dest              "c1"                           "c1"
-  src               "n1"                           "n1"
-  full line:
-    {"src":"n1","dest":"c1","body":{"type":"read_ok","in_reply_to":3,"value":3}}"#
-        );
+        insta::assert_snapshot!(rendered, @r#"
+                            expected line 1                line 1 of stdout
+          body.in_reply_to  3                              3
+          body.type         "read_ok"                      "read_ok"
+        ! body.value        5                              3
+          dest              "c1"                           "c1"
+          src               "n1"                           "n1"
+          full line:
+            {"src":"n1","dest":"c1","body":{"type":"read_ok","in_reply_to":3,"value":3}}
+        "#);
     }
 
     #[test]
@@ -169,12 +168,9 @@ mod tests {
     fn missing_line_without_nearest_is_quoted() {
         let case = Case::parse("", "ready").expect("the case is valid");
         let lines = render_side_by_side(&case.check::<&str>(&[]), 80);
-        assert_eq!(
-            lines,
-            [
-                "expected line 1 (no similar line in the output):",
-                "    ready"
-            ]
-        );
+        insta::assert_snapshot!(lines.join("\n"), @"
+        expected line 1 (no similar line in the output):
+            ready
+        ");
     }
 }

@@ -28,9 +28,9 @@ fn variable_is_captured_compared_and_substituted() {
         case.check(&[first, r#"{"in_reply_to":2,"v":8}"#]).verdict,
         Verdict::Valid
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         case.check(&[first, r#"{"in_reply_to":2,"v":7}"#]).note,
-        "expected line 2 of 2, v: expected {_: > id} (id is 7), got 7"
+        @"expected line 2 of 2, v: expected {_: > id} (id is 7), got 7"
     );
 }
 
@@ -73,17 +73,11 @@ fn checks_counted_and_forbidden_lines() {
         .note
     };
     assert_eq!(note(&[1, 5, 1]), "");
-    assert_eq!(
-        note(&[1]),
-        r#"expected 2 to 3 lines matching {"n":1}, got 1"#
-    );
-    assert_eq!(
-        note(&[1; 4]),
-        r#"expected 2 to 3 lines matching {"n":1}, got 4"#
-    );
-    assert_eq!(
+    insta::assert_snapshot!(note(&[1]), @r#"expected 2 to 3 lines matching {"n":1}, got 1"#);
+    insta::assert_snapshot!(note(&[1; 4]), @r#"expected 2 to 3 lines matching {"n":1}, got 4"#);
+    insta::assert_snapshot!(
         note(&[1, 1, 6]),
-        r#"line 3 of stdout, `{"n":6}`, matches the forbidden pattern {"n":"{x: > 5}"}"#
+        @r#"line 3 of stdout, `{"n":6}`, matches the forbidden pattern {"n":"{x: > 5}"}"#
     );
 }
 
@@ -91,9 +85,11 @@ fn checks_counted_and_forbidden_lines() {
 fn weak_case_lists_blind_spots() {
     let case = case(r#"{"type":"add","msg_id":2}"#, r#"{"type":"init_ok"}"#, "")
         .expect("the case is valid");
-    let expected = "weakly checked: expects only init_ok, so it cannot catch a wrong or missing \
-                    response to add";
-    assert_eq!(case.weakness().as_deref(), Some(expected));
+    insta::assert_snapshot!(
+        case.weakness().unwrap(),
+        @"weakly checked: expects only init_ok, so it cannot catch a wrong or missing response to \
+          add"
+    );
 }
 
 #[test]

@@ -53,15 +53,15 @@ fn sum_of_all_adds_is_valid() {
 fn unreplicated_adds_are_reported_as_lost() {
     let result = check_with_final_reads(three_adds(), &[5, 12]);
     assert_eq!(anomaly_kinds(&result), ["lost-add", "diverged"]);
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[0].summary,
-        "Lost updates: n0's final read (op 7) returned 5, expected 12 (the sum of acknowledged \
-         adds)."
+        @"Lost updates: n0's final read (op 7) returned 5, expected 12 (the sum of acknowledged \
+          adds)."
     );
     assert_eq!(result.anomalies[0].ops, [6]);
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[1].summary,
-        "Replicas diverged: the final reads returned 5 on n0, and 12 on n1."
+        @"Replicas diverged: the final reads returned 5 on n0, and 12 on n1."
     );
 }
 
@@ -263,21 +263,21 @@ fn summary_reports_range_of_possible_totals() {
             .summary
             .clone()
     };
-    assert_eq!(
+    insta::assert_snapshot!(
         summary(&[6], 19),
-        "Unexpected total: n0's final read (op 9) returned 19, expected 12 to 18 (12 from \
-         acknowledged adds, plus 0 to 6 from indeterminate adds)."
+        @"Unexpected total: n0's final read (op 9) returned 19, expected 12 to 18 (12 from \
+          acknowledged adds, plus 0 to 6 from indeterminate adds)."
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         summary(&[6, -2], 9),
-        "Lost updates: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
-         acknowledged adds, plus -2 to 6 from indeterminate adds)."
+        @"Lost updates: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
+          acknowledged adds, plus -2 to 6 from indeterminate adds)."
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         summary(&[6], 15),
-        "Unexpected total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
-         acknowledged adds, plus 0 to 6 from indeterminate adds). No subset of the indeterminate \
-         adds gives that total."
+        @"Unexpected total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
+          acknowledged adds, plus 0 to 6 from indeterminate adds). No subset of the indeterminate \
+          adds gives that total."
     );
 }
 
@@ -295,16 +295,16 @@ fn observed_indeterminate_add_must_persist() {
     assert_eq!(check_with_final(3).verdict, Verdict::Valid);
     let result = check_with_final(2);
     assert_eq!(anomaly_kinds(&result), ["lost-add", "lost-add"]);
-    assert_eq!(
+    insta::assert_snapshot!(
         result.summary,
-        "Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
-         total 2, and op 5 read 2, which proves that indeterminate adds contributed at least 1. \
-         (1 more anomaly)"
+        @"Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
+          total 2, and op 5 read 2, which proves that indeterminate adds contributed at least 1. \
+          (1 more anomaly)"
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[1].summary,
-        "Lost updates: op 9 read 2 on n0, expected at least 3. The node had returned 2 (op 5) and \
-         then acknowledged adds totaling 1."
+        @"Lost updates: op 9 read 2 on n0, expected at least 3. The node had returned 2 (op 5) and \
+          then acknowledged adds totaling 1."
     );
 }
 
@@ -332,10 +332,10 @@ fn failed_add_must_not_be_visible() {
     history.complete_fail(add);
     let result = check_with_final_reads(history, &[0, 0]);
     assert_eq!(anomaly_kinds(&result), ["phantom-add", "counter-regress"]);
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[0].summary,
-        "Unexpected total: op 2 read 4 on n1, which is 4 more than the highest total possible at \
-         that time (excluding failed adds)."
+        @"Unexpected total: op 2 read 4 on n1, which is 4 more than the highest total possible at \
+          that time (excluding failed adds)."
     );
 }
 

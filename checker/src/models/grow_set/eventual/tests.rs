@@ -51,15 +51,15 @@ fn fully_replicated_set_is_valid() {
 fn element_missing_on_one_node_is_lost() {
     let result = check_with_final_reads(two_adds(), &[&[1], &[1, 2]]);
     assert_eq!(anomaly_kinds(&result), ["lost-element", "diverged"]);
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[0].summary,
-        "Lost element: 2 is missing from the final read on n0, although n1 acknowledged it (op \
-         3). Only n1 has it."
+        @"Lost element: 2 is missing from the final read on n0, although n1 acknowledged it (op \
+          3). Only n1 has it."
     );
     assert_eq!(result.anomalies[0].ops, [2, 4]);
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[1].summary,
-        "Replicas diverged: in the final reads on n0 (op 5) and n1 (op 7), only n1 has 2."
+        @"Replicas diverged: in the final reads on n0 (op 5) and n1 (op 7), only n1 has 2."
     );
 }
 
@@ -94,10 +94,10 @@ fn observed_element_must_not_vanish() {
     history.ok("n0", "read", (), [1]);
     let result = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
     assert_eq!(anomaly_kinds(&result), ["lost-element"]);
-    assert!(
-        result
-            .summary
-            .starts_with("Lost element: op 9 on n0 did not return 2")
+    insta::assert_snapshot!(
+        result.summary,
+        @"Lost element: op 9 on n0 did not return 2, although op 5 had returned it on the same \
+          node."
     );
     assert_eq!(result.anomalies[0].ops, [4, 8]);
 }
@@ -123,9 +123,9 @@ fn unadded_and_failed_elements_are_phantoms() {
         anomaly_kinds(&result),
         ["phantom-element", "phantom-element"]
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         result.anomalies[0].summary,
-        "Unexpected element: op 7 on n0 returned 99, which had not been added."
+        @"Unexpected element: op 7 on n0 returned 99, which had not been added."
     );
     assert!(
         result.anomalies[1]
@@ -243,9 +243,9 @@ fn verdict_is_unknown_without_usable_reads() {
     history.ok("n0", "read", (), "all of them");
     let unknown = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
     assert_eq!(unknown.verdict, Verdict::Unknown);
-    assert!(
-        unknown.summary.contains("did not return a list"),
-        "{unknown:?}"
+    insta::assert_snapshot!(
+        unknown.summary,
+        @"Some reads did not return a list, so their contents could not be checked."
     );
     let mut history = two_adds();
     history.ok("n0", "read", (), [1, 1]);

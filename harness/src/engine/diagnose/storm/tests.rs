@@ -81,14 +81,16 @@ fn exceeding_line_rate_ends_virtual_run() {
     assert_eq!((reports.len(), done), (0, false));
     let (reports, done) = feed_lines(gossip(50_001, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
     assert!(done);
-    let expected = "n0: A storm of messages: between 2 s and 3 s of the run the nodes wrote more \
-                    than 50000 lines, 50001 of them n0, before the first operation of a client. Of \
-                    the last 1001, 100% were of type `gossip`, most often from n0 to n1, such as \
-                    `{\"src\":\"n0\",\"dest\":\"n1\",\"body\":{\"type\":\"gossip\",\"all\":[7]}}`. \
-                    The run was ended. ";
     assert_eq!(reports.len(), 1);
-    assert!(reports[0].starts_with(expected), "{}", reports[0]);
-    assert!(reports[0].contains("--latency 0"), "{}", reports[0]);
+    insta::assert_snapshot!(
+        reports[0],
+        @"n0: A storm of messages: between 2 s and 3 s of the run the nodes wrote more than 50000 \
+          lines, 50001 of them n0, before the first operation of a client. Of the last 1001, 100% \
+          were of type `gossip`, most often from n0 to n1, such as \
+          `{\"src\":\"n0\",\"dest\":\"n1\",\"body\":{\"type\":\"gossip\",\"all\":[7]}}`. The run \
+          was ended. With `--latency 0` an answer takes no time, so what answers every answer at \
+          once is a storm as well: leave it out, or send on only what is new."
+    );
 }
 
 #[test]
@@ -112,19 +114,34 @@ fn non_peer_storms_get_specific_hints() {
         reports.pop().expect("a storm")
     };
     let junk = report_for(b"x");
-    assert!(
-        junk.contains("100% were no messages, such as `x`"),
-        "{junk}"
+    insta::assert_snapshot!(
+        junk,
+        @"n1: A storm of messages: between 0 s and 1 s of the run the nodes wrote more than 50000 \
+          lines, 50001 of them n1, before the first operation of a client. Of the last 1001, 100% \
+          were no messages, such as `x`. The run was ended. Look for a loop that prints without \
+          end."
     );
-    assert!(junk.ends_with("a loop that prints without end."), "{junk}");
     let responses =
         report_for(br#"{"src":"n1","dest":"c1","body":{"type":"echo_ok","in_reply_to":1}}"#);
-    assert!(
-        responses.contains("Answer each request once"),
-        "{responses}"
+    insta::assert_snapshot!(
+        responses,
+        @"n1: A storm of messages: between 0 s and 1 s of the run the nodes wrote more than 50000 \
+          lines, 50001 of them n1, before the first operation of a client. Of the last 1001, 100% \
+          were of type `echo_ok`, most often from n1 to c1, such as \
+          `{\"src\":\"n1\",\"dest\":\"c1\",\"body\":{\"type\":\"echo_ok\",\"in_reply_to\":1}}`. \
+          The run was ended. Answer each request once; look for a loop that sends answers without \
+          end."
     );
     let self_sends = report_for(br#"{"src":"n1","dest":"n1","body":{"type":"tick"}}"#);
-    assert!(self_sends.contains("to itself without end"), "{self_sends}");
+    insta::assert_snapshot!(
+        self_sends,
+        @"n1: A storm of messages: between 0 s and 1 s of the run the nodes wrote more than 50000 \
+          lines, 50001 of them n1, before the first operation of a client. Of the last 1001, 100% \
+          were of type `tick`, most often from n1 to n1, such as \
+          `{\"src\":\"n1\",\"dest\":\"n1\",\"body\":{\"type\":\"tick\"}}`. The run was ended. The \
+          node sends messages to itself without end. Use a timer of the language instead, and let \
+          some time pass between two of them."
+    );
 }
 
 /// Runs two nodes that send `first` messages after `init`, and `replies` messages for each one they
@@ -177,8 +194,15 @@ fn ping_pong_is_not_a_storm() {
 #[test]
 fn sustained_traffic_is_detected_quickly() {
     let (report, at_ns) = run_gossip(20, 1).expect("a storm");
-    assert!(report.contains("they never come to an end"), "{report}");
-    assert!(report.contains("100% were of type `gossip`"), "{report}");
+    insta::assert_snapshot!(
+        report,
+        @"n0: A storm of messages: they never come to an end. After 0.2 s of the run at least 21 \
+          were on their way between nodes at every moment, before the first operation of a client. \
+          Of the last 39, 100% were of type `gossip`, most often from n0 to n1, such as \
+          `{\"type\":\"gossip\",\"all\":[7]}`. The run was ended. The usual cause: what comes in \
+          is sent on to everybody, also what was seen already. Remember what you have seen, send \
+          on only what is new, and do not answer an answer."
+    );
     assert!(at_ns <= 3 * WINDOW_NS, "{at_ns}");
 }
 

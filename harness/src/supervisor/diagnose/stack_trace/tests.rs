@@ -17,7 +17,7 @@ Traceback (most recent call last):
     return d[m["key"]]
            ~^^^^^^^^^^
 KeyError: 'k2'"#;
-    assert_eq!(parse(raised), "KeyError: 'k2' in node.py:4");
+    insta::assert_snapshot!(parse(raised), @"KeyError: 'k2' in node.py:4");
     let in_a_library = r#"Traceback (most recent call last):
   File "/home/ada/node.py", line 7, in <module>
     json.loads(line)
@@ -26,9 +26,9 @@ KeyError: 'k2'"#;
   File "/usr/lib/python3.11/json/decoder.py", line 337, in decode
     obj, end = self.raw_decode(s, idx=_w(s, 0).end())
 json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0)"#;
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(in_a_library),
-        "json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0) in node.py:7"
+        @"json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0) in node.py:7"
     );
     let chained = format!(
         "{raised}\n\nThe above exception was the direct cause of the following exception:\n\n{}",
@@ -42,10 +42,7 @@ RuntimeError: cannot handle"#
     def __init__(self)
                       ^
 SyntaxError: expected ':'"#;
-    assert_eq!(
-        parse(syntax_error),
-        "SyntaxError: expected ':' in node.py:8"
-    );
+    insta::assert_snapshot!(parse(syntax_error), @"SyntaxError: expected ':' in node.py:8");
 }
 
 #[test]
@@ -60,9 +57,9 @@ TypeError: Cannot read properties of undefined (reading 'bar')
     at Socket.emit (node:events:524:28)
 
 Node.js v20.20.2";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(thrown),
-        "TypeError: Cannot read properties of undefined (reading 'bar') in node.js:1"
+        @"TypeError: Cannot read properties of undefined (reading 'bar') in node.js:1"
     );
     let syntax_error = r"/home/ada/node.js:3
 
@@ -73,9 +70,9 @@ SyntaxError: Unexpected end of input
     at node:internal/main/run_main_module:28:49
 
 Node.js v20.20.2";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(syntax_error),
-        "SyntaxError: Unexpected end of input in node.js:3"
+        @"SyntaxError: Unexpected end of input in node.js:3"
     );
     let missing = r"node:internal/modules/cjs/loader:1210
   throw err;
@@ -92,10 +89,7 @@ Require stack:
 }
 
 Node.js v20.20.2";
-    assert_eq!(
-        parse(missing),
-        "Error: Cannot find module 'nope' in node.js:1"
-    );
+    insta::assert_snapshot!(parse(missing), @"Error: Cannot find module 'nope' in node.js:1");
 }
 
 #[test]
@@ -109,10 +103,7 @@ main.handle(...)
 main.main()
 \t/home/ada/main.go:8 +0x85
 exit status 2";
-    assert_eq!(
-        parse(panicked),
-        "panic: assignment to entry in nil map in main.go:4"
-    );
+    insta::assert_snapshot!(parse(panicked), @"panic: assignment to entry in nil map in main.go:4");
     let nil = "panic: runtime error: invalid memory address or nil pointer dereference
 [signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0x48f2a4]
 
@@ -121,9 +112,9 @@ panic({0x4a1b20?, 0x5309b0?})
 \t/usr/local/go/src/runtime/panic.go:770 +0x132
 main.(*Node).read(0x0)
 \t/home/ada/node/read.go:31 +0x4";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(nil),
-        "panic: runtime error: invalid memory address or nil pointer dereference in read.go:31"
+        @"panic: runtime error: invalid memory address or nil pointer dereference in read.go:31"
     );
     let not_compiled = "# example\n./main.go:10:2: undefined: x\n./main.go:11:2: undefined: y";
     assert_eq!(parse(not_compiled), "undefined: x in main.go:10");
@@ -136,44 +127,41 @@ Exception in thread \"main\" java.lang.NullPointerException: Cannot invoke \"x()
 \tat java.base/java.util.Objects.requireNonNull(Objects.java:233)
 \tat Main.handle(Main.java:3)
 \tat Main.main(Main.java:6)";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(thrown),
-        "NullPointerException: Cannot invoke \"x()\" because it is null in Main.java:3"
+        @r#"NullPointerException: Cannot invoke "x()" because it is null in Main.java:3"#
     );
     let caused = "Exception in thread \"main\" java.lang.RuntimeException: cannot handle
 \tat Main.main(Main.java:5)
 Caused by: java.lang.IllegalStateException: no key
 \tat Main.handle(Main.java:3)
 \t... 1 more";
-    assert_eq!(
-        parse(caused),
-        "IllegalStateException: no key in Main.java:3"
-    );
+    insta::assert_snapshot!(parse(caused), @"IllegalStateException: no key in Main.java:3");
     let not_compiled = "Main.java:3: error: ';' expected\n  int x\n       ^\n1 error\n\
                         error: compilation failed";
-    assert_eq!(parse(not_compiled), "';' expected in Main.java:3");
+    insta::assert_snapshot!(parse(not_compiled), @"';' expected in Main.java:3");
 }
 
 #[test]
 fn parses_ruby_rust_and_csharp_errors() {
     let ruby = "node.rb:5:in `f': undefined method `foo' for nil:NilClass (NoMethodError)\n\
                 \tfrom node.rb:9:in `<main>'";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(ruby),
-        "undefined method `foo' for nil:NilClass (NoMethodError) in node.rb:5"
+        @"undefined method `foo' for nil:NilClass (NoMethodError) in node.rb:5"
     );
     let rust = "thread 'main' (118) panicked at src/main.rs:4:5:\n\
                 index out of bounds: the len is 0 but the index is 1\n\
                 note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(rust),
-        "index out of bounds: the len is 0 but the index is 1 in main.rs:4"
+        @"index out of bounds: the len is 0 but the index is 1 in main.rs:4"
     );
     let csharp = "Unhandled exception. System.ArgumentNullException: Value cannot be null.\n   \
                   at Program.Main() in /home/ada/Program.cs:line 5";
-    assert_eq!(
+    insta::assert_snapshot!(
         parse(csharp),
-        "ArgumentNullException: Value cannot be null in Program.cs:5"
+        @"ArgumentNullException: Value cannot be null in Program.cs:5"
     );
     assert_eq!(parse("main.go:4: ready\nconfig is missing"), "");
 }
@@ -186,13 +174,13 @@ fn exit_summary_uses_error_or_last_stderr_line() {
     };
     let failed = ExitStatus::Code(1);
     let unknown = summarize(failed, &["starting", "config is missing", ""]);
-    assert_eq!(
+    insta::assert_snapshot!(
         unknown.description,
-        "exit code 1, and at the end of its stderr `config is missing`"
+        @"exit code 1, and at the end of its stderr `config is missing`"
     );
-    assert_eq!(
+    insta::assert_snapshot!(
         summarize(failed, &[]).description,
-        "exit code 1, and nothing on its stderr"
+        @"exit code 1, and nothing on its stderr"
     );
     let known = summarize(failed, &["  File \"node.py\", line 8", "SyntaxError: no"]);
     assert_eq!(known.description, "exit code 1");
