@@ -32,7 +32,7 @@ use error::CliError;
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "directory names and reports include the date"
+    reason = "directory names include the date"
 )]
 fn now() -> jiff::Zoned {
     jiff::Zoned::now()

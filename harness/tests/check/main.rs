@@ -232,7 +232,7 @@ fn writes_html_report_and_order_file() {
     let (_, _, exit) = check(&history(STALE_READ_OPS), &flags);
     assert_eq!(exit, Some(1));
     assert_eq!(read(&order), "");
-    assert!(read(&page).contains("<svg"));
+    assert!(read(&page).contains("stale-read"));
     let (_, stderr, exit) = check(
         &history(STALE_READ_OPS),
         &["--model", "register", "--html", "/"],

@@ -2,14 +2,12 @@
 //!
 //! - `model` defines the data, and `read` loads it from a run directory.
 //! - `evidence` finds further messages that explain an anomaly.
-//! - `perfetto` and `shiviz` export to third-party viewers. The built-in viewer is in
-//!   `render::html`.
+//! - `perfetto` exports to the Perfetto viewer. The built-in viewer is in `render::html`.
 
 mod evidence;
 mod model;
 mod perfetto;
 mod read;
-mod shiviz;
 #[cfg(test)]
 mod tests;
 

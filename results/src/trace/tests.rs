@@ -1,4 +1,4 @@
-//! Tests of evidence tracing and the exporters, using a small journal.
+//! Tests of evidence tracing and the Perfetto export, using a small journal.
 
 use prost::Message;
 use serde_json::json;
@@ -74,16 +74,6 @@ fn traces_value_propagation() {
         ..Finding::default()
     });
     assert_eq!((finding.messages, finding.related), (vec![0], vec![3, 4]));
-}
-
-#[test]
-fn shiviz_clocks_tick_and_merge_on_delivery() {
-    let log = sample_trace().to_shiviz();
-    let n1_lines: Vec<&str> = log.lines().filter(|line| line.starts_with("n1 ")).collect();
-    assert_eq!(
-        n1_lines,
-        [1, 2, 3].map(|own| format!(r#"n1 {{"c1":1,"n0":4,"n1":{own}}}"#))
-    );
 }
 
 #[test]

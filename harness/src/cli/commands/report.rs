@@ -42,10 +42,6 @@ pub(crate) struct ReportArgs {
     #[arg(long, value_name = "FILE")]
     perfetto: Option<PathBuf>,
 
-    /// Export a run as a ShiViz log.
-    #[arg(long, value_name = "FILE")]
-    shiviz: Option<PathBuf>,
-
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -57,9 +53,7 @@ pub(crate) struct ReportArgs {
 /// Runs `splitbrain report`.
 pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> {
     let open = |path: &PathBuf| Ok::<_, CliError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
-    let exports_run = [&args.bundle, &args.perfetto, &args.shiviz]
-        .iter()
-        .any(|file| file.is_some());
+    let exports_run = args.bundle.is_some() || args.perfetto.is_some();
     let has_files = exports_run || args.reports.has_report_files();
     match (&args.results[..], args.compare) {
         ([_, _, ..], _) if has_files => {
@@ -111,7 +105,7 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
 fn export_run(args: &ReportArgs, outcome: &CommandOutcome) -> Result<(), CliError> {
     let ResultDocument::Run(run) = &outcome.document else {
         return Err(CliError::usage(
-            "--bundle, --perfetto and --shiviz require a single run (see `splitbrain list runs`)",
+            "--bundle and --perfetto require a single run (see `splitbrain list runs`)",
         ));
     };
     let dir = RunDir::open(&outcome.dir)?;
@@ -128,12 +122,6 @@ fn export_run(args: &ReportArgs, outcome: &CommandOutcome) -> Result<(), CliErro
         write_file(
             file,
             Trace::read(&dir, run, MessageLimit::Export)?.to_perfetto(),
-        )?;
-    }
-    if let Some(file) = &args.shiviz {
-        write_file(
-            file,
-            Trace::read(&dir, run, MessageLimit::Export)?.to_shiviz(),
         )?;
     }
     Ok(())

@@ -36,14 +36,6 @@ pub(crate) struct ReportFlags {
     #[arg(long, value_name = "FILE")]
     gradescope: Option<PathBuf>,
 
-    /// Write a Common Test Report Format (CTRF) report.
-    #[arg(long, value_name = "FILE")]
-    ctrf: Option<PathBuf>,
-
-    /// Write a Test Anything Protocol (TAP) report.
-    #[arg(long, value_name = "FILE")]
-    tap: Option<PathBuf>,
-
     /// Write the results table and the first failures as Markdown.
     #[arg(long, value_name = "FILE")]
     markdown: Option<PathBuf>,
@@ -80,8 +72,6 @@ impl ReportFlags {
             &self.html,
             &self.junit,
             &self.gradescope,
-            &self.ctrf,
-            &self.tap,
             &self.markdown,
             &self.csv,
         ]
@@ -168,15 +158,9 @@ impl ReportFlags {
             ResultDocument::Grade(grade) => render::grade_to_junit(grade),
             _ => render::report_to_junit(&report),
         };
-        let files: [(_, Render<'_>); 7] = [
+        let files: [(_, Render<'_>); 5] = [
             (&self.junit, &|_| Ok(junit()?.into())),
             (&self.gradescope, &|_| Ok(report.to_gradescope().into())),
-            (&self.ctrf, &|_| {
-                Ok(report
-                    .to_ctrf(crate::cli::now().timestamp().as_millisecond())
-                    .into())
-            }),
-            (&self.tap, &|_| Ok(report.to_tap().into())),
             (&self.markdown, &|_| {
                 Ok(report.to_markdown(usize::MAX).into())
             }),

@@ -2,7 +2,7 @@
 //! format is implemented only once.
 
 mod github;
-mod json;
+mod gradescope;
 pub(crate) mod junit;
 mod report;
 #[cfg(test)]

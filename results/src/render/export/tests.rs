@@ -1,6 +1,5 @@
 //! Tests each format against its consumer's rules, using hostile program output.
 
-use checker::Verdict;
 use serde_json::{Value, json};
 
 use super::*;
@@ -58,29 +57,6 @@ fn gradescope_report_has_scores_and_visibility() {
 }
 
 #[test]
-fn ctrf_is_valid_and_reports_incomplete_run() {
-    let mut run = fixtures::valid_verdict();
-    run.verdict = Verdict::Unknown;
-    let counts = [
-        "tests", "passed", "failed", "skipped", "pending", "other", "start", "stop",
-    ];
-    let schema = json!({"required": ["reportFormat", "specVersion", "results"], "properties": {"results": {
-        "required": ["tool", "summary", "tests"],
-        "properties": {
-            "summary": {"required": counts, "additionalProperties": {"type": "integer"}},
-            "tests": {"items": {"required": ["name", "status", "duration"], "properties": {
-                "status": {"enum": ["passed", "failed", "other"]}, "duration": {"type": "integer"},
-            }}},
-        },
-    }}});
-    let document = assert_valid(
-        &TestReport::from_outcome(&CommandOutcome::from_run(&run)).to_ctrf(1 << 40),
-        &schema,
-    );
-    assert_eq!(document["results"]["summary"]["other"], 1);
-}
-
-#[test]
 fn program_output_cannot_inject_workflow_commands() {
     let annotations = hostile_report(30).to_annotations();
     let lines: Vec<&str> = annotations.split_terminator(['\n', '\r']).collect();
@@ -104,18 +80,7 @@ fn program_output_cannot_inject_workflow_commands() {
 }
 
 #[test]
-fn tap_and_csv_escape_hostile_text() {
-    let tap = hostile_report(2).to_tap();
-    let points: Vec<&str> = tap
-        .lines()
-        .skip(2)
-        .filter(|line| !line.starts_with("  "))
-        .collect();
-    assert_eq!(points.len(), 2);
-    assert!(
-        points[1].starts_with(r#"not ok 2 - =1,"x" \# SKIP"#),
-        "{tap}"
-    );
+fn csv_escapes_hostile_text() {
     let rows: Result<Vec<_>, _> = csv::Reader::from_reader(&hostile_report(2).to_csv()[..])
         .records()
         .collect();

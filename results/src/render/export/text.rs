@@ -1,7 +1,4 @@
-//! TAP, CSV and Markdown. Names and notes can contain program output, so each format escapes them.
-
-use checker::Verdict;
-use serde_json::json;
+//! CSV and Markdown. Names and notes can contain program output, so each format escapes them.
 
 use super::report::{ReportCase, TestReport};
 use crate::document::EvidenceMessage;
@@ -13,26 +10,6 @@ const MAX_DETAILED_FAILURES: usize = 10;
 const MAX_DIAGRAM_MESSAGES: usize = 24;
 
 impl TestReport {
-    /// Renders the report in version 13 of the Test Anything Protocol, which version 14 consumers
-    /// also accept.
-    #[must_use]
-    pub fn to_tap(&self) -> String {
-        let mut text = format!("TAP version 13\n1..{}\n", self.cases.len());
-        for (number, case) in (1..).zip(&self.cases) {
-            let name = escape_control(&case.name)
-                .replace('\\', "\\\\")
-                .replace('#', "\\#");
-            let [note, replay] = [&case.note, &case.replay].map(|text| json!(escape_control(text)));
-            text += &match case.verdict {
-                Verdict::Valid => format!("ok {number} - {name}\n"),
-                verdict => format!(
-                    "not ok {number} - {name}\n  ---\n  verdict: {verdict}\n  message: {note}\n  replay: {replay}\n  ...\n"
-                ),
-            };
-        }
-        text
-    }
-
     /// Renders the report as CSV with one row per case. For a class, there is also one column per
     /// item.
     #[must_use]

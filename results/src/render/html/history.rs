@@ -14,7 +14,6 @@ use crate::render::messages::{
     headline_text, key_suffix, level_rows, truncate_message,
 };
 use crate::render::terminal::text::pluralize;
-use crate::render::terminal::timeline::render_svg;
 use crate::trace::Trace;
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -107,7 +106,6 @@ fn render_violation(violation: &Violation, has_summary: bool) -> Markup {
             h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
             @if has_summary { p { (truncate_message(&violation.summary)) } }
             ol { @for step in explanation_steps(violation) { li { (step) } } }
-            div.scroll { (render_svg(&violation.ops)) }
             div.scroll { (operations_table(violation)) }
         }
     }

@@ -14,7 +14,7 @@ mod stats;
 pub(crate) mod style;
 mod suite_check;
 pub(crate) mod text;
-pub(crate) mod timeline;
+mod timeline;
 mod wrap;
 
 pub(super) use anomaly::render_evidence;

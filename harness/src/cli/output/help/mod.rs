@@ -6,13 +6,20 @@
 mod pages;
 
 use clap::builder::PossibleValue;
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
 
 use crate::cli::args::Cli;
 use pages::{HelpPage, PAGES};
 
 const GLOBAL_HEADING: &str = "Global options";
+
+/// Flags that no longer exist, each with its closest replacement.
+const REMOVED_FLAGS: [(&str, &str); 3] = [
+    ("--ctrf", "--junit"),
+    ("--tap", "--junit"),
+    ("--shiviz", "--perfetto"),
+];
 
 /// The level of detail of the help output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,11 +41,19 @@ pub(crate) fn get_matches() -> ArgMatches {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                 Layout::Brief
             }
-            _ => error.exit(),
+            _ => removed_flag_error(&error).unwrap_or(error).exit(),
         };
         let help = build_command(layout).try_get_matches().err();
         help.unwrap_or(error).exit()
     })
+}
+
+/// Returns an error that names the replacement, if `error` was caused by a removed flag.
+fn removed_flag_error(error: &clap::Error) -> Option<clap::Error> {
+    let arg = error.get(ContextKind::InvalidArg)?.to_string();
+    let (flag, replacement) = REMOVED_FLAGS.iter().find(|(flag, _)| *flag == arg)?;
+    let message = format!("{flag} was removed: use {replacement} instead\n");
+    Some(clap::Error::raw(ErrorKind::UnknownArgument, message))
 }
 
 /// Returns the examples for a subcommand, as (description, command line) pairs.
@@ -183,6 +198,21 @@ fn hide_nonessential(command: Command, page: &HelpPage) -> Command {
 mod tests {
     use super::*;
     use clap::Parser;
+
+    #[test]
+    fn removed_flags_name_their_replacement() {
+        let parse = |flag: &str| {
+            let parsed = Cli::command().try_get_matches_from(["splitbrain", "report", flag, "out"]);
+            removed_flag_error(&parsed.unwrap_err())
+        };
+        for (flag, replacement) in REMOVED_FLAGS {
+            let error = parse(flag).unwrap();
+            assert_eq!(error.exit_code(), 2);
+            assert!(error.to_string().contains(replacement), "{error}");
+        }
+        assert!(parse("--tap=out").is_some());
+        assert!(parse("--no-such-flag").is_none());
+    }
 
     #[test]
     fn every_layout_is_a_valid_command() {

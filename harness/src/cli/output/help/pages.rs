@@ -50,7 +50,7 @@ const OUTPUT: FlagGroup = FlagGroup {
 };
 const REPORTS: FlagGroup = FlagGroup {
     heading: "Reports",
-    flags: "html junit markdown csv gradescope ctrf tap perfetto shiviz events github classroom",
+    flags: "html junit markdown csv gradescope perfetto events github classroom",
 };
 const MODEL: FlagGroup = FlagGroup {
     heading: "Model options",

@@ -9,14 +9,12 @@ use crate::render::terminal::text::pluralize;
 const WIDE: Spacing = Spacing {
     gap: 2,
     label_padding: 5,
-    char_width: 1,
 };
 
 /// Spacing for bars like `|op 3: write 1|`.
 const NARROW: Spacing = Spacing {
     gap: 2,
     label_padding: 1,
-    char_width: 1,
 };
 
 /// Columns reserved after the last event, for the `-x` marker of a failed operation.

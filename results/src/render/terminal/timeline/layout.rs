@@ -8,7 +8,7 @@ use crate::document::WitnessOp;
 /// Width reserved for the marker of an indeterminate operation.
 const INDETERMINATE_MARKER_CHARS: usize = 4;
 
-/// The layout of a part of the timeline, in the units of the renderer.
+/// The layout of a part of the timeline, in columns.
 pub(super) struct Layout<'a> {
     /// The operations in order of invocation.
     pub(super) bars: Vec<Bar<'a>>,
@@ -33,14 +33,12 @@ pub(super) struct Bar<'a> {
     pub(super) ends_later: bool,
 }
 
-/// Spacing parameters in the units of a renderer: columns for text, pixels for SVG.
+/// Spacing parameters, in columns.
 pub(super) struct Spacing {
     /// Minimum distance between two events.
     pub(super) gap: usize,
     /// Width of a bar in addition to its label.
     pub(super) label_padding: usize,
-    /// Width of one character.
-    pub(super) char_width: usize,
 }
 
 impl<'a> Timeline<'a> {
@@ -109,7 +107,7 @@ fn event_positions(
                     0
                 };
                 let chars = display_width(&label(op)) + marker;
-                let min_width = chars * spacing.char_width + spacing.label_padding;
+                let min_width = chars + spacing.label_padding;
                 positions[event] = positions[event].max(from + min_width);
             }
         }

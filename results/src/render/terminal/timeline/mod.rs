@@ -5,12 +5,10 @@
 
 mod ascii;
 mod layout;
-mod svg;
 #[cfg(test)]
 mod tests;
 
 pub(super) use ascii::render_ascii;
-pub(crate) use svg::render_svg;
 
 use std::ops::Range;
 

@@ -1,10 +1,10 @@
-//! Tests that text timelines parse back to the same history, and that SVG and HTML output is small
+//! Tests that text timelines parse back to the same history, and that HTML output is small
 //! and self-contained.
 
 use checker::Verdict;
 use checker::history::read_diagram;
 
-use super::{display_width, render_ascii, render_svg};
+use super::{display_width, render_ascii};
 use crate::document::{CheckDocument, WitnessOp, check};
 use crate::render::history_page;
 
@@ -145,15 +145,6 @@ fn draws_lock_intervals() {
     1:                     |- op 3: acquire -|===================
     ");
     assert_eq!(picture.legend, "Legend: `==` lock held");
-    assert_eq!(render_svg(&ops).into_string().matches(">held<").count(), 2);
-}
-
-#[test]
-fn svg_labels_every_op() {
-    let drawing = render_svg(&sample_ops()).into_string();
-    assert_eq!(drawing.matches("<rect").count(), 5);
-    assert_eq!(drawing.matches("class=\"told\"").count(), 2);
-    assert!(drawing.contains("<title>op 5: write 2 (indeterminate)</title>"));
 }
 
 /// Renders the HTML report for 30 violations, each of which involves `ops`.
