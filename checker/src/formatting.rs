@@ -1,6 +1,7 @@
-//! Helpers for formatting lists and counts in messages, and for sorting names.
+//! Helpers for formatting lists, counts and times in messages, and for sorting names.
 
 use std::cmp::Ordering;
+use std::fmt::Display;
 
 /// Joins items into an English list: "a", "a and b", or "a, b and c".
 #[must_use]
@@ -10,6 +11,14 @@ pub fn format_list(items: &[String]) -> String {
         [only] => only.clone(),
         [most @ .., last] => format!("{} and {last}", most.join(", ")),
     }
+}
+
+/// Joins the first `max` items into an English list and counts the rest: "a, b and 3 more".
+#[must_use]
+pub fn format_truncated_list(items: impl ExactSizeIterator<Item = String>, max: usize) -> String {
+    let more = items.len().saturating_sub(max);
+    let rest = (more > 0).then(|| format!("{more} more"));
+    format_list(&items.take(max).chain(rest).collect::<Vec<_>>())
 }
 
 /// Formats a number of occurrences: "once", "twice", or "3 times".
@@ -24,8 +33,25 @@ pub(crate) fn format_times(count: usize) -> String {
 
 /// Formats a count with a noun that has a regular plural: "1 operation", "2 operations".
 #[must_use]
-pub(crate) fn pluralize(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+pub fn pluralize(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+/// Keeps the first `max_chars` characters of `text`, and appends "..." if there are more.
+#[must_use]
+pub fn truncate(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Formats a time in seconds, rounded down to milliseconds: "1.250 s".
+#[must_use]
+pub fn format_seconds(time_ns: u64) -> String {
+    let time_ms = time_ns / 1_000_000;
+    format!("{}.{:03} s", time_ms / 1000, time_ms % 1000)
 }
 
 /// Compares names by length and then lexicographically, so that `n2` sorts before `n10`.
@@ -55,6 +81,23 @@ mod tests {
             [0, 1, 2].map(|n| pluralize(n, "add")),
             ["0 adds", "1 add", "2 adds"]
         );
+    }
+
+    #[test]
+    fn long_lists_end_with_a_count() {
+        let list = |count: u8| format_truncated_list((0..count).map(|n| n.to_string()), 2);
+        assert_eq!([list(2), list(5)], ["0 and 1", "0, 1 and 3 more"]);
+    }
+
+    #[test]
+    fn truncation_counts_characters() {
+        assert_eq!(truncate("日本語", 3), "日本語");
+        assert_eq!(truncate("日本語", 2), "日本...");
+    }
+
+    #[test]
+    fn seconds_are_rounded_down() {
+        assert_eq!(format_seconds(1_050_900_000), "1.050 s");
     }
 
     #[test]

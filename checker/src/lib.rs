@@ -126,7 +126,7 @@
 //!
 //! Each module imports only from those listed before it.
 //!
-//! - `formatting`, `budget`, `delta_debug`: text helpers, resource limits and minimization.
+//! - [`formatting`], `budget`, `delta_debug`: text helpers, resource limits and minimization.
 //! - `level`: consistency and isolation levels.
 //! - [`history`]: histories and their file formats.
 //! - [`report`]: verdicts, violations and statistics.
@@ -144,7 +144,7 @@ mod budget;
 pub mod consistency;
 mod delta_debug;
 mod eventual;
-mod formatting;
+pub mod formatting;
 mod guarantee;
 pub mod history;
 mod level;
@@ -156,7 +156,6 @@ mod txn;
 
 pub use budget::{Budget, Exhausted};
 pub use delta_debug::delta_debug;
-pub use formatting::format_list;
 pub use guarantee::Guarantee;
 pub use history::{
     EventKind, History, NEVER, TimedOp, assign_positions, canonical_json, json_integer, read,

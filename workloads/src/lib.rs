@@ -4,7 +4,6 @@
 //! A [`Workload`] describes the messages and guarantees of a system, and [`built_in_workloads`]
 //! lists the built-in ones. Each module imports only from those listed before it.
 //!
-//! - `formatting`: text helpers for messages.
 //! - [`anomaly`]: the catalog of anomalies.
 //! - [`random`]: independent, labeled random streams derived from one seed.
 //! - [`options`]: [`RunOptions`], the settings of a run, from command-line flags or a suite.
@@ -27,7 +26,6 @@ pub mod campaign;
 pub mod checks;
 mod client;
 pub mod event;
-mod formatting;
 pub mod loader;
 mod monitor;
 pub mod options;

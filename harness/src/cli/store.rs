@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::truncate_middle;
@@ -13,7 +14,7 @@ use serde_json::json;
 use workloads::random::Seed;
 
 use super::args::Format;
-use super::output::{Output, pluralize};
+use super::output::Output;
 use super::{CliError, now};
 
 /// Default directory of the run store.

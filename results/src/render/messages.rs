@@ -1,8 +1,8 @@
 //! Messages about a checked history, shared by terminal and HTML reports.
 
-use checker::{Level, Verdict, format_list};
+use checker::formatting::{format_list, pluralize};
+use checker::{Level, Verdict};
 
-use super::terminal::text::pluralize;
 use crate::document::check::{LevelVerdict, StalenessStats, UndecidedObject, Violation};
 use crate::document::{CheckDocument, WitnessOp};
 use crate::quote::truncate_middle;
@@ -33,7 +33,7 @@ pub(super) fn explanation_steps(violation: &Violation) -> Vec<String> {
     let mut steps: Vec<String> = steps.map(|step| truncate_message(step)).collect();
     let more = violation.steps.len().saturating_sub(MAX_STEPS);
     if more > 0 {
-        let more = pluralize(more as u64, "more step");
+        let more = pluralize(more, "more step");
         steps.push(format!("Use --format json to see {more}."));
     }
     steps

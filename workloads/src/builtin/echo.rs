@@ -1,11 +1,11 @@
 //! The `echo` workload, in which a node responds with the value that it received. This is the
 //! simplest workload.
 
+use checker::formatting::pluralize;
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
 use protocol::number;
 
-use crate::formatting::pluralize;
 use crate::monitor::{Monitor, MonitorFactory};
 
 /// The monitors of this workload, keyed by the names that workload files use.

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use checker::formatting::pluralize;
 use checker::history::{OpError, Operation};
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
 
 use super::problems::ProblemLog;
 use crate::client::operations::RequiredOp;
 use crate::event::{Event, MessageEventKind, NodeEventKind, ProblemCategory};
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::workload::Workload;

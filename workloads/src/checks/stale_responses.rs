@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use checker::formatting::{format_truncated_list, truncate};
 use checker::history::Operation;
+use checker::json_integer;
 use checker::report::CheckResult;
-use checker::{format_list, json_integer};
 use protocol::{BodyHeader, Service};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -22,6 +23,9 @@ type ServiceKey = (Arc<str>, String);
 const MAX_STALE_PER_OP: usize = 32;
 /// Maximum number of stale responses listed in an explanation.
 const MAX_LISTED: usize = 4;
+
+/// Maximum length of a key or value in a message.
+const MAX_QUOTED_CHARS: usize = 60;
 
 /// Records, for each operation, the stale responses that its node had received and that no fresh
 /// response had superseded.
@@ -137,10 +141,7 @@ fn lag(reply: &MessageEvent) -> Option<i128> {
 
 fn format_explanation(stale: &[StaleExchange], gap: Option<i128>) -> String {
     let (node, service) = (&stale[0][1].dest, &stale[0][1].src);
-    let mut items: Vec<String> = stale.iter().take(MAX_LISTED).map(describe).collect();
-    if stale.len() > MAX_LISTED {
-        items.push(format!("{} more", stale.len() - MAX_LISTED));
-    }
+    let items = format_truncated_list(stale.iter().map(describe), MAX_LISTED);
     let total_lag = stale
         .iter()
         .try_fold(0, |sum: i128, stale| sum.checked_add(lag(&stale[1])?));
@@ -159,7 +160,7 @@ fn format_explanation(stale: &[StaleExchange], gap: Option<i128>) -> String {
     format!(
         "{node} received stale data from {service}: {}.{conclusion} The service allows stale \
          reads: {advice}.",
-        format_list(&items)
+        items
     )
 }
 
@@ -168,20 +169,14 @@ fn describe(stale: &StaleExchange) -> String {
     let kind = BodyHeader::parse(&request.body).kind.unwrap_or_default();
     let body: Value = serde_json::from_str(reply.body.get()).unwrap_or_default();
     let got = match (body.get("value"), body.get("code")) {
-        (Some(value), _) => format!("`{}`", truncate(&value.to_string())),
+        (Some(value), _) => format!("`{}`", truncate(&value.to_string(), MAX_QUOTED_CHARS)),
         (_, Some(code)) => format!("error {code}"),
         _ => format!("{kind}_ok"),
     };
     format!(
         "its {kind} of {} at {:.3} s returned {got} when the key held {}",
-        truncate(&request.key()),
+        truncate(&request.key(), MAX_QUOTED_CHARS),
         reply.time_ns as f64 / 1e9,
         latest_value(reply).map_or_else(String::new, Excerpt::to_string),
     )
-}
-
-fn truncate(text: &str) -> String {
-    const MAX_BYTES: usize = 60;
-    let dots = if text.len() > MAX_BYTES { "..." } else { "" };
-    format!("{}{dots}", &text[..text.floor_char_boundary(MAX_BYTES)])
 }

@@ -137,10 +137,7 @@ pub(super) fn format_excerpt(text: &[u8]) -> String {
     let text = String::from_utf8_lossy(&text[..text.len().min(4 * (MAX_CHARS + 1))]);
     // Control characters could inject terminal escape sequences.
     let text = text.replace(|c: char| c.is_control() && c != '\t', "\u{fffd}");
-    match text.char_indices().nth(MAX_CHARS) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text,
-    }
+    crate::formatting::truncate(&text, MAX_CHARS)
 }
 
 #[cfg(test)]

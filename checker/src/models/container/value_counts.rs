@@ -3,7 +3,7 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::formatting::{format_list, pluralize};
+use crate::formatting::{format_truncated_list, pluralize};
 use crate::history::{TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::Explainer;
 use crate::models::container::spec::{ContainerOp, Discipline};
@@ -110,16 +110,10 @@ pub(crate) fn summarize_values(
         return None;
     }
     all.sort_unstable();
-    let shown = all
-        .iter()
-        .take(MAX_LISTED_VALUES)
-        .map(|value| values.display(*value));
-    let mut shown: Vec<String> = shown.collect();
-    let more = all.len() - shown.len();
-    shown.extend((more > 0).then(|| format!("{more} more")));
+    let shown = all.iter().map(|value| values.display(*value));
     Some(format!(
         "In total, {} values {problem}: {}.",
         all.len(),
-        format_list(&shown)
+        format_truncated_list(shown, MAX_LISTED_VALUES)
     ))
 }

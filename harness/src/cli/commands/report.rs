@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use checker::formatting::pluralize;
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, ReportCase, TestReport};
@@ -15,7 +16,7 @@ use serde_json::json;
 use crate::cli::CliError;
 use crate::cli::args::Format;
 use crate::cli::flags::report_flags::ReportFlags;
-use crate::cli::output::{Output, pluralize, write_file};
+use crate::cli::output::{Output, write_file};
 use crate::cli::store::{latest_result, unpack_if_bundle};
 use crate::run::report::save_html;
 

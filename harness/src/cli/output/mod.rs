@@ -148,14 +148,6 @@ fn detect_width() -> usize {
         .clamp(40, MAX_WIDTH)
 }
 
-/// Formats a count with a regular noun: `1 run`, `2 runs`.
-pub(crate) fn pluralize(count: usize, noun: &str) -> String {
-    match count {
-        1 => format!("1 {noun}"),
-        _ => format!("{count} {noun}s"),
-    }
-}
-
 /// Writes a report file, atomically if possible. Falls back to a direct write for symlinks and
 /// special files, or if the atomic write fails.
 pub(crate) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), CliError> {

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use results::render::escape_workflow_commands;
 use workloads::Event;
 use workloads::event::{MessageEventKind, NodeEventKind};
 
-use super::{Output, pluralize};
+use super::Output;
 
 /// The minimum interval between progress updates, measured on the run's clock.
 const REDRAW_INTERVAL_NS: u64 = 100_000_000;
@@ -94,8 +95,8 @@ impl Progress {
     }
 
     fn draw(&self) {
-        let (ops, failed) = (pluralize(self.ops as usize, "operation"), self.failed);
-        let messages = pluralize(self.messages as usize, "message");
+        let (ops, failed) = (pluralize(self.ops, "operation"), self.failed);
+        let messages = pluralize(self.messages, "message");
         let mut text = format!("{}: {ops}", self.label);
         if failed > 0 {
             text.push_str(&format!(" ({failed} unsuccessful)"));

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use checker::formatting::pluralize;
+
 use crate::plan::{Plan, PlannedFault};
 
 /// The size of a plan in each of the main dimensions that shrinking reduces.
@@ -37,17 +39,16 @@ impl PlanSize {
 
 impl fmt::Display for PlanSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let pluralize = |n: usize, noun: &str| match n {
+        let count = |n: usize, noun: &str| match n {
             0 => format!("no {noun}s"),
-            1 => format!("1 {noun}"),
-            _ => format!("{n} {noun}s"),
+            _ => pluralize(n, noun),
         };
         write!(
             f,
             "{}, {}, {}, {}",
-            pluralize(self.operations, "operation"),
-            pluralize(self.faults, "fault"),
-            pluralize(self.nodes, "node"),
+            count(self.operations, "operation"),
+            count(self.faults, "fault"),
+            count(self.nodes, "node"),
             self.format_time_limit()
         )
     }

@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
+use checker::formatting::format_list;
 use checker::report::{Anomaly, CheckResult, display_text};
 use workloads::suite::scenario::{Check, CheckTarget, ExpectedText, TrafficCondition};
 
@@ -84,7 +85,7 @@ fn describe_forbidden(subject: &CheckTarget) -> String {
             format!("GET {path} on {process} returned status {status}{body}")
         }
         CheckTarget::Traffic(all) => {
-            checker::format_list(&all.iter().map(ToString::to_string).collect::<Vec<_>>())
+            format_list(&all.iter().map(ToString::to_string).collect::<Vec<_>>())
         }
     };
     format!("Forbidden outcome: {outcome}.")

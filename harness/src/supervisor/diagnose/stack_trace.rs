@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use checker::formatting::truncate;
+
 use crate::supervisor::event::ExitStatus;
 
 /// A description of a program's exit for reports, when the harness did not cause the exit.
@@ -98,10 +100,7 @@ impl CrashInfo {
 const MAX_MESSAGE_CHARS: usize = 160;
 
 fn truncate_message(text: &str) -> String {
-    match text.char_indices().nth(MAX_MESSAGE_CHARS) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
-    }
+    truncate(text, MAX_MESSAGE_CHARS)
 }
 
 /// Returns true for blank lines and for trailers that runtimes print after an error.

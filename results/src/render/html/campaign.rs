@@ -5,11 +5,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::layout::{LinkBase, badge, headline, page, render_code_spans, table};
 use crate::campaign::{CampaignDocument, CellResult, RUNS_DIR, Records};
-use crate::render::terminal::text::pluralize;
 
 /// The number of rows in the tables of slowest runs and flakiest cells.
 const MAX_RANKED_ROWS: usize = 5;
@@ -24,10 +24,7 @@ pub fn campaign_page(
     links: &LinkBase,
 ) -> String {
     let programs: BTreeSet<&String> = campaign.cells.iter().map(|one| &one.cell.program).collect();
-    let about = [
-        campaign.name.clone(),
-        pluralize(programs.len() as u64, "program"),
-    ];
+    let about = [campaign.name.clone(), pluralize(programs.len(), "program")];
     let cells = campaign.cells.iter().map(|one| {
         html! {
             (cell_columns(one))

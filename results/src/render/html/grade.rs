@@ -3,13 +3,13 @@
 
 use std::path::{Path, PathBuf};
 
+use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::layout::{LinkBase, badge, command_block, headline, page, render_code_spans, table};
 use crate::document::{ClassDocument, GradeDocument, ItemResult};
 use crate::outcome::SUBMISSIONS_DIR;
 use crate::render::terminal::style::Style;
-use crate::render::terminal::text::pluralize;
 use crate::render::terminal::{group_by_cause, item_details};
 
 const STYLE: Style = Style {

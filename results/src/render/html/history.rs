@@ -1,6 +1,7 @@
 //! The HTML report for a recorded history.
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::layout::{badge, headline, page, render_code_spans};
@@ -13,7 +14,6 @@ use crate::render::messages::{
     describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
     headline_text, key_suffix, level_rows, truncate_message,
 };
-use crate::render::terminal::text::pluralize;
 use crate::trace::Trace;
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -77,7 +77,7 @@ fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
 }
 
 fn omission_note(count: usize, noun: &str) -> Markup {
-    let rest = pluralize(count as u64, noun);
+    let rest = pluralize(count, noun);
     html! { p.soft { "Use " code { "--format json" } " to see " (rest) "." } }
 }
 

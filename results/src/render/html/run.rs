@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use maud::html;
 
@@ -10,7 +11,7 @@ use super::layout::{badge, command_block, headline, page};
 use super::viewer::render_viewer;
 use crate::document::VerdictDocument;
 use crate::quote::truncate_end;
-use crate::render::terminal::text::{format_duration_ms, pluralize};
+use crate::render::terminal::text::format_duration_ms;
 use crate::trace::Trace;
 
 /// Renders the HTML report of a run.
@@ -20,7 +21,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     let about = [
         run.workload.clone(),
         run.bin.join(" "),
-        pluralize(run.nodes.len() as u64, "node"),
+        pluralize(run.nodes.len(), "node"),
         format!("seed {}", crate::seed::display(&run.seed)),
         format!(
             "{:.1} s, determinism: {}",

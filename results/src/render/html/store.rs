@@ -1,11 +1,11 @@
 //! The index page of `splitbrain serve`.
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use maud::html;
 
 use super::layout::{LinkBase, badge, page, table};
 use crate::quote::{truncate_end, truncate_middle};
-use crate::render::terminal::text::pluralize;
 use crate::store::IndexedRun;
 
 const VERDICTS: [Verdict; 3] = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid];
@@ -49,7 +49,7 @@ pub fn store_page(
     let body = html! {
         div.text {
             p.about { span { "Splitbrain" } }
-            h1 { (pluralize(count.into(), "run")) }
+            h1 { (pluralize(count, "run")) }
             nav.names aria-label="Filter" {
                 a href="/" { "all" }
                 @for one in VERDICTS { " " a href={ "/?" (one.as_str()) } { (one.label()) } }

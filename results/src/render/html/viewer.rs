@@ -1,9 +1,9 @@
 //! The interactive trace viewer: its HTML skeleton and the script that fills it in.
 
+use checker::formatting::pluralize;
 use maud::{Markup, PreEscaped, html};
 
 use super::data::encode_trace;
-use crate::render::terminal::text::pluralize;
 use crate::trace::Trace;
 
 const STYLE: &str = include_str!("viewer.css");

@@ -1,12 +1,13 @@
 //! Renders the anomalies of a check, each with a table of the messages that form its witness.
 
 use checker::EventKind;
+use checker::formatting::format_seconds;
 use checker::report::{Anomaly, CheckResult};
 
 use super::grid::{Cell, Grid};
 use super::message_body::format_body;
 use super::style::{Style, Tone};
-use super::text::{format_paragraph, format_timestamp};
+use super::text::format_paragraph;
 use crate::document::{Evidence, EvidenceMessage, EvidenceOp};
 use crate::quote::truncate_middle;
 
@@ -111,7 +112,7 @@ impl Row {
     fn format_time(&self) -> String {
         match self.op.as_str() {
             GAP => GAP.to_owned(),
-            _ => format_timestamp(self.time),
+            _ => format_seconds(self.time),
         }
     }
 }

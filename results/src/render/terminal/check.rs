@@ -1,10 +1,11 @@
 //! The terminal report for a recorded history.
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
 use super::style::{Style, Tone};
-use super::text::{footer_line, format_paragraph, pluralize};
+use super::text::{footer_line, format_paragraph};
 use super::timeline::render_ascii;
 use crate::document::CheckDocument;
 use crate::document::check::Violation;
@@ -136,7 +137,7 @@ fn render_operations(violation: &Violation, style: Style) -> String {
     let mut grid = Grid::new(&["op", "process", "operation"]);
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
     if hidden > 0 {
-        let earlier = pluralize(hidden as u64, "earlier operation");
+        let earlier = pluralize(hidden, "earlier operation");
         let more = format!("Use --format json to see {earlier}.");
         text += &format_paragraph(&more, 2, style.columns());
     }

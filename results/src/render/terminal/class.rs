@@ -1,9 +1,11 @@
 //! The terminal report of a class: failures grouped by cause, then a row per submission.
 
+use checker::formatting::pluralize;
+
 use super::grid::{Cell, Grid};
 use super::run::join_sections;
 use super::style::{Style, Tone};
-use super::text::{format_paragraph, pluralize, wrap_to_terminal};
+use super::text::{format_paragraph, wrap_to_terminal};
 use crate::document::{ClassDocument, FailureGroup};
 use crate::quote::{truncate_end, truncate_middle};
 
@@ -81,7 +83,7 @@ fn render_failure_group(
 ) -> String {
     let title = format!(
         "{}: {}",
-        pluralize(names.len() as u64, "submission"),
+        pluralize(names.len(), "submission"),
         truncate_middle(example.failure_kind(), 60)
     );
     let more = if names.len() > MAX_LISTED {

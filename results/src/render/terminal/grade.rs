@@ -1,6 +1,7 @@
 //! The terminal report of a suite: the causes of lost points, then a row per item and the total.
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
 use super::nodes::last_lines;
@@ -8,7 +9,7 @@ use super::run::{
     failure_report, join_sections, render_cause, render_footer, render_sandbox, sandbox_warning,
 };
 use super::style::{Style, Tone};
-use super::text::{display_width, footer_line, format_paragraph, indent_lines, pluralize, wrap};
+use super::text::{display_width, footer_line, format_paragraph, indent_lines, wrap};
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
 
@@ -116,12 +117,7 @@ fn render_cause_section(n: usize, cause: &ItemGroup<'_>, style: Style) -> String
         n => format!("{n} items"),
     };
     let lost: u32 = cause.iter().map(|item| item.max_points - item.points).sum();
-    let title = format!(
-        "{}. {} lost: {}",
-        n + 1,
-        pluralize(u64::from(lost), "point"),
-        items
-    );
+    let title = format!("{}. {} lost: {}", n + 1, pluralize(lost, "point"), items);
     let item = cause[0];
     let head = render_heading(&title, style) + &format_paragraph(&item.note, 0, style.columns());
     if n >= MAX_DETAILED_CAUSES {

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use checker::formatting::format_seconds;
+
 use super::style::{Style, Tone};
-use super::text::{format_paragraph, format_timestamp, indent_lines, wrap};
+use super::text::{format_paragraph, indent_lines, wrap};
 use crate::document::{NodeReport, StderrExcerpt, VerdictDocument};
 use crate::quote::is_message_log;
 
@@ -35,7 +37,7 @@ pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> Str
             render_group(group, &tail, run, style)
         }
         (None, Some(StderrExcerpt { node, time, lines })) => {
-            let head = format!("Stderr of {node} at {}:\n", format_timestamp(*time));
+            let head = format!("Stderr of {node} at {}:\n", format_seconds(*time));
             head + &render_log_lines(lines, true, style)
         }
         (None, None) => String::new(),

@@ -1,7 +1,9 @@
 //! Renders the statistics of a run.
 
+use checker::formatting::pluralize;
+
 use super::style::Style;
-use super::text::{format_duration_ms, format_paragraph, pluralize};
+use super::text::{format_duration_ms, format_paragraph};
 use crate::document::{LatencyMs, LinkCounts, Stats};
 
 /// Renders the statistics of a run, prefixed with the name of its workload or scenario.

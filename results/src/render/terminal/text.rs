@@ -52,30 +52,14 @@ pub(crate) fn format_duration_ms(ms: f64) -> String {
     }
 }
 
-/// Formats a time since the start of the run in seconds, such as `1.250 s`.
-pub(super) fn format_timestamp(time_ns: u64) -> String {
-    format!(
-        "{}.{:03} s",
-        time_ns / 1_000_000_000,
-        time_ns / 1_000_000 % 1000
-    )
-}
-
-/// Formats a count with a regular noun, such as `1 operation` or `2 operations`.
-pub(crate) fn pluralize(n: u64, noun: &str) -> String {
-    format!("{n} {noun}{}", if n == 1 { "" } else { "s" })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn formats_durations_and_counts() {
+    fn formats_durations() {
         assert_eq!(format_duration_ms(1.25), "1.2 ms");
         assert_eq!(format_duration_ms(130.75), "131 ms");
         assert_eq!(format_duration_ms(12_345.0), "12.3 s");
-        assert_eq!(format_timestamp(1_250_400_000), "1.250 s");
-        assert_eq!(pluralize(1, "message"), "1 message");
     }
 }

@@ -2,6 +2,7 @@
 //! counts must be correct.
 
 use checker::canonical_json;
+use checker::formatting::pluralize;
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
 use protocol::number;
@@ -9,7 +10,6 @@ use protocol::number;
 use super::digests::{DigestIndex, ObservedDigest};
 use super::tracker::{SetBounds, SetTracker};
 use crate::event::Event;
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 
 /// Checks each digest response against the bounds on the node's set and against earlier digests.

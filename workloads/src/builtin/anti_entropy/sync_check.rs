@@ -2,6 +2,7 @@
 //! elements, count those that the remote side lacks, and merge the remote elements.
 
 use checker::canonical_json;
+use checker::formatting::pluralize;
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
 use protocol::number;
@@ -12,7 +13,6 @@ use super::elements::BitSet;
 use super::tracker::{SetBounds, SetTracker, parse_elements};
 use super::traffic::TrafficStats;
 use crate::event::Event;
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 
 /// Checks each `digest_sync` response against the bounds on the node's set.

@@ -8,10 +8,10 @@
 
 use std::collections::BTreeMap;
 
+use checker::formatting::pluralize;
 use checker::report::Anomaly;
 
 use super::{CheckContext, CompletedOp, ExerciseCheck, NANOS_PER_SEC, TOLERANCE_NS, ns_to_secs};
-use crate::formatting::pluralize;
 use crate::syntax::pattern::to_plain_string;
 
 /// The longest tolerated refill period, for a bucket whose timer fires late or that rounds elapsed

@@ -1,6 +1,7 @@
 //! The `register` check: every read returns a written value, no node returns an older entry than it
 //! already had, and later writes win.
 
+use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::LwwReadError;
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
@@ -10,7 +11,6 @@ use super::entry::{Entry, Timestamp};
 use super::overwrites::OverwriteChecker;
 use super::write_tracker::{LowerBound, WriteTracker, op_key, response_entry};
 use crate::event::Event;
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 
 /// Error codes that say nothing about the key: timeout (0) and temporarily unavailable (11).

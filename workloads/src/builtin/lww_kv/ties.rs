@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
 use serde_json::Value;
@@ -9,7 +10,6 @@ use serde_json::Value;
 use super::entry::{Entry, Timestamp};
 use super::keys::is_tie_key;
 use super::write_tracker::{merge_entries, op_key, response_entry};
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 
 /// The name of the check.

@@ -1,13 +1,12 @@
 //! The `updated` check: a merge must count exactly the entries that changed the store.
 
+use checker::formatting::{pluralize, truncate};
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, CheckResult};
 use protocol::number;
-use serde_json::Value;
 
 use super::entry::Entry;
 use super::write_tracker::{LowerBound, WriteTracker, merge_entries};
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 
 /// The monitor for the `updated` check.
@@ -147,7 +146,7 @@ fn wrong_count_anomaly(
          {expected}. {} Count an entry only if its key is new or its timestamp is higher than the \
          stored one.",
         op.invocation.node,
-        truncate_json(&op.invocation.value),
+        truncate(&op.invocation.value.to_string(), 200),
         reason.unwrap_or_default(),
     );
     let mut anomaly = Anomaly::new("wrong-updated", summary).with_op(op);
@@ -155,12 +154,4 @@ fn wrong_count_anomaly(
         anomaly.ops.extend(old.iter().map(|(_, floor)| floor.op));
     }
     anomaly
-}
-
-fn truncate_json(value: &Value) -> String {
-    let text = value.to_string();
-    match text.char_indices().nth(200) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text,
-    }
 }

@@ -1,7 +1,7 @@
 //! User-facing descriptions of consistency levels and violations.
 
-use crate::formatting::pluralize;
 use checker::Level;
+use checker::formatting::{format_list, pluralize};
 use checker::report::Staleness;
 
 /// Returns the name of a level as a noun phrase.
@@ -64,7 +64,7 @@ fn verb_form<'a>(levels: &[Level], singular: &'a str, plural: &'a str) -> &'a st
 
 fn format_levels(levels: &[Level]) -> String {
     let names: Vec<String> = levels.iter().map(|level| level_name(*level)).collect();
-    checker::format_list(&names)
+    format_list(&names)
 }
 
 fn capitalize(text: &str) -> String {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use checker::formatting::pluralize;
 use checker::history::OpError;
 use checker::report::{Anomaly, CheckResult};
 
@@ -10,7 +11,6 @@ use super::CompletedOp;
 use super::mapping::request_line;
 use super::settings::Settings;
 use crate::checks::availability::RequestTally;
-use crate::formatting::pluralize;
 
 const NAME: &str = "progress";
 

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::{
     MvRegister, MvRequest, MvResponse, VectorClock, insert_sibling, is_valid_put_response,
@@ -13,7 +14,6 @@ use serde_json::Value;
 use super::anomalies;
 use super::keys::is_shared;
 use super::wire::{Sibling, put_outcome, returned_siblings};
-use crate::formatting::pluralize;
 use crate::monitor::Monitor;
 
 /// The monitor for the `siblings` check. A key that only one node's clients use is checked as a

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use checker::formatting::format_list;
 use checker::history::Operation;
 use checker::models::{MvResponse, VectorClock};
 use protocol::number;
@@ -86,7 +87,7 @@ pub(super) fn describe_outcome(outcome: &MvResponse) -> String {
         MvResponse::Siblings(ops) if ops.is_empty() => "no values".to_owned(),
         MvResponse::Siblings(ops) => {
             let ops: Vec<String> = ops.iter().map(|op| format!("op {}", op + 1)).collect();
-            format!("the siblings written by {}", checker::format_list(&ops))
+            format!("the siblings written by {}", format_list(&ops))
         }
     }
 }

@@ -1,14 +1,13 @@
 //! Explains the wrong final value of a counter.
 
-use checker::{EventKind, format_list};
+use checker::EventKind;
+use checker::formatting::{format_seconds, format_truncated_list, pluralize};
 
-use super::describe::format_seconds;
 use super::drops::DroppedMessages;
 use super::log::{Action, LoggedOp};
 use super::strategy::StrategyFit;
 use super::timeline::Timeline;
 use super::{Explanation, describe};
-use crate::formatting::pluralize;
 
 /// Maximum number of adds listed in a sentence.
 const MAX_LISTED: usize = 3;
@@ -145,21 +144,16 @@ impl Replica<'_> {
     /// Formats adds as "2 adds: op 5 (+4 on n0) and op 9 (+1 on n1)".
     fn format_adds(&self, adds: &[usize]) -> String {
         let updates = adds.iter().map(|add| &self.timeline.updates[*add]);
-        let mut items: Vec<String> = updates
-            .take(MAX_LISTED)
-            .map(|add| {
-                format!(
-                    "op {} ({:+} on {})",
-                    add.op.index + 1,
-                    add.amount,
-                    add.op.node
-                )
-            })
-            .collect();
-        if adds.len() > MAX_LISTED {
-            items.push(format!("{} more", adds.len() - MAX_LISTED));
-        }
-        format!("{}: {}", pluralize(adds.len(), "add"), format_list(&items))
+        let items = updates.map(|add| {
+            format!(
+                "op {} ({:+} on {})",
+                add.op.index + 1,
+                add.amount,
+                add.op.node
+            )
+        });
+        let list = format_truncated_list(items, MAX_LISTED);
+        format!("{}: {list}", pluralize(adds.len(), "add"))
     }
 }
 

@@ -2,38 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use checker::format_list;
+use checker::formatting::{format_list, format_seconds, format_truncated_list, pluralize};
 
 use super::Explanation;
 use super::drops::DroppedMessages;
 use super::log::LoggedOp;
 use super::timeline::{PeerMessage, Timeline};
 use crate::event::DropReason;
-use crate::formatting::pluralize;
 use crate::options::Fault;
 
 /// Maximum number of nodes or kills listed in a sentence.
 const MAX_LISTED: usize = 4;
 
-/// Formats a time in seconds with three decimals, as in `1.250 s`.
-pub(super) fn format_seconds(time_ns: u64) -> String {
-    format!(
-        "{}.{:03} s",
-        time_ns / 1_000_000_000,
-        time_ns / 1_000_000 % 1000
-    )
-}
-
 fn was_or_were(count: usize) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
 
-fn format_truncated_list(mut items: Vec<String>) -> String {
-    if items.len() > MAX_LISTED {
-        let more = items.split_off(MAX_LISTED - 1).len();
-        items.push(format!("{more} more"));
-    }
-    format_list(&items)
+/// Formats a list of at most `MAX_LISTED` entries, including the count of omitted items.
+fn format_short_list(items: Vec<String>) -> String {
+    let max = MAX_LISTED - usize::from(items.len() > MAX_LISTED);
+    format_truncated_list(items.into_iter(), max)
 }
 
 /// Describes the dropped messages that carried `updates`, which is a pronoun such as "it".
@@ -49,7 +37,7 @@ pub(super) fn describe_drops(
         .collect();
     let names = |end: fn(&PeerMessage<'_>) -> usize| {
         let nodes = BTreeSet::from_iter(messages.iter().map(|message| end(message)));
-        format_truncated_list(
+        format_short_list(
             nodes
                 .iter()
                 .map(|node| timeline.log.nodes[*node].clone())
@@ -149,10 +137,7 @@ pub(super) fn describe_faults(timeline: &Timeline<'_>, node: usize) -> Vec<Strin
         |(node, time_ns): (usize, u64)| format!("{} at {}", names[node], format_seconds(time_ns));
     let kills: Vec<String> = timeline.kills().map(kill).collect();
     if !kills.is_empty() {
-        sentences.push(format!(
-            "The nemesis killed {}.",
-            format_truncated_list(kills)
-        ));
+        sentences.push(format!("The nemesis killed {}.", format_short_list(kills)));
     }
     sentences
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use checker::formatting::format_seconds;
+
 use super::contents::MessagesByUpdate;
-use super::describe::format_seconds;
 use super::drops::DroppedMessages;
 use super::log::LoggedOp;
 use super::strategy::StrategyFit;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use checker::formatting::format_list;
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -36,7 +37,7 @@ impl fmt::Display for TrafficCondition {
             None => "data",
         };
         if self.from == self.to {
-            return write!(f, "{kind} between {}", checker::format_list(&self.from));
+            return write!(f, "{kind} between {}", format_list(&self.from));
         }
         let (from, to) = (self.from.join(" or "), self.to.join(" or "));
         write!(f, "{kind} from {from} to {to}")

@@ -1,7 +1,7 @@
 //! End-of-history checks for grow-only sets: lost elements, visible failed adds and divergence.
 
 use super::{ElementState, FinalRead, GrowSetChecker, new_violation};
-use crate::formatting::{format_list, natural_cmp};
+use crate::formatting::{format_list, format_truncated_list, natural_cmp};
 use crate::report::{AnomalyCollector, Violation};
 
 /// Maximum number of elements listed in a message.
@@ -131,7 +131,12 @@ impl GrowSetChecker<'_> {
                 .map(|(_, element)| self.format_value(element.value))
                 .collect();
             let node = self.node_name(one.op);
-            (!only.is_empty()).then(|| format!("only {node} has {}", format_truncated_list(only)))
+            (!only.is_empty()).then(|| {
+                format!(
+                    "only {node} has {}",
+                    format_truncated_list(only.into_iter(), MAX_LISTED_ELEMENTS)
+                )
+            })
         };
         let differences = [only(one, other), only(other, one)];
         let differences: Vec<String> = differences.into_iter().flatten().collect();
@@ -145,13 +150,4 @@ impl GrowSetChecker<'_> {
         );
         new_violation("diverged", summary, [one.op, other.op])
     }
-}
-
-fn format_truncated_list(mut elements: Vec<String>) -> String {
-    if elements.len() > MAX_LISTED_ELEMENTS {
-        let more = elements.len() - MAX_LISTED_ELEMENTS;
-        elements.truncate(MAX_LISTED_ELEMENTS);
-        elements.push(format!("{more} more"));
-    }
-    format_list(&elements)
 }

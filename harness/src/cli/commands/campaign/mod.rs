@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use clap::Args;
 use results::campaign::{
     CampaignDir, MANIFEST_FILE, Manifest, RUNS_DIR, Records, RunRecord, Shard,
@@ -23,8 +24,8 @@ use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::interrupt::InterruptListener;
+use crate::cli::output::Output;
 use crate::cli::output::progress::BatchProgress;
-use crate::cli::output::{Output, pluralize};
 pub(crate) use merge::{MergeArgs, merge};
 use merge::{finish_campaign, load_existing_records};
 use plan::CampaignPlan;

@@ -6,6 +6,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use results::campaign::{CampaignDir, Cell, Manifest, RunRecord, Shard};
 use results::{Exit, render};
 use serde_json::{Value, json};
@@ -15,7 +16,7 @@ use workloads::random::Seed;
 use crate::cli::args::Format;
 use crate::cli::commands::worker::{Job, RunTask, Task};
 use crate::cli::flags::limit_flags::LimitFlags;
-use crate::cli::output::{Output, pluralize};
+use crate::cli::output::Output;
 use crate::cli::{CliError, workload};
 use crate::run::ClockMode;
 use crate::supervisor::Program;

@@ -4,6 +4,7 @@ mod runner;
 
 use std::path::{Path, PathBuf};
 
+use checker::formatting::pluralize;
 use results::outcome::CommandOutcome;
 use results::{Exit, VerdictDocument};
 use serde_json::{Value, json};
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 use crate::cli::CliError;
 use crate::cli::args::{Format, ShrinkArgs};
 use crate::cli::flags::limit_flags::LimitFlags;
-use crate::cli::output::{Output, pluralize};
+use crate::cli::output::Output;
 use crate::cli::trial_runner::TrialRunner;
 use crate::explore::shrink::{FailureSignature, PlanSize, Shrinker, StepSummary, TrialOutcome};
 use crate::plan::{Plan, PlannedFault};
@@ -175,7 +176,7 @@ fn format_remaining_faults(plan: &Plan) -> String {
 
 fn format_summary(shrinker: &Shrinker, complete: bool) -> String {
     let (from, to) = shrinker.sizes();
-    let runs = pluralize(shrinker.run_count() as usize, "run");
+    let runs = pluralize(shrinker.run_count(), "run");
     let end = if complete {
         "."
     } else {

@@ -1,9 +1,10 @@
 //! Renders a timeline as text, in the checker's diagram notation with an `op N:` prefix in each
 //! bar.
 
+use checker::formatting::pluralize;
+
 use super::{Bar, Layout, Spacing, Timeline, display_width, label};
 use crate::document::WitnessOp;
-use crate::render::terminal::text::pluralize;
 
 /// Spacing for bars like `|- op 3: write 1 -|`.
 const WIDE: Spacing = Spacing {
@@ -74,7 +75,7 @@ fn render_legend(timeline: &Timeline<'_>, layouts: &[Layout<'_>]) -> String {
     let entries = entries.iter().filter(|(is_used, _)| *is_used);
     let mut entries: Vec<String> = entries.map(|(_, entry)| (*entry).to_owned()).collect();
     if timeline.omitted > 0 {
-        let earlier = pluralize(timeline.omitted as u64, "earlier operation");
+        let earlier = pluralize(timeline.omitted, "earlier operation");
         entries.push(format!("{earlier} not shown"));
     }
     match entries.is_empty() {

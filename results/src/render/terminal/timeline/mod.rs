@@ -14,6 +14,7 @@ use std::ops::Range;
 
 use super::text::display_width;
 use crate::document::WitnessOp;
+use crate::quote::truncate_end;
 use layout::{Bar, Layout, Spacing};
 
 /// Maximum number of operations drawn. Those that the explanation mentions have priority, followed
@@ -21,7 +22,7 @@ use layout::{Bar, Layout, Spacing};
 const MAX_OPS: usize = 24;
 
 /// Maximum length of the operation text in a label.
-const MAX_LABEL_CHARS: usize = 28;
+const MAX_LABEL_CHARS: usize = 29;
 
 /// The operations to draw and their events (invocations and completions), which are indexed from 0.
 struct Timeline<'a> {
@@ -130,8 +131,5 @@ fn select_ops(ops: &[WitnessOp]) -> Vec<&WitnessOp> {
 /// Returns the label of a bar, such as `op 5: read 1`. Explanations and tables use the same
 /// operation number.
 fn label(op: &WitnessOp) -> String {
-    match op.op.char_indices().nth(MAX_LABEL_CHARS) {
-        Some((end, _)) => format!("op {}: {}…", op.line, &op.op[..end]),
-        None => format!("op {}: {}", op.line, op.op),
-    }
+    format!("op {}: {}", op.line, truncate_end(&op.op, MAX_LABEL_CHARS))
 }
