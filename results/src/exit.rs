@@ -1,9 +1,10 @@
 //! Exit codes: a stable interface for scripts.
 
 use checker::Verdict;
+use strum::VariantArray;
 
 /// The exit code of the `splitbrain` command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
 #[repr(u8)]
 pub enum Exit {
     /// Every check passed.
@@ -36,21 +37,7 @@ pub enum Exit {
 
 impl Exit {
     /// All exit codes, in ascending order.
-    pub const ALL: &'static [Self] = &[
-        Self::Valid,
-        Self::Invalid,
-        Self::Usage,
-        Self::Unknown,
-        Self::NothingToRun,
-        Self::BadData,
-        Self::NoInput,
-        Self::Internal,
-        Self::CannotCreate,
-        Self::Io,
-        Self::Config,
-        Self::Interrupted,
-        Self::Terminated,
-    ];
+    pub const ALL: &'static [Self] = Self::VARIANTS;
 
     /// Returns the numeric exit code.
     #[must_use]

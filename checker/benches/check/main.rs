@@ -116,9 +116,7 @@ fn main() {
     println!("| history | operations | processes | verdict, by | check | aim | memory | aim |");
     println!("|---|--:|--:|---|--:|--:|--:|--:|");
     for case in cases() {
-        let is_known = ModelKind::ALL
-            .iter()
-            .any(|kind| kind.as_str() == case.model);
+        let is_known = case.model.parse::<ModelKind>().is_ok();
         if is_known && wanted.is_none_or(|wanted| case.name.contains(wanted.as_str())) {
             run_case(&case);
         }

@@ -114,10 +114,7 @@ pub(crate) fn measure_check(
     measurement.read_ms = (0..after.len()).map(spent).sum();
     measurement.read_path_ms = spent(0) + (1..after.len()).map(spent).fold(0.0, f64::max);
 
-    let kind = ModelKind::ALL
-        .into_iter()
-        .find(|kind| kind.as_str() == model);
-    let kind = kind.expect("the model name is known");
+    let kind: ModelKind = model.parse().expect("the model name is known");
     let settings = Settings {
         failed_cas: if counts_failed_cas {
             FailedCas::Mismatch

@@ -8,7 +8,7 @@ use crate::testing::TestHistory;
 
 #[test]
 fn validate_accepts_only_supported_levels() {
-    for model in ModelKind::ALL {
+    for &model in ModelKind::ALL {
         for level in Level::ALL {
             let is_supported = Guarantee { model, level }.validate().is_ok();
             assert_eq!(

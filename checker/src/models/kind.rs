@@ -1,10 +1,25 @@
 //! The built-in models, selected by name.
 
+use strum::{EnumString, IntoStaticStr, VariantArray};
+
 use super::FailedCas;
 use crate::history::Val;
 
 /// A built-in model that histories can be checked against.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ModelKind {
     /// A read/write register for each key.
     Register,
@@ -78,30 +93,7 @@ impl Default for Settings {
 
 impl ModelKind {
     /// All models.
-    pub const ALL: [Self; 22] = [
-        Self::Register,
-        Self::CasRegister,
-        Self::Kv,
-        Self::Counter,
-        Self::GSet,
-        Self::Queue,
-        Self::FifoQueue,
-        Self::Stack,
-        Self::PriorityQueue,
-        Self::Set,
-        Self::OrSet,
-        Self::Mutex,
-        Self::Semaphore,
-        Self::Log,
-        Self::MvRegister,
-        Self::LwwRegister,
-        Self::Text,
-        Self::Deque,
-        Self::ReentrantMutex,
-        Self::CountingSemaphore,
-        Self::ListAppend,
-        Self::RwRegister,
-    ];
+    pub const ALL: &'static [Self] = Self::VARIANTS;
 
     /// Returns whether [`crate::consistency::build_level_report`] can check this model at weaker
     /// consistency levels.
@@ -120,66 +112,35 @@ impl ModelKind {
     /// Returns the name used on the command line, such as `cas-register`.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        self.name_and_description().0
+        self.into()
     }
 
     /// Returns a one-line description for help output.
     #[must_use]
     pub fn description(self) -> &'static str {
-        self.name_and_description().1
-    }
-
-    fn name_and_description(self) -> (&'static str, &'static str) {
         match self {
-            Self::Register => ("register", "A read/write register for each key"),
-            Self::CasRegister => (
-                "cas-register",
-                "A register with read, write and compare-and-set",
-            ),
-            Self::Kv => ("kv", "A key-value store with one register per key"),
-            Self::Counter => ("counter", "A counter with add and read"),
-            Self::GSet => ("g-set", "A grow-only set whose reads return all elements"),
-            Self::Queue => ("queue", "An unordered queue that delivers each value once"),
-            Self::FifoQueue => ("fifo-queue", "A first-in, first-out queue"),
-            Self::Stack => ("stack", "A last-in, first-out stack"),
-            Self::PriorityQueue => (
-                "priority-queue",
-                "A queue that returns the greatest value first",
-            ),
-            Self::Set => ("set", "A set with add and remove"),
-            Self::OrSet => (
-                "or-set",
-                "An observed-remove set, where an add wins over a concurrent remove",
-            ),
-            Self::Mutex => ("mutex", "A lock with one holder at a time"),
-            Self::Semaphore => (
-                "semaphore",
-                "A lock with a limited number of holders (--permits)",
-            ),
-            Self::Log => ("log", "An append-only log"),
-            Self::MvRegister => (
-                "mv-register",
-                "A multi-value register that keeps concurrent writes as siblings",
-            ),
-            Self::LwwRegister => (
-                "lww-register",
-                "A last-writer-wins register, ordered by timestamp",
-            ),
-            Self::Text => ("text", "A string with put, append and get"),
-            Self::Deque => ("deque", "A double-ended queue"),
-            Self::ReentrantMutex => (
-                "reentrant-mutex",
-                "A lock that its holder can acquire again",
-            ),
-            Self::CountingSemaphore => (
-                "counting-semaphore",
-                "A semaphore that any process can release (--permits)",
-            ),
-            Self::ListAppend => (
-                "list-append",
-                "Transactions that append to lists and read them",
-            ),
-            Self::RwRegister => ("rw-register", "Transactions that write and read registers"),
+            Self::Register => "A read/write register for each key",
+            Self::CasRegister => "A register with read, write and compare-and-set",
+            Self::Kv => "A key-value store with one register per key",
+            Self::Counter => "A counter with add and read",
+            Self::GSet => "A grow-only set whose reads return all elements",
+            Self::Queue => "An unordered queue that delivers each value once",
+            Self::FifoQueue => "A first-in, first-out queue",
+            Self::Stack => "A last-in, first-out stack",
+            Self::PriorityQueue => "A queue that returns the greatest value first",
+            Self::Set => "A set with add and remove",
+            Self::OrSet => "An observed-remove set, where an add wins over a concurrent remove",
+            Self::Mutex => "A lock with one holder at a time",
+            Self::Semaphore => "A lock with a limited number of holders (--permits)",
+            Self::Log => "An append-only log",
+            Self::MvRegister => "A multi-value register that keeps concurrent writes as siblings",
+            Self::LwwRegister => "A last-writer-wins register, ordered by timestamp",
+            Self::Text => "A string with put, append and get",
+            Self::Deque => "A double-ended queue",
+            Self::ReentrantMutex => "A lock that its holder can acquire again",
+            Self::CountingSemaphore => "A semaphore that any process can release (--permits)",
+            Self::ListAppend => "Transactions that append to lists and read them",
+            Self::RwRegister => "Transactions that write and read registers",
         }
     }
 }
@@ -191,16 +152,24 @@ mod tests {
     #[test]
     fn names_and_descriptions_are_unique() {
         let entries: std::collections::BTreeSet<(&str, &str)> = ModelKind::ALL
+            .iter()
             .map(|model| (model.as_str(), model.description()))
-            .into();
+            .collect();
         assert_eq!(entries.len(), ModelKind::ALL.len());
         assert!(entries.contains(&("fifo-queue", "A first-in, first-out queue")));
     }
 
     #[test]
+    fn parses_names() {
+        assert_eq!("g-set".parse(), Ok(ModelKind::GSet));
+        assert!("GSet".parse::<ModelKind>().is_err());
+    }
+
+    #[test]
     fn only_registers_have_levels() {
         let with_levels: Vec<ModelKind> = ModelKind::ALL
-            .into_iter()
+            .iter()
+            .copied()
             .filter(|n| n.has_levels())
             .collect();
         assert_eq!(

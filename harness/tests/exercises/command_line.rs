@@ -137,7 +137,7 @@ fn every_model_level_and_fault_is_listed_and_explained() {
         return;
     };
     let listed = env.stdout("COLUMNS=120 splitbrain list models; splitbrain list faults");
-    let models = ModelKind::ALL.map(|model| (model.as_str(), "model"));
+    let models = ModelKind::ALL.iter().map(|model| (model.as_str(), "model"));
     let levels = Level::ALL.map(|level| (level.as_str(), "consistency level"));
     let isolation = Isolation::ALL
         .iter()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 /// The environment of a run (machine, versions and program files), stored in `environment.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -70,8 +71,9 @@ pub struct ProgramFile {
 }
 
 /// The role of a file in the command that starts a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum FileRole {
     /// The file passed to `--bin`.
     Program,
@@ -83,11 +85,7 @@ pub enum FileRole {
 
 impl FileRole {
     fn as_str(self) -> &'static str {
-        match self {
-            Self::Program => "program",
-            Self::Interpreter => "interpreter",
-            Self::Argument => "argument",
-        }
+        self.into()
     }
 }
 

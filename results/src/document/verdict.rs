@@ -5,6 +5,7 @@ use checker::report::CheckResult;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use strum::IntoStaticStr;
 
 use super::{Evidence, Stats};
 
@@ -145,9 +146,21 @@ pub enum TimeMode {
 
 /// The determinism of a run.
 #[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+    IntoStaticStr,
 )]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum DeterminismLevel {
     /// The run used real time and is not deterministic.
     #[default]
@@ -162,11 +175,7 @@ impl DeterminismLevel {
     /// Returns the name used in documents and reports.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Real => "real",
-            Self::Virtual => "virtual",
-            Self::Exact => "exact",
-        }
+        self.into()
     }
 }
 

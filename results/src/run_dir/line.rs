@@ -5,10 +5,12 @@ use std::io::Write;
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use strum::IntoStaticStr;
 
 /// The kind of event that a journal line records.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum JournalEvent {
     /// A message was sent.
     Send,
@@ -26,13 +28,7 @@ impl JournalEvent {
     /// Returns the name of the event as it appears in the journal.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Send => "send",
-            Self::Deliver => "deliver",
-            Self::Drop => "drop",
-            Self::Fault => "fault",
-            Self::Node => "node",
-        }
+        self.into()
     }
 }
 

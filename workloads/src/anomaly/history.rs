@@ -248,7 +248,8 @@ mod tests {
     fn violation_kinds(history: &History) -> Vec<&'static str> {
         let check = |model: ModelKind| model.check(&Settings::default(), history, &Budget::DEFAULT);
         let reports = ModelKind::ALL
-            .into_iter()
+            .iter()
+            .copied()
             .filter_map(|model| check(model).ok());
         let violations = reports.flat_map(|report| report.violations);
         let levels = build_level_report(history, &Settings::default(), None, &Budget::DEFAULT)

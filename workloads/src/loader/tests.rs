@@ -46,7 +46,8 @@ fn minimal_file_uses_maelstrom_messages() {
 #[test]
 fn minimal_file_works_for_every_supported_model() {
     for model in ModelKind::ALL
-        .into_iter()
+        .iter()
+        .copied()
         .filter(|model| ![ModelKind::Deque, ModelKind::ReentrantMutex].contains(model))
     {
         let level = Guarantee::supported_levels(model)

@@ -1,6 +1,7 @@
 //! Run options, which come from the flags of `test` or the keys of a suite.
 
 mod consistency_models;
+mod keywords;
 mod range;
 mod topology;
 
@@ -14,6 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 pub use consistency_models::ConsistencyModels;
+pub use keywords::{Fault, LatencyDist, Topology};
 pub use range::{
     MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
 };
@@ -293,108 +295,6 @@ where
         Value::String(text) => text.parse().map_err(D::Error::custom),
         other => other.to_string().parse().map_err(D::Error::custom),
     }
-}
-
-/// Declares an enum of keywords, with `Display` and a `FromStr` that suggests similar keywords.
-macro_rules! keyword_enum {
-    ($(#[$doc:meta])* $name:ident, $noun:literal,
-     $($(#[doc = $vdoc:literal])+ $variant:ident = $as_str:literal,)+) => {
-        $(#[$doc])*
-        #[derive(
-            Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-        )]
-        pub enum $name {
-            $($(#[doc = $vdoc])+ #[serde(rename = $as_str)] $variant,)+
-        }
-
-        impl $name {
-            /// All variants, in documentation order.
-            pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
-
-            /// Returns the name used in flags and files.
-            #[must_use]
-            pub fn as_str(self) -> &'static str {
-                match self { $(Self::$variant => $as_str,)+ }
-            }
-
-            /// Returns the variant's description.
-            #[must_use]
-            pub fn doc(self) -> &'static str {
-                match self { $(Self::$variant => concat!($($vdoc),+).trim_ascii(),)+ }
-            }
-        }
-
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.pad(self.as_str())
-            }
-        }
-
-        impl FromStr for $name {
-            type Err = String;
-
-            fn from_str(text: &str) -> Result<Self, String> {
-                Self::ALL.iter().copied().find(|x| x.as_str() == text).ok_or_else(|| {
-                    crate::options::unknown_name_message($noun, text, Self::ALL.iter().map(|x| x.as_str()))
-                })
-            }
-        }
-    };
-}
-
-keyword_enum! {
-    /// A fault that the nemesis can inject.
-    Fault, "fault",
-    /// Splits the nodes into groups that cannot reach each other.
-    Partition = "partition",
-    /// Drops all messages in one direction on some links.
-    Oneway = "oneway",
-    /// Drops a fraction of the messages.
-    Loss = "loss",
-    /// Delivers a fraction of the messages twice.
-    Duplicate = "duplicate",
-    /// Delays a fraction of the messages so that later messages overtake them.
-    Reorder = "reorder",
-    /// Adds latency to links.
-    Delay = "delay",
-    /// Kills a node with SIGKILL and restarts it later.
-    Kill = "kill",
-    /// Suspends a node and resumes it later.
-    Pause = "pause",
-    /// Shifts a node's wall clock or makes its clocks run fast or slow (virtual time only).
-    Skew = "skew",
-    /// Isolates one node from all others during the middle half of the run.
-    Isolate = "isolate",
-}
-
-keyword_enum! {
-    /// The distribution of message latencies.
-    LatencyDist, "latency distribution",
-    /// Every message has the mean latency.
-    Constant = "constant",
-    /// Uniform distribution between 0 and twice the mean.
-    Uniform = "uniform",
-    /// Exponential distribution with the given mean.
-    Exponential = "exponential",
-}
-
-keyword_enum! {
-    /// The topology that determines each node's neighbors.
-    Topology, "topology",
-    /// A square grid, with up to four neighbors per node.
-    Grid = "grid",
-    /// A line, with up to two neighbors per node.
-    Line = "line",
-    /// A fully connected network.
-    Total = "total",
-    /// A tree with two children per node.
-    Tree = "tree",
-    /// Alias for `tree`.
-    Tree2 = "tree2",
-    /// A tree with three children per node.
-    Tree3 = "tree3",
-    /// A tree with four children per node.
-    Tree4 = "tree4",
 }
 
 /// Formats an error message for an unknown name. Suggests similar names from `known`, or lists them

@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn every_topology_is_connected_and_symmetric() {
-        for topology in Topology::ALL {
+        for topology in <Topology as strum::VariantArray>::VARIANTS {
             for n in 1..30 {
                 let neighbours = topology.neighbours(n);
                 let mut reached = vec![false; n];

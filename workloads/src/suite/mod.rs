@@ -19,6 +19,7 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
+use strum::IntoStaticStr;
 
 use crate::options::{MAX_SEEDS, RunOptions};
 use crate::random::Seed;
@@ -78,7 +79,8 @@ impl Item {
 }
 
 /// The kind of test that an item runs.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum ItemKind {
     /// Fixed input lines and the expected output lines.
     Transcript(Box<Case>),
@@ -94,12 +96,7 @@ impl ItemKind {
     /// Returns the value of the `kind` key for this kind of item.
     #[must_use]
     pub fn as_str(&self) -> &'static str {
-        match self {
-            Self::Transcript(_) => "transcript",
-            Self::Run(_) => "run",
-            Self::Cluster(_) => "cluster",
-            Self::Suite(_) => "suite",
-        }
+        self.into()
     }
 }
 

@@ -2,74 +2,94 @@
 //! `[variant.NAME]` tables in which a suite or workload file records exceptions.
 
 use std::collections::BTreeMap;
-use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
 use crate::options::unknown_name_message;
 use crate::syntax::toml_file::{TomlFile, leak_unwrapped};
 
-macro_rules! variants {
-    ($($variant:ident $name:literal $is_correct:literal $doc:literal,)+) => {
-        /// A change to the behavior of a correct program, made at the protocol level.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Variant {
-            $(#[doc = $doc] $variant,)+
-        }
-
-        impl Variant {
-            /// All variants, in the order in which reports list them.
-            pub const ALL: &[Self] = &[$(Self::$variant,)+];
-
-            /// Returns the name used in files, flags and reports.
-            #[must_use]
-            pub fn as_str(self) -> &'static str {
-                match self { $(Self::$variant => $name,)+ }
-            }
-
-            /// Returns true if the variant must keep every point, false if it must lose some.
-            #[must_use]
-            pub fn is_correct(self) -> bool {
-                match self { $(Self::$variant => $is_correct,)+ }
-            }
-
-            /// Returns a one-sentence description.
-            #[must_use]
-            pub fn doc(self) -> &'static str {
-                match self { $(Self::$variant => $doc,)+ }
-            }
-        }
-    };
+/// A change to the behavior of a correct program, made at the protocol level.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    EnumMessage,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownVariantError, parse_err_fn = UnknownVariantError::new)]
+pub enum Variant {
+    /// Refuses three out of four updates (or requests, if the task has no updates).
+    RefuseRequests,
+    /// Acknowledges every third update without applying it.
+    DropUpdates,
+    /// The last node drops every message that it sends to a peer.
+    DropPeerMessages,
+    /// Returns the previous result when a read is repeated.
+    StaleReads,
+    /// Starts in an empty directory after every restart.
+    ForgetOnRestart,
+    /// Forwards all requests to the first node, which does not replicate.
+    SingleNode,
+    /// Shares one copy of the state through the `lin-kv` service, without peer messages.
+    UseService,
+    /// Delays every message between nodes.
+    SlowPeerMessages,
+    /// Buffers messages to peers and sends them in periodic batches.
+    BatchPeerMessages,
+    /// Delays every response to a client, but not beyond the timeout.
+    SlowResponses,
+    /// Starts late, but within the `init` timeout.
+    SlowStart,
+    /// Duplicates every message between nodes.
+    DuplicatePeerMessages,
+    /// Adds an unknown field to every message to a client or a peer.
+    ExtraFields,
 }
 
-variants! {
-    RefuseRequests "refuse-requests" false
-        "Refuses three out of four updates (or requests, if the task has no updates).",
-    DropUpdates "drop-updates" false
-        "Acknowledges every third update without applying it.",
-    DropPeerMessages "drop-peer-messages" false
-        "The last node drops every message that it sends to a peer.",
-    StaleReads "stale-reads" false
-        "Returns the previous result when a read is repeated.",
-    ForgetOnRestart "forget-on-restart" false
-        "Starts in an empty directory after every restart.",
-    SingleNode "single-node" false
-        "Forwards all requests to the first node, which does not replicate.",
-    UseService "use-service" false
-        "Shares one copy of the state through the `lin-kv` service, without peer messages.",
-    SlowPeerMessages "slow-peer-messages" true
-        "Delays every message between nodes.",
-    BatchPeerMessages "batch-peer-messages" true
-        "Buffers messages to peers and sends them in periodic batches.",
-    SlowResponses "slow-responses" true
-        "Delays every response to a client, but not beyond the timeout.",
-    SlowStart "slow-start" true
-        "Starts late, but within the `init` timeout.",
-    DuplicatePeerMessages "duplicate-peer-messages" true
-        "Duplicates every message between nodes.",
-    ExtraFields "extra-fields" true
-        "Adds an unknown field to every message to a client or a peer.",
+impl Variant {
+    /// All variants, in the order in which reports list them.
+    pub const ALL: &[Self] = Self::VARIANTS;
+
+    /// Returns the name used in files, flags and reports.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns a one-sentence description.
+    #[must_use]
+    pub fn doc(self) -> &'static str {
+        self.get_documentation().unwrap_or_default()
+    }
+
+    /// Returns true if the variant must keep every point, false if it must lose some.
+    #[must_use]
+    pub fn is_correct(self) -> bool {
+        match self {
+            Self::RefuseRequests
+            | Self::DropUpdates
+            | Self::DropPeerMessages
+            | Self::StaleReads
+            | Self::ForgetOnRestart
+            | Self::SingleNode
+            | Self::UseService => false,
+            Self::SlowPeerMessages
+            | Self::BatchPeerMessages
+            | Self::SlowResponses
+            | Self::SlowStart
+            | Self::DuplicatePeerMessages
+            | Self::ExtraFields => true,
+        }
+    }
 }
 
 /// The error for a name that is not in the catalogue.
@@ -77,14 +97,9 @@ variants! {
 #[error("{}", unknown_name_message("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
 pub struct UnknownVariantError(String);
 
-impl FromStr for Variant {
-    type Err = UnknownVariantError;
-
-    fn from_str(name: &str) -> Result<Self, UnknownVariantError> {
-        let found = Self::ALL.iter().find(|variant| variant.as_str() == name);
-        found
-            .copied()
-            .ok_or_else(|| UnknownVariantError(name.into()))
+impl UnknownVariantError {
+    fn new(name: &str) -> Self {
+        Self(name.to_owned())
     }
 }
 

@@ -183,7 +183,7 @@ proptest! {
     #[test]
     fn corrupt_history_yields_verdict_or_located_error(
         seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
-        model in prop::sample::select(ModelKind::ALL.to_vec()),
+        model in prop::sample::select(ModelKind::ALL),
     ) {
         let budget = Budget::new(1 << 20, &|| false);
         for text in [to_json_lines(&random_events(seed)), to_edn(&random_events(seed))] {

@@ -57,7 +57,7 @@ fn fault_rows() -> Vec<Row> {
 fn render_models(output: &Output) -> String {
     let levels =
         |model| concepts::format_levels(Guarantee::supported_levels(model).iter().copied());
-    let rows = ModelKind::ALL.map(|model| {
+    let rows = ModelKind::ALL.iter().map(|&model| {
         let levels = match model {
             _ if model.has_levels() => "all register levels".to_owned(),
             _ if model.is_transactional() => "all isolation levels".to_owned(),
@@ -69,6 +69,7 @@ fn render_models(output: &Output) -> String {
             model.description().to_owned(),
         ]
     });
+    let rows: Vec<_> = rows.collect();
     let footnote = |name, model| output.wrap(&format!("{name} levels: {}", levels(model)));
     [
         output.render_table(&["model", "consistency levels", "description"], &rows),

@@ -21,6 +21,7 @@ use crate::plan::Plan;
 pub use issued::OperationCollector;
 pub use size::PlanSize;
 use step::ShrinkStep;
+use strum::VariantArray;
 pub use target::FailureSignature;
 
 /// Identifies an operation of the main phase by (client index, operation number).
@@ -57,7 +58,7 @@ pub struct Shrinker {
     /// Hashes of plans that passed.
     passed: BTreeSet<[u8; 32]>,
     /// Number of runs so far, by step.
-    runs: [u32; ShrinkStep::ALL.len()],
+    runs: [u32; ShrinkStep::VARIANTS.len()],
     /// Whether the caller cancelled the search.
     is_stopped: bool,
 }
@@ -71,7 +72,7 @@ impl Shrinker {
             best: plan,
             operations,
             passed: BTreeSet::new(),
-            runs: [0; ShrinkStep::ALL.len()],
+            runs: [0; ShrinkStep::VARIANTS.len()],
             is_stopped: false,
         }
     }
@@ -84,7 +85,7 @@ impl Shrinker {
     pub fn shrink(&mut self, mut run: impl FnMut(&Plan, &Self) -> Option<TrialOutcome>) -> bool {
         loop {
             let before = self.best.clone();
-            for (at, step) in ShrinkStep::ALL.into_iter().enumerate() {
+            for (at, step) in ShrinkStep::VARIANTS.iter().copied().enumerate() {
                 let (best, operations) = (self.best.clone(), self.operations.clone());
                 step.reduce(&best, &operations, &mut |edit| {
                     self.try_candidate(edit(&self.best), at, &mut run)
@@ -147,12 +148,12 @@ impl Shrinker {
     /// Returns a summary of each step that ran at least one plan.
     #[must_use]
     pub fn step_summaries(&self) -> Vec<StepSummary> {
-        let tried = ShrinkStep::ALL.into_iter().zip(self.runs);
+        let tried = ShrinkStep::VARIANTS.iter().copied().zip(self.runs);
         let (first, operations) = &self.original;
         tried
             .filter(|(_, runs)| *runs > 0)
             .map(|(step, runs)| StepSummary {
-                step: step.name(),
+                step: step.into(),
                 from: step.format_size(first, *operations),
                 to: step.format_size(&self.best, self.operations.len()),
                 runs,

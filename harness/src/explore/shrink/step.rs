@@ -1,52 +1,33 @@
 //! The shrinking steps, each of which reduces one part of a plan.
 
 use checker::{Budget, delta_debug};
+use strum::{IntoStaticStr, VariantArray};
 
 use super::OperationId;
 use super::size::PlanSize;
 use crate::plan::Plan;
 
-/// One part of a plan that can be reduced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// One part of a plan that can be reduced. Steps are tried in the order of declaration.
+///
+/// Nodes come first, because almost any subset of nodes reproduces the failure while many faults
+/// and operations remain. The next steps make later runs cheaper. Operations come before fault
+/// durations because there are more of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum ShrinkStep {
     Nodes,
     Faults,
+    #[strum(serialize = "time")]
     TimeLimit,
     Operations,
+    #[strum(serialize = "fault duration")]
     FaultDurations,
     Network,
+    #[strum(serialize = "thread schedule")]
     Schedule,
 }
 
 impl ShrinkStep {
-    /// All steps, in the order in which they are tried.
-    ///
-    /// Nodes come first, because almost any subset of nodes reproduces the failure while many
-    /// faults and operations remain. The next steps make later runs cheaper. Operations come before
-    /// fault durations because there are more of them.
-    pub(super) const ALL: [Self; 7] = [
-        Self::Nodes,
-        Self::Faults,
-        Self::TimeLimit,
-        Self::Operations,
-        Self::FaultDurations,
-        Self::Network,
-        Self::Schedule,
-    ];
-
-    /// Returns the display name of the part that this step reduces.
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Faults => "faults",
-            Self::Nodes => "nodes",
-            Self::TimeLimit => "time",
-            Self::Operations => "operations",
-            Self::FaultDurations => "fault duration",
-            Self::Network => "network",
-            Self::Schedule => "thread schedule",
-        }
-    }
-
     /// Formats the size of this step's part of `plan`.
     pub(super) fn format_size(self, plan: &Plan, operations: usize) -> String {
         let size = PlanSize::new(plan, operations);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use strum::IntoStaticStr;
 
 use crate::options::unknown_name_message;
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, parse_template};
@@ -29,7 +30,8 @@ pub(crate) struct RawExchange {
 
 /// The outcome that a response indicates. If several patterns match equally well, the later variant
 /// wins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum ResponseKind {
     Ok,
     NotYet,
@@ -40,7 +42,7 @@ pub(crate) enum ResponseKind {
 impl ResponseKind {
     /// Returns the key that lists such responses in a workload file.
     pub(super) fn as_str(self) -> &'static str {
-        ["ok", "not_yet", "info", "fail"][self as usize]
+        self.into()
     }
 }
 

@@ -272,7 +272,7 @@ mod tests {
 
     #[test]
     fn patterns_are_valid_json_and_models_are_observable() {
-        for model in ModelKind::ALL {
+        for &model in ModelKind::ALL {
             let all = model_functions(model);
             for function in all {
                 for text in [

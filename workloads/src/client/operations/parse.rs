@@ -133,7 +133,8 @@ fn validate_builtin_variables(at: &mut TableCursor<'_, '_>, key: &str, template:
 
 fn parse_model(at: &mut TableCursor<'_, '_>, name: &str) -> Option<ModelKind> {
     let known = ModelKind::ALL
-        .into_iter()
+        .iter()
+        .copied()
         .filter(|model| !model_functions(*model).is_empty());
     at.lookup(
         "model",

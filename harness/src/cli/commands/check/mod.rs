@@ -33,7 +33,8 @@ pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
         Some(model) => check_file(args, model.0, output),
         None if args.file.is_dir() => check_run(args, output),
         None => {
-            let models = ModelKind::ALL.map(ModelKind::as_str).join(", ");
+            let names = ModelKind::ALL.iter().map(|model| model.as_str());
+            let models = names.collect::<Vec<_>>().join(", ");
             Err(CliError::usage(format!(
                 "--model is required to check a history file. Available models: {models}"
             )))

@@ -14,7 +14,7 @@ fn all_levels() -> impl Iterator<Item = Level> {
 /// Returns the names of all levels, models and faults, without aliases.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     let faults = Fault::ALL.iter().map(|fault| fault.as_str());
-    let models = ModelKind::ALL.map(ModelKind::as_str);
+    let models = ModelKind::ALL.iter().map(|model| model.as_str());
     all_levels().map(Level::as_str).chain(models).chain(faults)
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
             format!("check history.jsonl --model {model} --level {name}"),
         ));
     }
-    if let Some(model) = ModelKind::ALL.into_iter().find(|m| m.as_str() == name) {
+    if let Ok(model) = name.parse::<ModelKind>() {
         let levels = format_levels(Guarantee::supported_levels(model).iter().copied());
         return Some(page(
             format!("{name} (model)"),
@@ -56,10 +56,10 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
             format!("check history.jsonl --model {name}"),
         ));
     }
-    let fault = Fault::ALL.iter().find(|fault| fault.as_str() == name)?;
+    let fault = name.parse::<Fault>().ok()?;
     Some(page(
         format!("{name} (fault)"),
-        fault_description(*fault),
+        fault_description(fault),
         &[],
         format!("test -w lin-kv --bin ./node.py --nemesis {name}"),
     ))
