@@ -1,4 +1,4 @@
-//! Truncation and escaping of untrusted text for display.
+//! Truncation, escaping and shell quoting of untrusted text for display.
 
 use std::borrow::Cow;
 
@@ -68,6 +68,19 @@ pub fn escape_control(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
+/// Quotes `word` for a POSIX shell, if necessary.
+#[must_use]
+pub fn shell_quote(word: &str) -> String {
+    // `shlex` would also quote `a,b`, `a=b` and non-ASCII letters, which are safe in an argument.
+    let is_safe = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
+    if !word.is_empty() && word.chars().all(is_safe) {
+        return word.to_owned();
+    }
+    // Quoting cannot fail if NUL bytes are allowed.
+    let quoted = shlex::Quoter::new().allow_nul(true).quote(word);
+    quoted.unwrap_or_default().into_owned()
+}
+
 /// Removes ANSI control sequences (ECMA-48 CSI), which set colours and move the cursor.
 #[must_use]
 pub fn strip_ansi(text: &str) -> String {
@@ -134,6 +147,20 @@ mod tests {
             "a\\u{1b}[31mb\\r\\n\\u{202e}"
         );
         assert_eq!(escape_control("a\tb"), "a b");
+    }
+
+    #[test]
+    fn shell_words_are_quoted_only_if_necessary() {
+        let quoted = ["partition,kill", "A=é", "", "a b", "$HOME", "it's"].map(shell_quote);
+        let expected = [
+            "partition,kill",
+            "A=é",
+            "''",
+            "'a b'",
+            "'$HOME'",
+            "\"it's\"",
+        ];
+        assert_eq!(quoted, expected);
     }
 
     #[test]

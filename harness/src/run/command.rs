@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use results::quote::shell_quote;
 use results::run_dir::WORKLOAD_FILE;
 use serde_json::Value;
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_workload};
 
-use crate::supervisor::{Program, policy, shell_quote};
+use crate::supervisor::{Program, policy};
 
 /// Returns the `splitbrain grade` command that repeats a grading with the same seed. `flags` must
 /// be shell-quoted, with a leading space.
@@ -155,7 +156,7 @@ mod tests {
         assert_eq!(
             test_command(&program, Seed(42), &options, Path::new("run")),
             "splitbrain test -w broadcast --bin './my node.py' --concurrency 2n --lenient \
-             --nemesis partition,kill --time-limit 20 --seed 42 -- -v 'it'\\''s'"
+             --nemesis partition,kill --time-limit 20 --seed 42 -- -v \"it's\""
         );
     }
 }

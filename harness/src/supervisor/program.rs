@@ -156,15 +156,6 @@ pub fn program_argv(program: &Program) -> Vec<String> {
         .collect()
 }
 
-/// Quotes `word` for a POSIX shell, if necessary.
-pub(crate) fn shell_quote(word: &str) -> String {
-    let plain = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

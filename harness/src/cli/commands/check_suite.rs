@@ -267,7 +267,7 @@ fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Progra
 /// Parses a `--broken` value, which is a directory, a file or a command line. Returns the program
 /// and the directory of programs.
 fn parse_broken_arg(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Option<PathBuf>) {
-    let words: Vec<String> = command.split_whitespace().map(str::to_owned).collect();
+    let words = shlex::split(command).unwrap_or_default();
     match (Path::new(command), words.split_first()) {
         (path, _) if path.is_dir() => (None, Some(path.to_owned())),
         (path, Some((bin, rest))) if !path.is_file() => (Some(Program::new(bin, rest)), dir),
@@ -311,4 +311,15 @@ fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, CliError> {
         }
     }
     Ok(mutants)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn broken_command_is_split_like_a_shell_command() {
+        let (program, _) = parse_broken_arg("python3 'my node.py' -v", None);
+        assert_eq!(program.unwrap().args, ["my node.py", "-v"]);
+    }
 }

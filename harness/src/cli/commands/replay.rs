@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use checker::Verdict;
 use checker::report::CheckResult;
 use results::document::{EnvironmentDocument, TimeMode};
+use results::quote::shell_quote;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
 
@@ -18,7 +19,7 @@ use crate::explore::replay;
 use crate::explore::replay::{ReplayContext, RetestOutcome};
 use crate::run::recorded_run::{OpenRunError, RecordedRun};
 use crate::run::{Comparison, REPLAY_CHECK_NAME};
-use crate::supervisor::{Program, program_argv, shell_quote};
+use crate::supervisor::{Program, program_argv};
 
 /// Runs `splitbrain replay`.
 pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> {

@@ -1,12 +1,12 @@
 //! The flags that make checks stricter or more lenient, shared by `test`, `grade` and `campaign`.
 
 use clap::Args;
+use results::quote::shell_quote;
 use serde::{Deserialize, Serialize};
 use workloads::options::{Availability, unknown_name_message};
 use workloads::{RunOptions, resolve_workload};
 
 use crate::cli::CliError;
-use crate::supervisor::shell_quote;
 
 /// Overrides for the options of a workload, a suite or a campaign.
 #[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 use checker::Verdict;
 use checker::report::CheckResult;
 use results::document::{MessageCounts, NodeReport, Stats};
+use results::quote::shell_quote;
 use results::run_dir::SCENARIO_FILE;
 use results::{RunDir, VerdictDocument};
 
@@ -11,7 +12,7 @@ use super::members::{Member, MemberState};
 use super::request::ClusterRequest;
 use crate::driver::real_time::to_node_exit;
 use crate::run::{RecordingSummary, base_verdict, rerun_command, save_verdict};
-use crate::supervisor::{StopReason, program_argv, shell_quote};
+use crate::supervisor::{StopReason, program_argv};
 
 /// Name of the check that is added when a planned fault never started.
 pub(super) const FAULTS_CHECK: &str = "faults";

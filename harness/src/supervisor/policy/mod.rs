@@ -12,10 +12,11 @@ use std::sync::OnceLock;
 
 use clap::{Args, ValueEnum};
 use results::document::{SandboxInfo, SandboxLevel};
+use results::quote::shell_quote;
 use sandbox::{Access, Layers, Policy, Sandbox, View};
 use serde::{Deserialize, Serialize};
 
-use crate::supervisor::{Program, shell_quote};
+use crate::supervisor::Program;
 
 pub(crate) use files::{SUBMISSION_MARKER_EXTENSION, is_within, state_dir, work_root};
 pub(crate) use variables::{

@@ -209,9 +209,8 @@ fn shrink_command(run: &VerdictDocument) -> Option<String> {
     if !is_shrinkable || dir.is_empty() || dir.ends_with("-shrunk") {
         return None;
     }
-    let is_shell_safe = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
-    Some(match dir.chars().all(is_shell_safe) {
-        true => format!("splitbrain shrink {dir}"),
-        false => format!("splitbrain shrink '{}'", dir.replace('\'', r"'\''")),
-    })
+    Some(format!(
+        "splitbrain shrink {}",
+        crate::quote::shell_quote(dir)
+    ))
 }

@@ -1,5 +1,8 @@
 //! Line wrapping that keeps words and JSON tokens intact.
 
+use textwrap::core::Fragment;
+use textwrap::wrap_algorithms::wrap_first_fit;
+
 use super::text::display_width;
 use crate::quote::escape_control;
 
@@ -17,6 +20,29 @@ enum BreakKind {
     Space,
 }
 
+/// A part of a line that is not split further, including the spaces that follow it.
+#[derive(Debug)]
+struct Piece<'a> {
+    text: &'a str,
+    /// Whether the piece is the start of a word that is wider than a line.
+    starts_line: bool,
+}
+
+impl Fragment for Piece<'_> {
+    fn width(&self) -> f64 {
+        display_width(self.text.trim_end_matches(' ')) as f64
+    }
+
+    fn whitespace_width(&self) -> f64 {
+        (self.text.len() - self.text.trim_end_matches(' ').len()) as f64
+    }
+
+    // First-fit wrapping moves a fragment to a new line if its penalty does not fit.
+    fn penalty_width(&self) -> f64 {
+        if self.starts_line { f64::INFINITY } else { 0.0 }
+    }
+}
+
 /// Wraps text into lines of at most `columns` columns.
 ///
 /// Lines break at a space if possible, otherwise after a comma, otherwise after a colon or bracket.
@@ -29,25 +55,46 @@ pub(super) fn wrap(text: &str, columns: usize) -> Vec<String> {
 }
 
 fn wrap_line(line: &str, columns: usize) -> Vec<String> {
-    let breaks = classify_breaks(line);
-    let (mut lines, mut start) = (Vec::new(), 0);
-    loop {
-        let later = &breaks[breaks.partition_point(|(at, _)| *at <= start)..];
-        let fitting = later
-            .iter()
-            .take_while(|(at, _)| display_width(&line[start..*at]) <= columns);
-        // Among equally good breaks, `max_by_key` returns the last one.
-        let best = fitting.max_by_key(|(_, kind)| *kind).or(later.first());
-        let end = best.map_or(line.len(), |(at, _)| *at);
-        lines.push(line[start..end].trim_end().to_owned());
-        start = line.len() - line[end..].trim_start_matches(' ').len();
-        if start == line.len() {
-            return lines;
-        }
-    }
+    let pieces = split_to_fit(line, 0, &classify_breaks(line), columns);
+    let join = |pieces: &[Piece<'_>]| {
+        let text: String = pieces.iter().map(|piece| piece.text).collect();
+        text.trim_end().to_owned()
+    };
+    let lines = wrap_first_fit(&pieces, &[columns as f64]);
+    lines.into_iter().map(join).collect()
 }
 
-/// Classifies the byte offset after each character. The end of the line counts as a space.
+/// Splits the text from `start` to the last of `breaks` into pieces that fit in `columns`. Splits
+/// at the most preferred kind of break, and recurses into the parts that are still too wide.
+fn split_to_fit<'a>(
+    line: &'a str,
+    mut start: usize,
+    breaks: &[(usize, BreakKind)],
+    columns: usize,
+) -> Vec<Piece<'a>> {
+    let Some(((end, _), inner)) = breaks.split_last() else {
+        return Vec::new();
+    };
+    let text = &line[start..*end];
+    let is_too_wide = display_width(text.trim_end_matches(' ')) > columns;
+    let best = inner.iter().map(|(_, kind)| *kind).max();
+    let Some(best) = best.filter(|_| is_too_wide) else {
+        return vec![Piece {
+            text,
+            starts_line: false,
+        }];
+    };
+    let mut pieces = Vec::new();
+    for part in breaks.split_inclusive(|(_, kind)| *kind == best) {
+        pieces.extend(split_to_fit(line, start, part, columns));
+        start = part[part.len() - 1].0;
+    }
+    pieces[0].starts_line = true;
+    pieces
+}
+
+/// Classifies the byte offset after each character. A break before spaces moves to their end, and
+/// the end of the line counts as a space.
 fn classify_breaks(line: &str) -> Vec<(usize, BreakKind)> {
     let indent = line.len() - line.trim_start_matches(' ').len();
     let mut string_end = 0;
@@ -70,7 +117,15 @@ fn classify_breaks(line: &str) -> Vec<(usize, BreakKind)> {
         };
         (end, kind)
     };
-    line.char_indices().map(classify).collect()
+    let mut breaks: Vec<_> = line.char_indices().map(classify).collect();
+    breaks.dedup_by(|(end, _), (previous_end, _)| {
+        let is_space = line[..*end].ends_with(' ');
+        if is_space {
+            *previous_end = *end;
+        }
+        is_space
+    });
+    breaks
 }
 
 /// Returns the offset after the string that the quote at `start` opens, if it opens one. Quotes can

@@ -1,5 +1,9 @@
 //! Renders a missing line next to the nearest actual line, for a terminal.
 
+use checker::formatting::truncate;
+use textwrap::core::Word;
+use textwrap::{Options, WordSeparator, WordSplitter};
+
 use super::check::{MissingLine, TranscriptResult};
 use crate::syntax::pattern::FieldComparison;
 
@@ -84,37 +88,27 @@ fn wrap_indented(text: &str, width: usize) -> Vec<String> {
         .collect()
 }
 
-/// Wraps `text` to `width` characters per line. Escapes control characters and truncates very long
-/// text.
+/// Wraps `text` to `width` columns. Escapes control characters and truncates very long text.
 fn wrap(text: &str, width: usize) -> Vec<String> {
     const MAX_CHARS: usize = 1000;
-    let mut clean: Vec<char> = Vec::new();
-    for c in text.chars().take(MAX_CHARS) {
+    let mut escaped = String::new();
+    for c in truncate(text, MAX_CHARS).chars() {
         if c.is_control() {
-            clean.extend(c.escape_default());
+            escaped.extend(c.escape_default());
         } else {
-            clean.push(c);
+            escaped.push(c);
         }
     }
-    if text.chars().nth(MAX_CHARS).is_some() {
-        clean.extend("...".chars());
-    }
-    let (mut rest, mut lines) = (&clean[..], Vec::new());
-    while !rest.is_empty() {
-        let (line, tail) = rest.split_at(line_end(rest, width.max(1)));
-        lines.push(line.iter().collect());
-        rest = tail;
-    }
-    lines
+    let options = Options::new(width)
+        .word_separator(WordSeparator::Custom(split_words))
+        .word_splitter(WordSplitter::NoHyphenation);
+    let lines = textwrap::wrap(&escaped, options);
+    lines.into_iter().map(String::from).collect()
 }
 
-/// Returns the length of the next line. Only a word wider than the line is split.
-fn line_end(text: &[char], width: usize) -> usize {
-    if text.len() <= width {
-        return text.len();
-    }
-    let separator = text[..width].iter().rposition(|c| " ,:".contains(*c));
-    separator.map_or(width, |at| at + 1)
+/// Splits after spaces, commas and colons, so that compact JSON can wrap between its tokens.
+fn split_words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    Box::new(line.split_inclusive([' ', ',', ':']).map(Word::from))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use checker::models::ModelKind;
 use checker::report::{Report, Violation};
 use checker::{EventKind, Verdict};
 use results::document::{CheckDocument, WitnessOp, check};
+use results::quote::shell_quote;
 
 use super::args::CheckArgs;
 use super::{Truncation, budget_hint};
@@ -116,7 +117,7 @@ fn initial_value_hint(
     let is_unwritten = is_register && violation.kind == "thin-air-read" && is_read(read);
     (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
         let value = history.values.to_json(read.response);
-        let flag = crate::supervisor::shell_quote(&value);
+        let flag = shell_quote(&value);
         format!("If the register's initial value is {value}, pass `--initial {flag}`.")
     })
 }
