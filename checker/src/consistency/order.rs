@@ -3,6 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use petgraph::algo::kosaraju_scc;
+use petgraph::graph::DiGraph;
+use petgraph::visit::{DfsPostOrder, GraphBase, GraphRef, IntoNeighbors, VisitMap, Visitable};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
@@ -210,9 +213,20 @@ impl<'a> PartialOrder<'a> {
     /// Returns, for each node, whether it lies on a cycle.
     pub(super) fn cycle_membership(&self) -> Vec<bool> {
         let mut is_on_cycle = vec![false; self.graph.nodes.len()];
-        for part in self.strongly_connected_components(0..is_on_cycle.len() as u32, None) {
-            part.iter()
-                .for_each(|node| is_on_cycle[*node as usize] = true);
+        let nodes = 0..is_on_cycle.len() as u32;
+        let reversed = ReversedOrder {
+            order: self,
+            groups: None,
+        };
+        // Most orders are acyclic, and proving that does not require a copy of the edges.
+        if !reversed.reaches_cycle(nodes.clone()) {
+            return is_on_cycle;
+        }
+        let edges = nodes.flat_map(|node| reversed.neighbors(node).map(move |to| (node, to)));
+        // `tarjan_scc` is recursive, so a long session would overflow the stack.
+        let components = kosaraju_scc(&DiGraph::<(), ()>::from_edges(edges));
+        for node in components.iter().filter(|nodes| nodes.len() > 1).flatten() {
+            is_on_cycle[node.index()] = true;
         }
         is_on_cycle
     }
@@ -220,81 +234,11 @@ impl<'a> PartialOrder<'a> {
     /// Returns whether a cycle is reachable backwards from a derived edge. `groups` assigns each
     /// node to a group, and edges between groups are ignored.
     pub(super) fn has_cycle(&self, groups: &[u32]) -> bool {
-        let roots = self.derived.iter().map(|edge| edge.to);
-        !self
-            .strongly_connected_components(roots, Some(groups))
-            .is_empty()
-    }
-
-    /// Returns the strongly connected components with more than one node, using an iterative
-    /// version of Tarjan's algorithm (1972).
-    fn strongly_connected_components(
-        &self,
-        roots: impl Iterator<Item = u32>,
-        groups: Option<&[u32]>,
-    ) -> Vec<Vec<u32>> {
-        let count = self.graph.nodes.len();
-        let mut index = vec![0u32; count];
-        let mut low = vec![0u32; count];
-        let mut is_on_stack = vec![false; count];
-        let (mut stack, mut components) = (Vec::new(), Vec::new());
-        let mut next_index = 0;
-        let is_same_group = |one: u32, other: u32| {
-            groups.is_none_or(|groups| groups[one as usize] == groups[other as usize])
+        let reversed = ReversedOrder {
+            order: self,
+            groups: Some(groups),
         };
-        for root in roots {
-            if index[root as usize] != 0 {
-                continue;
-            }
-            // The DFS stack holds each node and the number of its edges followed so far.
-            let mut calls = vec![(root, 0)];
-            while let Some((node, followed)) = calls.pop() {
-                let at = node as usize;
-                if followed == 0 {
-                    next_index += 1;
-                    (index[at], low[at]) = (next_index, next_index);
-                    is_on_stack[at] = true;
-                    stack.push(node);
-                }
-                let Some(before) = self.nth_predecessor(node, followed) else {
-                    if low[at] == index[at] {
-                        components.extend(pop_component(&mut stack, node, &mut is_on_stack));
-                    }
-                    if let Some((caller, _)) = calls.last() {
-                        let caller = *caller as usize;
-                        low[caller] = low[caller].min(low[at]);
-                    }
-                    continue;
-                };
-                calls.push((node, followed + 1));
-                if before == NONE || !is_same_group(before, node) {
-                    continue;
-                }
-                let b = before as usize;
-                if index[b] == 0 {
-                    calls.push((before, 0));
-                } else if is_on_stack[b] {
-                    low[at] = low[at].min(index[b]);
-                }
-            }
-        }
-        components
-    }
-
-    /// Returns the predecessor in an edge slot. Slot 0 is session order, slot 1 is reads-from, and
-    /// the rest are derived edges. Returns [`NONE`] for an empty slot and `None` past the last
-    /// slot.
-    fn nth_predecessor(&self, at: u32, slot: usize) -> Option<u32> {
-        let node = self.graph.node(at);
-        match slot {
-            0 => Some(node.prev),
-            1 if self.includes_read(at) && node.source < INITIAL => Some(node.source),
-            1 => Some(NONE),
-            slot => self
-                .incoming_derived_edges(at)
-                .get(slot - 2)
-                .map(|edge| edge.from),
-        }
+        reversed.reaches_cycle(self.derived.iter().map(|edge| edge.to))
     }
 
     /// Returns the steps of a short cycle, if there is one. If the budget runs out, the result
@@ -323,11 +267,56 @@ impl<'a> PartialOrder<'a> {
 /// Maximum number of start nodes to try when looking for a short cycle.
 const MAX_CYCLE_CANDIDATES: usize = 8;
 
-/// Pops the component of `root` from the stack. Returns `None` if it has only one node.
-fn pop_component(stack: &mut Vec<u32>, root: u32, is_on_stack: &mut [bool]) -> Option<Vec<u32>> {
-    let start = stack.iter().rposition(|node| *node == root)?;
-    let part = stack.split_off(start);
-    part.iter()
-        .for_each(|node| is_on_stack[*node as usize] = false);
-    (part.len() > 1).then_some(part)
+/// A view of a partial order for `petgraph`, in which edges lead from a node to its predecessors.
+#[derive(Clone, Copy)]
+struct ReversedOrder<'a> {
+    order: &'a PartialOrder<'a>,
+    /// The group of each node. If set, edges between groups are omitted.
+    groups: Option<&'a [u32]>,
+}
+
+impl ReversedOrder<'_> {
+    /// Returns whether a depth-first search from `roots` finds a back edge.
+    fn reaches_cycle(self, mut roots: impl Iterator<Item = u32>) -> bool {
+        type NodeSet = <DiGraph<(), ()> as Visitable>::Map;
+        let node_count = self.order.graph.nodes.len();
+        let mut search = DfsPostOrder {
+            stack: Vec::new(),
+            discovered: NodeSet::with_capacity(node_count),
+            finished: NodeSet::with_capacity(node_count),
+        };
+        roots.any(|root| {
+            search.move_to(root);
+            while let Some(node) = search.next(self) {
+                // In an acyclic graph, every neighbor of a node finishes before the node does.
+                if self
+                    .neighbors(node)
+                    .any(|to| !search.finished.is_visited(&to))
+                {
+                    return true;
+                }
+            }
+            false
+        })
+    }
+}
+
+impl GraphBase for ReversedOrder<'_> {
+    type NodeId = u32;
+    type EdgeId = (u32, u32);
+}
+
+impl GraphRef for ReversedOrder<'_> {}
+
+impl<'a> IntoNeighbors for ReversedOrder<'a> {
+    type Neighbors = Box<dyn Iterator<Item = u32> + 'a>;
+
+    fn neighbors(self, node: u32) -> Self::Neighbors {
+        let group = move |node: u32| self.groups.map(|groups| groups[node as usize]);
+        let predecessors = self
+            .order
+            .predecessors(node, NONE)
+            .map(|(before, _)| before);
+        Box::new(predecessors.filter(move |before| group(*before) == group(node)))
+    }
 }
