@@ -35,7 +35,7 @@ fn unsupported_level_is_unknown() {
     history.start_final_phase();
     history.ok("n0", "read", (), 1);
     let history = history.into_history();
-    for model in ModelKind::ALL {
+    for &model in ModelKind::ALL {
         let levels = Level::ALL.into_iter().chain(TRANSACTION_LEVELS);
         let guarantees = levels.map(|level| Guarantee { model, level });
         for guarantee in guarantees.filter(|guarantee| guarantee.validate().is_err()) {

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use crate::program::Program;
-use crate::run::{BINARY, RunBuilder};
+use crate::run::RunBuilder;
+use crate::support::BINARY;
 
 #[test]
 fn log_goes_to_stderr_and_does_not_affect_the_run() {

@@ -293,10 +293,18 @@ fn store_without_successful_ops_fails_progress() {
         .iter()
         .map(|a| a.summary.as_str())
         .collect();
-    insta::assert_snapshot!(summaries.join("\n"), @"
-    No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 404 `404 page not found`. If your program uses a different path or method, set it in [workload.write].
-    No read returned a value: GET /kv/{key} reported a missing key in 1 response. That may be correct because no write was acknowledged.
-    ");
+    assert_eq!(summaries.len(), 2);
+    insta::assert_snapshot!(
+        summaries[0],
+        @"No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 404 `404 page \
+          not found`. If your program uses a different path or method, set it in \
+          [workload.write]."
+    );
+    insta::assert_snapshot!(
+        summaries[1],
+        @"No read returned a value: GET /kv/{key} reported a missing key in 1 response. That \
+          may be correct because no write was acknowledged."
+    );
     assert_eq!(consistency.figures["points"], 0);
     let page = response(501, "<html>\n  <p>Unsupported method");
     let record = record_history(&[(0, write("c0-1"), page), (1, read(), response(200, "null"))]);
