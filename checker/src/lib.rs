@@ -33,6 +33,7 @@
 //!
 //! ```
 //! use splitbrain_checker::history::read_diagram;
+//! use splitbrain_checker::report::AnomalyKind;
 //! use splitbrain_checker::{Budget, ModelKind, Settings};
 //!
 //! let (history, _) = read_diagram("
@@ -41,10 +42,10 @@
 //! ");
 //! let report = ModelKind::Register.check(&Settings::default(), &history, &Budget::DEFAULT)?;
 //! let violation = &report.violations[0];
-//! assert_eq!(violation.kind, "stale-read");
+//! assert_eq!(violation.kind, AnomalyKind::StaleRead);
 //! assert!(violation.summary.starts_with("Stale read: op 2 read 1"));
 //! for step in &violation.steps {
-//!     println!("- {step}");
+//!     println!("- {}", step.text);
 //! }
 //! # Ok::<(), splitbrain_checker::report::UnsupportedOp>(())
 //! ```
@@ -60,6 +61,7 @@
 //!
 //! ```
 //! use splitbrain_checker::history::{Event, HistoryBuilder, Origin, Val};
+//! use splitbrain_checker::report::AnomalyKind;
 //! use splitbrain_checker::{Budget, EventKind, ModelKind, Settings};
 //!
 //! let mut events = HistoryBuilder::default();
@@ -73,7 +75,7 @@
 //! }
 //! // Check the operations that `advance` has deferred.
 //! let violation = online.flush(events.history(), &Budget::DEFAULT).expect("nobody wrote 7");
-//! assert_eq!(violation.kind, "thin-air-read");
+//! assert_eq!(violation.kind, AnomalyKind::ThinAirRead);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
@@ -129,7 +131,7 @@
 //! - [`formatting`], `budget`, `delta_debug`: text helpers, resource limits and minimization.
 //! - `level`: consistency and isolation levels.
 //! - [`history`]: histories and their file formats.
-//! - [`report`]: verdicts, violations and statistics.
+//! - [`report`]: verdicts, anomalies, the catalogue of their kinds, and statistics.
 //! - [`linearizability`]: the search, and the parts of a check that all models share.
 //! - `eventual`: the parts of an eventual consistency check that all models share.
 //! - [`models`]: the built-in data types.
@@ -160,7 +162,7 @@ pub use guarantee::Guarantee;
 pub use history::{
     EventKind, History, NEVER, TimedOp, assign_positions, canonical_json, json_integer, read,
 };
-pub use level::{Isolation, Level};
+pub use level::Level;
 pub use linearizability::{Model, OnlineChecker};
 pub use models::{ModelKind, Settings};
 pub use report::{Report, Verdict};

@@ -4,7 +4,6 @@
 //! A [`Workload`] describes the messages and guarantees of a system, and [`built_in_workloads`]
 //! lists the built-in ones. Each module imports only from those listed before it.
 //!
-//! - [`anomaly`]: the catalog of anomalies.
 //! - [`random`]: independent, labeled random streams derived from one seed.
 //! - [`options`]: [`RunOptions`], the settings of a run, from command-line flags or a suite.
 //! - [`event`]: the [`Event`] stream that feeds the checks, the journal and the progress display,
@@ -20,7 +19,6 @@
 //! - [`suite`]: grading suites, with their transcripts and cluster scenarios.
 //! - [`campaign`]: campaign files, which describe many runs.
 
-pub mod anomaly;
 pub mod builtin;
 pub mod campaign;
 pub mod checks;

@@ -11,8 +11,9 @@ use rustc_hash::FxHashMap;
 
 use super::dependency_graph::DependencyGraph;
 use super::input::SessionOp;
-use super::witness::{LevelAnomaly, Step, Witness, build_witness, reads_from_step};
+use super::witness::{Witness, WitnessStep, build_witness, reads_from_step};
 use crate::history::NEVER;
+use crate::report::AnomalyKind;
 
 /// The result of comparing the sessions' last reads of quiescent keys.
 pub(super) enum Convergence<V> {
@@ -74,13 +75,13 @@ fn divergence_witness<V: Copy + Eq>(
     one: u32,
     other: u32,
 ) -> Witness<V> {
-    let mut steps: Vec<Step> = [one, other]
+    let mut steps: Vec<WitnessStep> = [one, other]
         .iter()
         .filter_map(|at| reads_from_step(graph, *at))
         .collect();
-    steps.push(Step::Disagreement {
+    steps.push(WitnessStep::Disagreement {
         one: graph.node(one).op,
         other: graph.node(other).op,
     });
-    build_witness(ops, graph, LevelAnomaly::Disagreement, steps)
+    build_witness(ops, graph, AnomalyKind::Disagreement, steps)
 }

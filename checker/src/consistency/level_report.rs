@@ -10,7 +10,7 @@ use crate::history::{History, Val};
 use crate::level::Level;
 use crate::linearizability::explainer::capitalize;
 use crate::models::{FailedCas, Settings};
-use crate::report::{LevelReport, LevelResult, UnsupportedOp, Violation};
+use crate::report::{Anomaly, LevelReport, LevelResult, Step, UnsupportedOp};
 
 /// The fixed part of the step limit for levels that were not requested. Some levels are very
 /// expensive to decide and are rarely needed.
@@ -110,7 +110,7 @@ fn build_violation(
     numbers: &[u32],
     ops: &[SessionOp<Val>],
     witness: &Witness<Val>,
-) -> Violation {
+) -> Anomaly<u32> {
     // If all operations have the same key, name it once in the label rather than in each step.
     let mut keys = witness
         .ops
@@ -122,10 +122,14 @@ fn build_violation(
         let (number, timed) = (numbers[op as usize], &ops[op as usize].timed);
         describe_access(history, number, timed, key.is_none())
     };
-    let steps = witness.steps.iter();
-    let mut steps: Vec<String> = steps.map(|step| step.message(name, clause)).collect();
-    let summary = steps.pop().unwrap_or_default();
-    let steps = steps.iter().map(|step| capitalize(step)).collect();
+    let (last, earlier) = witness.steps.split_last().unzip();
+    let summary = last.map_or_else(String::new, |step| step.message(name, clause));
+    let steps = earlier.unwrap_or_default().iter().map(|step| Step {
+        text: capitalize(&step.message(name, clause)),
+        edge: step
+            .edge()
+            .map(|edge| edge.map_ops(|op| numbers[op as usize])),
+    });
     // `ops` is sorted by invocation.
     let at = |call: u32| ops.binary_search_by_key(&call, |op| op.timed.call).ok();
     let history_index = |op: &SessionOp<Val>| Some(numbers[at(op.timed.call)?]);
@@ -137,16 +141,13 @@ fn build_violation(
     let involved = witness.ops.iter().map(|op| numbers[*op as usize]);
     let involved = sorted(involved.collect());
     let witness_ops = witness.subhistory.iter().filter_map(history_index);
-    Violation {
-        key: Val::NULL,
-        element: Val::NULL,
-        kind: witness.anomaly.as_str(),
-        summary,
-        steps,
+    Anomaly {
+        steps: steps.collect(),
         witness: sorted(witness_ops.chain(involved.iter().copied()).collect()),
         ops: involved,
+        ..Anomaly::new(witness.anomaly, summary)
     }
-    .with_label_for_key(key.unwrap_or(Val::NULL), history)
+    .with_object(key.unwrap_or(Val::NULL), Val::NULL, history)
 }
 
 fn describe_unknown(level: Level, reason: UnknownReason) -> String {

@@ -4,7 +4,7 @@
 use std::hash::Hash;
 
 use super::input::{Access, SessionOp};
-use super::witness::{LevelAnomaly, Step, Witness};
+use super::witness::{Witness, WitnessStep};
 use crate::history::TimedOp;
 use crate::linearizability::fast_path;
 use crate::linearizability::fast_path::FastPathResult;
@@ -89,7 +89,7 @@ fn convert_witness<V: Copy + Eq>(
         witness_ops.push(op);
     }
     Witness {
-        anomaly: LevelAnomaly::Register(witness.kind),
+        anomaly: witness.kind,
         steps: build_steps(&indices, &witness_ops),
         ops: witness.ops.iter().map(|op| numbers[*op as usize]).collect(),
         subhistory: witness_ops,
@@ -98,7 +98,7 @@ fn convert_witness<V: Copy + Eq>(
 
 /// Returns the reads-from and real-time steps of a witness, omitting real-time steps that follow by
 /// transitivity.
-fn build_steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<Step> {
+fn build_steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<WitnessStep> {
     let mut steps = Vec::new();
     for (read, op) in numbers.iter().zip(ops) {
         let Some(value) = op.timed.op.read_value() else {
@@ -106,11 +106,11 @@ fn build_steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<Step>
         };
         let wrote = |op: &SessionOp<V>| op.timed.op.written_value() == Some(value);
         steps.push(match ops.iter().position(wrote) {
-            Some(at) => Step::ReadsFrom {
+            Some(at) => WitnessStep::ReadsFrom {
                 write: numbers[at],
                 read: *read,
             },
-            None => Step::InitialRead { read: *read },
+            None => WitnessStep::InitialRead { read: *read },
         });
     }
     for (a, first) in numbers.iter().zip(ops) {
@@ -119,11 +119,11 @@ fn build_steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<Step>
                 |c: &SessionOp<V>| first.timed.precedes(&c.timed) && c.timed.precedes(&then.timed);
             if first.timed.precedes(&then.timed) && !ops.iter().any(is_between) {
                 let (first, then) = (*a, *b);
-                steps.push(Step::RealTimeOrder { first, then });
+                steps.push(WitnessStep::RealTimeOrder { first, then });
             }
         }
     }
     let count = ops.len() as u32;
-    steps.push(Step::NoOrder { count });
+    steps.push(WitnessStep::NoOrder { count });
     steps
 }

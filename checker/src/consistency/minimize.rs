@@ -6,9 +6,10 @@ use super::causal;
 use super::dependency_graph::DependencyGraph;
 use super::input::SessionOp;
 use super::sequential::{self, SequentialResult};
-use super::witness::{LevelAnomaly, Step, Witness};
+use super::witness::{Witness, WitnessStep};
 use crate::budget::Budget;
 use crate::delta_debug::delta_debug;
+use crate::report::AnomalyKind;
 
 /// Returns a witness for a history that has no sequential order. The witness is minimal unless the
 /// budget runs out.
@@ -25,8 +26,8 @@ pub(super) fn sequential_witness<V: Copy + Eq + Hash>(
     });
     let count = kept.len() as u32;
     Witness {
-        anomaly: LevelAnomaly::NoOrder,
-        steps: vec![Step::NoOrder { count }],
+        anomaly: AnomalyKind::NoOrder,
+        steps: vec![WitnessStep::NoOrder { count }],
         subhistory: kept.iter().map(|op| ops[*op as usize]).collect(),
         ops: kept,
     }

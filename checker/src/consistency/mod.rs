@@ -74,4 +74,4 @@ pub use level_report::build_level_report;
 pub(crate) use report::check_selected;
 pub use report::{ConsistencyReport, LevelStatus, UnknownReason, check_all};
 pub use staleness::measure_staleness;
-pub use witness::{LevelAnomaly, Step, Witness};
+pub use witness::{Witness, WitnessStep};

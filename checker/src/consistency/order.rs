@@ -9,7 +9,7 @@ use petgraph::visit::{DfsPostOrder, GraphBase, GraphRef, IntoNeighbors, VisitMap
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::witness::{Step, reads_from_step};
+use super::witness::{WitnessStep, reads_from_step};
 use crate::budget::Budget;
 
 /// An ordering constraint that is inferred from other edges or assumed during a search.
@@ -144,7 +144,7 @@ impl<'a> PartialOrder<'a> {
     }
 
     /// Converts a path to witness steps, including the steps that justify its derived edges.
-    pub(super) fn explain(&self, path: &[u32]) -> Vec<Step> {
+    pub(super) fn explain(&self, path: &[u32]) -> Vec<WitnessStep> {
         let mut steps = Vec::new();
         let mut paths = vec![path.to_vec()];
         let mut explained = FxHashSet::default();
@@ -155,7 +155,7 @@ impl<'a> PartialOrder<'a> {
                 let (first, then) = (path[at], path[at + run.max(1)]);
                 if run > 0 {
                     let [first, then] = [first, then].map(|node| self.graph.node(node).op);
-                    steps.push(Step::SessionOrder { first, then });
+                    steps.push(WitnessStep::SessionOrder { first, then });
                 } else if self.graph.node(then).source == first && self.includes_read(then) {
                     steps.extend(reads_from_step(self.graph, then));
                 } else if explained.insert((first, then)) {
@@ -173,7 +173,13 @@ impl<'a> PartialOrder<'a> {
         path.windows(2).take_while(is_step).count()
     }
 
-    fn justify(&self, first: u32, then: u32, steps: &mut Vec<Step>, paths: &mut Vec<Vec<u32>>) {
+    fn justify(
+        &self,
+        first: u32,
+        then: u32,
+        steps: &mut Vec<WitnessStep>,
+        paths: &mut Vec<Vec<u32>>,
+    ) {
         let edge = self
             .incoming_derived_edges(then)
             .iter()
@@ -185,7 +191,7 @@ impl<'a> PartialOrder<'a> {
         let (read, start, end, step) = match edge.reason {
             EdgeReason::WriteDependency(read) => {
                 let (older, newer) = (op(first), op(then));
-                let step = Step::WriteDependency {
+                let step = WitnessStep::WriteDependency {
                     older,
                     newer,
                     read: op(read),
@@ -194,7 +200,7 @@ impl<'a> PartialOrder<'a> {
             }
             EdgeReason::AntiDependency(write) => {
                 let (read, write_op) = (op(first), op(then));
-                let step = Step::AntiDependency {
+                let step = WitnessStep::AntiDependency {
                     read,
                     write: write_op,
                 };
@@ -243,7 +249,7 @@ impl<'a> PartialOrder<'a> {
 
     /// Returns the steps of a short cycle, if there is one. If the budget runs out, the result
     /// names only one operation on a cycle.
-    pub(super) fn find_cycle(&self) -> Option<Vec<Step>> {
+    pub(super) fn find_cycle(&self) -> Option<Vec<WitnessStep>> {
         let is_on_cycle = self.cycle_membership();
         let is_inner =
             |edge: &&DerivedEdge| is_on_cycle[edge.from as usize] && is_on_cycle[edge.to as usize];
@@ -253,13 +259,13 @@ impl<'a> PartialOrder<'a> {
         let cycles = starts.iter().filter_map(|start| {
             let path = self.shortest_path(*start, *start, NONE)?;
             let mut steps = self.explain(&path);
-            steps.push(Step::Cycle {
+            steps.push(WitnessStep::Cycle {
                 op: self.graph.node(*start).op,
             });
             Some(steps)
         });
         let first = || starts.first().map(|start| self.graph.node(*start).op);
-        let fallback = || first().map(|op| vec![Step::Cycle { op }]);
+        let fallback = || first().map(|op| vec![WitnessStep::Cycle { op }]);
         cycles.min_by_key(Vec::len).or_else(fallback)
     }
 }

@@ -9,8 +9,9 @@
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
 use super::input::SessionOp;
-use super::witness::{LevelAnomaly, Step, Witness, build_witness, reads_from_step};
+use super::witness::{Witness, WitnessStep, build_witness, reads_from_step};
 use crate::history::TimedOp;
+use crate::report::AnomalyKind;
 
 /// Returns a witness for the earliest read that violates regularity, if any.
 pub(super) fn find_violation<V: Copy + Eq>(
@@ -30,11 +31,11 @@ pub(super) fn find_violation<V: Copy + Eq>(
             let (first, then) = (node.op, graph.node(write).op);
             let steps = reads_from_step(graph, read)
                 .into_iter()
-                .chain([Step::RealTimeOrder { first, then }]);
+                .chain([WitnessStep::RealTimeOrder { first, then }]);
             return Some(build_witness(
                 ops,
                 graph,
-                LevelAnomaly::FutureRead,
+                AnomalyKind::FutureRead,
                 steps.collect(),
             ));
         }
@@ -45,14 +46,14 @@ pub(super) fn find_violation<V: Copy + Eq>(
             build_witness(
                 ops,
                 graph,
-                LevelAnomaly::StaleRead,
+                AnomalyKind::StaleRead,
                 explain_stale_read(graph, read, newer),
             )
         })
     })
 }
 
-fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<Step> {
+fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<WitnessStep> {
     let (from, read_op, newer) = (
         graph.node(read).source,
         graph.node(read).op,
@@ -60,17 +61,17 @@ fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<Ste
     );
     let mut steps = Vec::new();
     if from != INITIAL {
-        steps.push(Step::RealTimeOrder {
+        steps.push(WitnessStep::RealTimeOrder {
             first: graph.node(from).op,
             then: newer,
         });
     }
-    steps.push(Step::RealTimeOrder {
+    steps.push(WitnessStep::RealTimeOrder {
         first: newer,
         then: read_op,
     });
     steps.extend(reads_from_step(graph, read));
-    steps.push(Step::StaleRead {
+    steps.push(WitnessStep::StaleRead {
         read: read_op,
         newer,
     });

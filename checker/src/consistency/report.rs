@@ -69,7 +69,7 @@ impl<V> ConsistencyReport<V> {
     #[must_use]
     pub fn strongest(&self) -> Vec<Level> {
         let holds = |level: &Level| matches!(self.status(*level), LevelStatus::Holds);
-        let all = || Level::ALL.into_iter().filter(holds);
+        let all = || Level::CONSISTENCY.into_iter().filter(holds);
         let is_implied =
             |level: &Level| all().any(|other| other != *level && other.implies(*level));
         all().filter(|level| !is_implied(level)).collect()
@@ -94,7 +94,7 @@ pub fn check_all<V: Copy + Eq + Hash>(
     ops: &[SessionOp<V>],
     budget: &Budget<'_>,
 ) -> Result<ConsistencyReport<V>, DuplicateWriteError<V>> {
-    check_selected(initial, ops, &Level::ALL, budget)
+    check_selected(initial, ops, &Level::CONSISTENCY, budget)
 }
 
 /// Estimated memory use per operation.
@@ -117,14 +117,17 @@ pub(crate) fn check_selected<V: Copy + Eq + Hash>(
     };
     if let Some(exhausted) = budget.spend(0, ops.len() * MEMORY_PER_OP_BYTES) {
         let unknown = LevelStatus::Unknown(UnknownReason::Exhausted(exhausted));
-        report.set_all(Level::ALL, &unknown);
+        report.set_all(Level::CONSISTENCY, &unknown);
         return Ok(report);
     }
     let graph = match DependencyGraph::new(initial, ops)? {
         Ok(graph) => graph,
         Err(unwritten) => {
             let witness = unwritten_read_witness(ops, &unwritten);
-            report.set_all(Level::ALL, &LevelStatus::Violated(Box::new(witness)));
+            report.set_all(
+                Level::CONSISTENCY,
+                &LevelStatus::Violated(Box::new(witness)),
+            );
             return Ok(report);
         }
     };
@@ -184,7 +187,7 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
     fn check_real_time_levels(&mut self) {
         let status = match linearizable::check(self.initial, self.ops) {
             linearizable::LinearizabilityResult::Holds => {
-                self.report.set_all(Level::ALL, &LevelStatus::Holds);
+                self.report.set_all(Level::CONSISTENCY, &LevelStatus::Holds);
                 return;
             }
             linearizable::LinearizabilityResult::Violated(witness) => {
@@ -250,7 +253,9 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
         ];
         for (level, contested) in levels {
             let holds = |strong: &Level| matches!(self.report.status(*strong), LevelStatus::Holds);
-            let mut stronger = Level::ALL.iter().filter(|strong| strong.implies(level));
+            let mut stronger = Level::CONSISTENCY
+                .iter()
+                .filter(|strong| strong.implies(level));
             if is_sequential || stronger.any(holds) {
                 self.set(level, LevelStatus::Holds);
             } else if let Some(witness) = self.implied_violation(level) {

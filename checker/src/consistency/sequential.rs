@@ -17,8 +17,9 @@
 use super::causal::{VersionIndex, walk};
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
 use super::order::{DerivedEdge, EdgeReason, PartialOrder};
-use super::witness::{LevelAnomaly, Step};
+use super::witness::WitnessStep;
 use crate::budget::{Budget, Exhausted};
+use crate::report::AnomalyKind;
 
 /// The result of the search for a sequential order.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +27,7 @@ pub(super) enum SequentialResult {
     /// A sequential order exists.
     Consistent,
     /// No order exists, as these steps show.
-    Contradiction(LevelAnomaly, Vec<Step>),
+    Contradiction(AnomalyKind, Vec<WitnessStep>),
     /// An exhaustive search found no order, but there is no short explanation.
     NoOrder,
 }
@@ -65,7 +66,7 @@ pub(super) fn check(
                 let is_certain = edges.iter().all(|edge| edge.reason != EdgeReason::Assumed);
                 let steps = order.find_cycle().filter(|_| is_certain);
                 let contradiction =
-                    |steps| SequentialResult::Contradiction(LevelAnomaly::Cycle, steps);
+                    |steps| SequentialResult::Contradiction(AnomalyKind::OrderCycle, steps);
                 return Ok(steps.map_or(SequentialResult::NoOrder, contradiction));
             };
             edges.truncate(previous_len);

@@ -26,8 +26,9 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::witness::{LevelAnomaly, LevelCheckResult, Step, reads_from_step};
+use super::witness::{LevelCheckResult, WitnessStep, reads_from_step};
 use crate::budget::{Budget, Exhausted};
+use crate::report::AnomalyKind;
 
 /// The result of checking each session guarantee.
 #[derive(Debug)]
@@ -41,10 +42,10 @@ pub(super) struct SessionResults {
 /// The steps of the first violation found for each guarantee.
 #[derive(Debug, Default)]
 struct Violations {
-    read_your_writes: Option<Vec<Step>>,
-    monotonic_reads: Option<Vec<Step>>,
-    monotonic_writes: Option<Vec<Step>>,
-    writes_follow_reads: Option<Vec<Step>>,
+    read_your_writes: Option<Vec<WitnessStep>>,
+    monotonic_reads: Option<Vec<WitnessStep>>,
+    monotonic_writes: Option<Vec<WitnessStep>>,
+    writes_follow_reads: Option<Vec<WitnessStep>>,
     /// The budget limit that stopped the check early, if any.
     exhausted: Option<Exhausted>,
 }
@@ -60,9 +61,9 @@ pub(super) fn check(
     budget: &Budget<'_>,
 ) -> SessionResults {
     let found = find_violations(graph, suspects, budget);
-    let to_result = |steps: Option<Vec<Step>>| match (steps, found.exhausted) {
+    let to_result = |steps: Option<Vec<WitnessStep>>| match (steps, found.exhausted) {
         (None, Some(exhausted)) => Err(exhausted),
-        (steps, _) => Ok(steps.map(|steps| (LevelAnomaly::StaleRead, steps))),
+        (steps, _) => Ok(steps.map(|steps| (AnomalyKind::StaleRead, steps))),
     };
     SessionResults {
         read_your_writes: to_result(found.read_your_writes),
@@ -221,7 +222,7 @@ impl SessionView {
     }
 
     /// Returns a violation if the read observed a version older than the session's last write.
-    fn check_read_your_writes(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<Step>> {
+    fn check_read_your_writes(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<WitnessStep>> {
         let source = graph.node(at).source;
         let own = *self.last_write.get(&graph.node(at).key)?;
         let mut steps = StepBuilder::new(graph);
@@ -257,7 +258,7 @@ impl SessionView {
     }
 
     /// Returns a violation if the read observed an older version than an earlier read did.
-    fn check_monotonic_reads(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<Step>> {
+    fn check_monotonic_reads(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<WitnessStep>> {
         let node = graph.node(at);
         let last = *self.last_read.get(&node.key)?;
         let mut steps = StepBuilder::new(graph);
@@ -300,7 +301,7 @@ impl SessionView {
         graph: &DependencyGraph,
         index: &AccessIndex,
         at: u32,
-    ) -> Option<Vec<Step>> {
+    ) -> Option<Vec<WitnessStep>> {
         let node = graph.node(at);
         let mut steps = StepBuilder::new(graph);
         if node.source == INITIAL {
@@ -394,7 +395,7 @@ fn explain_missed_cause(
     cause: u32,
     observer: u32,
     write: Option<(u32, u32)>,
-) -> Option<Vec<Step>> {
+) -> Option<Vec<WitnessStep>> {
     let (source, seen) = (graph.node(at).source, graph.node(cause).source);
     let is_older = source != seen
         && seen != INITIAL
@@ -429,7 +430,7 @@ fn keep_latest(latest: &mut Observation, candidate: Observation) {
 /// Builds the steps of a violation.
 struct StepBuilder<'a> {
     graph: &'a DependencyGraph,
-    steps: Vec<Step>,
+    steps: Vec<WitnessStep>,
 }
 
 impl<'a> StepBuilder<'a> {
@@ -441,7 +442,7 @@ impl<'a> StepBuilder<'a> {
     fn session(&mut self, first: u32, then: u32) -> &mut Self {
         if first != then && first < INITIAL && then < INITIAL {
             let [first, then] = [first, then].map(|node| self.graph.node(node).op);
-            self.steps.push(Step::SessionOrder { first, then });
+            self.steps.push(WitnessStep::SessionOrder { first, then });
         }
         self
     }
@@ -451,12 +452,12 @@ impl<'a> StepBuilder<'a> {
         self
     }
 
-    fn stale_read(&mut self, at: u32, newer: u32) -> Vec<Step> {
+    fn stale_read(&mut self, at: u32, newer: u32) -> Vec<WitnessStep> {
         self.read(at);
         let read = self.graph.node(at).op;
         self.steps.push(match newer {
-            INITIAL => Step::InitialRead { read },
-            newer => Step::StaleRead {
+            INITIAL => WitnessStep::InitialRead { read },
+            newer => WitnessStep::StaleRead {
                 read,
                 newer: self.graph.node(newer).op,
             },

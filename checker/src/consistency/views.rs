@@ -18,8 +18,9 @@
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
 use super::order::{DerivedEdge, EdgeReason, PartialOrder};
-use super::witness::{LevelAnomaly, Step, reads_from_step};
+use super::witness::{WitnessStep, reads_from_step};
 use crate::budget::{Budget, Exhausted};
+use crate::report::AnomalyKind;
 
 /// Returns the violation in the first session that has no valid view.
 ///
@@ -33,7 +34,7 @@ pub(super) fn check(
     graph: &DependencyGraph,
     contested: Option<&[bool]>,
     budget: &Budget<'_>,
-) -> Result<Option<(LevelAnomaly, Vec<Step>)>, Exhausted> {
+) -> Result<Option<(AnomalyKind, Vec<WitnessStep>)>, Exhausted> {
     let writes = WriteIndex::new(graph);
     let mut first = vec![NONE; graph.nodes.len()];
     for session in 0..graph.session_count() {
@@ -284,21 +285,23 @@ impl View<'_> {
         }
     }
 
-    fn explain(self, failure: ViewError) -> Option<(LevelAnomaly, Vec<Step>)> {
+    fn explain(self, failure: ViewError) -> Option<(AnomalyKind, Vec<WitnessStep>)> {
         let reader = self.contested.is_none().then_some(self.session);
         let order = PartialOrder::new(self.graph, reader, self.forced, self.budget);
         match failure {
             ViewError::Exhausted(_) => None,
-            ViewError::Cycle => order.find_cycle().map(|steps| (LevelAnomaly::Cycle, steps)),
+            ViewError::Cycle => order
+                .find_cycle()
+                .map(|steps| (AnomalyKind::OrderCycle, steps)),
             ViewError::StaleInitial { read, write } => {
                 let path = order.shortest_path(write, read, NONE).unwrap_or_default();
                 let mut steps = order.explain(&path);
                 steps.extend(reads_from_step(self.graph, read));
-                steps.push(Step::StaleRead {
+                steps.push(WitnessStep::StaleRead {
                     read: self.graph.node(read).op,
                     newer: self.graph.node(write).op,
                 });
-                Some((LevelAnomaly::StaleRead, steps))
+                Some((AnomalyKind::StaleRead, steps))
             }
         }
     }

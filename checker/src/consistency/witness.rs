@@ -4,16 +4,17 @@ use super::dependency_graph::{DependencyGraph, INITIAL, NONE, UnwrittenRead};
 use super::input::{Access, SessionOp};
 use crate::budget::Exhausted;
 use crate::formatting::pluralize;
+use crate::report::{AnomalyKind, Edge, Relation};
 
 /// A set of operations that violates a consistency level regardless of the rest of the history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Witness<V> {
     /// The type of anomaly.
-    pub anomaly: LevelAnomaly,
+    pub anomaly: AnomalyKind,
     /// The indices of the operations involved, in the order in which the steps mention them.
     pub ops: Vec<u32>,
     /// The steps that lead to the contradiction.
-    pub steps: Vec<Step>,
+    pub steps: Vec<WitnessStep>,
     /// A self-contained history that violates the level: these operations and the writes that they
     /// read from. An update appears as a plain write if the value that it read is irrelevant.
     pub subhistory: Vec<SessionOp<V>>,
@@ -21,50 +22,12 @@ pub struct Witness<V> {
 
 /// The result of checking a level: the anomaly and its explanation, `None` if the level holds, or
 /// an error if the budget ran out.
-pub(super) type LevelCheckResult = Result<Option<(LevelAnomaly, Vec<Step>)>, Exhausted>;
-
-/// An anomaly that violates a consistency level.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum LevelAnomaly {
-    /// A read returned a value that was never written.
-    ThinAirRead,
-    /// A read returned the value of an aborted write (Adya's G1a).
-    AbortedRead,
-    /// A read returned a value before its write was invoked.
-    FutureRead,
-    /// A read returned a value that had already been overwritten.
-    StaleRead,
-    /// The required order has a cycle.
-    Cycle,
-    /// An exhaustive search found no valid order.
-    NoOrder,
-    /// The final reads of two sessions returned different values.
-    Disagreement,
-    /// An anomaly found by the linearizability fast path for registers.
-    Register(crate::linearizability::fast_path::AnomalyKind),
-}
-
-impl LevelAnomaly {
-    /// Returns the name used in reports, such as `stale-read`.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::ThinAirRead => "thin-air-read",
-            Self::AbortedRead => "aborted-read",
-            Self::FutureRead => "future-read",
-            Self::StaleRead => "stale-read",
-            Self::Cycle => "order-cycle",
-            Self::NoOrder => "no-order",
-            Self::Disagreement => "disagreement",
-            Self::Register(kind) => kind.as_str(),
-        }
-    }
-}
+pub(super) type LevelCheckResult = Result<Option<(AnomalyKind, Vec<WitnessStep>)>, Exhausted>;
 
 /// One step in the explanation of a violation. Operations are identified by their indices in the
 /// history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Step {
+pub enum WitnessStep {
     /// A read returned a value that was never written.
     ThinAirRead {
         /// The read.
@@ -145,7 +108,7 @@ pub enum Step {
     },
 }
 
-impl Step {
+impl WitnessStep {
     /// Formats the step as a sentence that starts in lowercase.
     ///
     /// `name` returns the name of an operation ("op 7"), and `describe` returns a clause about it
@@ -213,6 +176,28 @@ impl Step {
         }
     }
 
+    /// Returns the ordering of two operations that the step states, if it states one.
+    #[must_use]
+    pub fn edge(&self) -> Option<Edge<u32>> {
+        let (from, relation, to) = match *self {
+            Self::ReadsFrom { write, read } | Self::AbortedRead { read, write } => {
+                (write, Relation::WriteRead, read)
+            }
+            Self::SessionOrder { first, then } => (first, Relation::Process, then),
+            Self::RealTimeOrder { first, then } => (first, Relation::RealTime, then),
+            Self::WriteDependency { older, newer, .. } => (older, Relation::WriteWrite, newer),
+            Self::AntiDependency { read, write } | Self::StaleRead { read, newer: write } => {
+                (read, Relation::ReadWrite, write)
+            }
+            Self::ThinAirRead { .. }
+            | Self::InitialRead { .. }
+            | Self::Cycle { .. }
+            | Self::Disagreement { .. }
+            | Self::NoOrder { .. } => return None,
+        };
+        Some(Edge { from, relation, to })
+    }
+
     /// Returns the operations in the step, each with a flag that is set if the value it read is
     /// relevant.
     fn ops(&self) -> [Option<(u32, bool)>; 3] {
@@ -244,13 +229,13 @@ impl Step {
 pub(super) fn build_witness<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     graph: &DependencyGraph,
-    anomaly: LevelAnomaly,
-    mut steps: Vec<Step>,
+    anomaly: AnomalyKind,
+    mut steps: Vec<WitnessStep>,
 ) -> Witness<V> {
     let mut seen = rustc_hash::FxHashSet::default();
     steps.retain(|step| seen.insert(*step));
     let mut involved: Vec<(u32, bool)> = Vec::new();
-    for (op, reads) in steps.iter().flat_map(Step::ops).flatten() {
+    for (op, reads) in steps.iter().flat_map(WitnessStep::ops).flatten() {
         match involved.iter_mut().find(|(known, _)| *known == op) {
             Some((_, known)) => *known |= reads,
             None => involved.push((op, reads)),
@@ -279,18 +264,18 @@ pub(super) fn unwritten_read_witness<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     unwritten: &UnwrittenRead,
 ) -> Witness<V> {
-    let mut steps: Vec<Step> = Vec::new();
+    let mut steps: Vec<WitnessStep> = Vec::new();
     for pair in unwritten.ops.windows(2) {
         let (read, write) = (pair[0], pair[1]);
-        steps.push(Step::ReadsFrom { write, read });
+        steps.push(WitnessStep::ReadsFrom { write, read });
     }
     steps.extend(unwritten.ops.last().map(|read| match unwritten.aborted {
-        Some(write) => Step::AbortedRead { read: *read, write },
-        None => Step::ThinAirRead { read: *read },
+        Some(write) => WitnessStep::AbortedRead { read: *read, write },
+        None => WitnessStep::ThinAirRead { read: *read },
     }));
     let anomaly = match unwritten.aborted {
-        Some(_) => LevelAnomaly::AbortedRead,
-        None => LevelAnomaly::ThinAirRead,
+        Some(_) => AnomalyKind::AbortedRead,
+        None => AnomalyKind::ThinAirRead,
     };
     let mut all: Vec<u32> = unwritten
         .ops
@@ -355,13 +340,13 @@ fn add_dependencies<V: Copy + Eq>(
 }
 
 /// Returns the reads-from edge of `node` as a step, or `None` if the node does not read.
-pub(super) fn reads_from_step(graph: &DependencyGraph, node: u32) -> Option<Step> {
+pub(super) fn reads_from_step(graph: &DependencyGraph, node: u32) -> Option<WitnessStep> {
     let reader = graph.node(node);
     let read = reader.op;
     match reader.source {
         NONE => None,
-        INITIAL => Some(Step::InitialRead { read }),
-        from => Some(Step::ReadsFrom {
+        INITIAL => Some(WitnessStep::InitialRead { read }),
+        from => Some(WitnessStep::ReadsFrom {
             write: graph.node(from).op,
             read,
         }),

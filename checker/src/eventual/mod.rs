@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use crate::history::{History, Op, Val, json_integer};
 use crate::linearizability::by_key::{KeyIndex, KeyOps};
-use crate::report::{Report, UnsupportedOp, Violation};
+use crate::report::{Anomaly, AnomalyKind, Report, UnsupportedOp};
 
 /// Runs a single-object check on the operations of each key, and merges the reports. With several
 /// keys, only the first violation of each is kept.
@@ -33,7 +33,7 @@ pub(super) fn check_each_key(
             let key = history.ops.first().map_or(Val::NULL, |op| op.key);
             let violations = report.violations.into_iter();
             report.violations = violations
-                .map(|found| found.with_label_for_key(key, history))
+                .map(|found| found.with_object(key, Val::NULL, history))
                 .collect();
             return Ok(report);
         };
@@ -45,12 +45,10 @@ pub(super) fn check_each_key(
         merged.checked_ops += report.checked_ops;
         merged.violation_count += report.violation_count;
         merged.unknown_reason = merged.unknown_reason.or(report.unknown_reason);
-        if let Some(mut first) = report.violations.into_iter().next() {
-            first.key = part.ops[0].key;
-            for op in first.ops.iter_mut().chain(&mut first.witness) {
-                *op = numbers[*op as usize];
-            }
-            merged.violations.push(first.with_label(history));
+        if let Some(first) = report.violations.into_iter().next() {
+            let first = first.map_ops(|op| numbers[op as usize]);
+            let first = first.with_object(part.ops[0].key, Val::NULL, history);
+            merged.violations.push(first);
         }
     }
     Ok(merged)
@@ -75,19 +73,15 @@ pub(crate) fn parse_integer(history: &History, value: Val) -> Option<i128> {
 }
 
 pub(crate) fn new_violation(
-    kind: &'static str,
+    kind: AnomalyKind,
     summary: String,
     ops: impl IntoIterator<Item = u32>,
-) -> Violation {
+) -> Anomaly<u32> {
     let ops: Vec<u32> = ops.into_iter().collect();
-    Violation {
-        key: Val::NULL,
-        element: Val::NULL,
-        kind,
-        summary,
-        steps: Vec::new(),
+    Anomaly {
         witness: ops.clone(),
         ops,
+        ..Anomaly::new(kind, summary)
     }
 }
 

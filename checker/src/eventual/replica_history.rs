@@ -2,7 +2,7 @@
 
 use super::{canonical_function, new_violation};
 use crate::history::{EventKind, History, Op, Replicas};
-use crate::report::{AnomalyCollector, Report, Violation};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report};
 
 /// The history of one replicated object, split into updates and reads. Operations are identified by
 /// their indices in the history.
@@ -75,7 +75,7 @@ impl<'a> ReplicaHistory<'a> {
     pub(crate) fn build_report<S: PartialEq>(
         &self,
         noun: &'static str,
-        mut violations: AnomalyCollector<Violation>,
+        mut violations: AnomalyCollector<Anomaly<u32>>,
         state: impl Fn(u32) -> S,
     ) -> Report {
         let mut pairs = self.final_reads.windows(2);
@@ -86,7 +86,7 @@ impl<'a> ReplicaHistory<'a> {
                 format!("{node}'s final read ({read}) returned {response}")
             });
             let summary = format!("{first}, but {second}.");
-            violations.push_with(|| new_violation("diverged", summary, [one, other]));
+            violations.push_with(|| new_violation(AnomalyKind::Diverged, summary, [one, other]));
         }
         let unknown_reason = "No final read succeeded, so convergence could not be checked.";
         Report {

@@ -17,7 +17,7 @@ use crate::linearizability::is_linearizable::is_linearizable;
 use crate::linearizability::object::{Object, ObjectOp};
 use crate::linearizability::subhistory::Subhistory;
 use crate::linearizability::{Model, Role};
-use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// The point at which a node's own acknowledged updates must be visible on that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -137,7 +137,7 @@ impl<O: Object> NodeViews<'_, O> {
     }
 
     /// Returns a violation if the last final reads of two nodes differ.
-    fn find_divergence(&self, part: &Subhistory<ObjectOp<O>>) -> Option<Violation> {
+    fn find_divergence(&self, part: &Subhistory<ObjectOp<O>>) -> Option<Anomaly<u32>> {
         let mut last: Vec<Option<usize>> = vec![None; self.replicas.names.len()];
         for (at, number) in part.op_indices.iter().enumerate() {
             let number = *number as usize;
@@ -157,10 +157,7 @@ impl<O: Object> NodeViews<'_, O> {
             format!("{} {description}", self.replicas.names[node])
         });
         let text = format!("in the final reads, {one}, but {other}.");
-        Some(Violation {
-            key: part.key,
-            element: part.element,
-            ..super::new_violation("diverged", text, numbers)
-        })
+        let anomaly = super::new_violation(AnomalyKind::Diverged, text, numbers);
+        Some(anomaly.with_object(part.key, part.element, self.history))
     }
 }

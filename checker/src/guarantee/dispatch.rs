@@ -2,7 +2,7 @@
 
 use crate::budget::Budget;
 use crate::history::History;
-use crate::level::Isolation;
+use crate::level::Level;
 use crate::linearizability::engine::check_linearizability;
 use crate::linearizability::object::Object;
 use crate::linearizability::online::OnlineChecker;
@@ -109,7 +109,7 @@ impl ModelVisitor for LinearizabilityCheck<'_> {
     }
 
     fn visit_transactions(self, model: ModelKind) -> Self::Output {
-        txn::check(model, Isolation::StrictSerializable, self.0)
+        txn::check(model, Level::StrictSerializable, self.0)
     }
 }
 

@@ -12,14 +12,18 @@ use crate::guarantee::Guarantee;
 use crate::history::read_json_lines;
 use crate::level::Level;
 use crate::models::{Counters, LwwRegisters, ModelKind, MvRegisters, Settings};
-use crate::report::Verdict;
+use crate::report::{AnomalyKind, Verdict};
 use crate::testing::TestHistory;
 
 const NODES: [&str; 2] = ["n0", "n1"];
 
 /// Checks sequential operations such as `n0 add 1`, followed by two final reads, and returns the
 /// kind of the first anomaly. A trailing `?` marks an indeterminate operation.
-fn first_anomaly_kind(model: ModelKind, ops: &str, final_values: [Value; 2]) -> Option<String> {
+fn first_anomaly_kind(
+    model: ModelKind,
+    ops: &str,
+    final_values: [Value; 2],
+) -> Option<AnomalyKind> {
     let mut history = TestHistory::new();
     for op in ops.split("; ") {
         let words: Vec<&str> = op.split(' ').collect();
@@ -35,7 +39,7 @@ fn first_anomaly_kind(model: ModelKind, ops: &str, final_values: [Value; 2]) -> 
     }
     let result = history.check(model, Level::Eventual);
     assert_ne!(result.verdict, Verdict::Unknown, "{ops}");
-    result.anomalies.first().map(|found| found.kind.clone())
+    result.anomalies.first().map(|found| found.kind)
 }
 
 #[test]
@@ -49,49 +53,64 @@ fn distinguishes_anomalies_from_allowed_behavior() {
             Set,
             "n0 add 1; n0 remove 1",
             json!([1]),
-            Some("seen-after-removal"),
+            Some(AnomalyKind::SeenAfterRemoval),
         ),
         (
             Set,
             "n0 add 1; n1 read [1]; n1 remove 1",
             json!([1]),
-            Some("seen-after-removal"),
+            Some(AnomalyKind::SeenAfterRemoval),
         ),
         (Set, "n1 remove 1; n0 add 1", json!([]), None),
         (
             OrSet,
             "n1 remove 1; n0 add 1",
             json!([]),
-            Some("lost-element"),
+            Some(AnomalyKind::LostElement),
         ),
         (
             Set,
             "n0 remove 1; n0 add 1",
             json!([]),
-            Some("lost-element"),
+            Some(AnomalyKind::LostElement),
         ),
         (
             Set,
             "n0 add 1 ?; n0 read [1]",
             json!([]),
-            Some("lost-element"),
+            Some(AnomalyKind::LostElement),
         ),
         (
             Set,
             "n0 read [1]; n0 add 1",
             json!([1]),
-            Some("phantom-element"),
+            Some(AnomalyKind::PhantomElement),
         ),
-        (Set, "n0 add 1", json!([1, 1]), Some("duplicate-element")),
+        (
+            Set,
+            "n0 add 1",
+            json!([1, 1]),
+            Some(AnomalyKind::DuplicateElement),
+        ),
         (
             Register,
             "n0 write 1; n1 read null; n1 write 2",
             json!(1),
             None,
         ),
-        (Register, "n0 write 1", json!(null), Some("lost-write")),
+        (
+            Register,
+            "n0 write 1",
+            json!(null),
+            Some(AnomalyKind::LostWrite),
+        ),
         (Register, "n0 write 1; n0 write null", json!(null), None),
-        (Register, "n0 write 1", json!(2), Some("thin-air-read")),
+        (
+            Register,
+            "n0 write 1",
+            json!(2),
+            Some(AnomalyKind::ThinAirRead),
+        ),
         (Register, "n0 read 7", json!(8), None),
         (
             LwwRegister,
@@ -103,18 +122,18 @@ fn distinguishes_anomalies_from_allowed_behavior() {
             LwwRegister,
             "n0 write [1,null] [1,5]; n1 write [2,null] ?",
             json!([2, 4]),
-            Some("lost-write"),
+            Some(AnomalyKind::LostWrite),
         ),
     ] {
         let found = first_anomaly_kind(model, ops, [end.clone(), end]);
-        assert_eq!(found.as_deref(), expected, "{ops}");
+        assert_eq!(found, expected, "{ops}");
     }
 }
 
 #[test]
 fn digests_must_agree() {
     let digests = first_anomaly_kind(ModelKind::Register, "n0 read 7", [json!(8), json!(9)]);
-    assert_eq!(digests.as_deref(), Some("diverged"));
+    assert_eq!(digests, Some(AnomalyKind::Diverged));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::budget::Budget;
 use crate::consistency::build_level_report;
 use crate::eventual::check_each_key;
 use crate::history::{EventKind, History, Val};
-use crate::level::{Isolation, Level};
+use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
 use crate::models::{ModelKind, Settings, counter, grow_set, register, set};
 use crate::report::{Report, UnsupportedOp};
@@ -26,10 +26,10 @@ const MAX_CONVERGENCE_STEPS: u64 = 10_000_000;
 
 /// The levels that transactional models support. For them, `Linearizable` means strict
 /// serializable.
-const TRANSACTION_LEVELS: [Level; Isolation::ALL.len() + 1] = {
-    let (mut all, mut at) = ([Level::Linearizable; Isolation::ALL.len() + 1], 0);
-    while at < Isolation::ALL.len() {
-        all[at] = Level::Isolation(Isolation::ALL[at]);
+const TRANSACTION_LEVELS: [Level; Level::ISOLATION.len() + 1] = {
+    let (mut all, mut at) = ([Level::Linearizable; Level::ISOLATION.len() + 1], 0);
+    while at < Level::ISOLATION.len() {
+        all[at] = Level::ISOLATION[at];
         at += 1;
     }
     all
@@ -49,7 +49,7 @@ impl Guarantee {
     #[must_use]
     pub fn supported_levels(model: ModelKind) -> &'static [Level] {
         match model {
-            model if model.has_levels() => &Level::ALL,
+            model if model.has_levels() => &Level::CONSISTENCY,
             model if model.is_transactional() => &TRANSACTION_LEVELS,
             ModelKind::GSet
             | ModelKind::Counter
@@ -124,7 +124,7 @@ impl Guarantee {
                     ..Report::default()
                 }
             }
-            (model, Level::Isolation(level)) if model.is_transactional() => {
+            (model, level) if model.is_transactional() && level.is_isolation() => {
                 txn::check(model, level, history)?
             }
             (model, Level::Linearizable) => return model.check(settings, history, budget),

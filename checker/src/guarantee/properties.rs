@@ -9,7 +9,7 @@ use crate::linearizability::*;
 use crate::models::{
     Containers, Counters, Discipline, FailedCas, GrowOnlySets, Logs, Registers, Sets, WholeSets,
 };
-use crate::report::{Report, Verdict, Violation};
+use crate::report::{Anomaly, AnomalyKind, Report, Verdict};
 use crate::testing::oracle;
 use crate::testing::oracle::SeededRng;
 use crate::testing::random_history::{GeneratedEvent, ObjectKind, build_history, generate_events};
@@ -181,14 +181,14 @@ const MINIMAL_WITNESS_SEEDS: u64 = 1_000;
 fn assert_witness_is_minimal<O: Object>(
     object: &O,
     history: &History,
-    violation: &Violation,
+    violation: &Anomaly<u32>,
     seed: u64,
 ) {
     // Counter and log witnesses must include all earlier updates.
     let needs_all = ["counter", "log"].contains(&object.type_name());
     // A witness for an unknown initial state needs more operations.
     let last = violation.steps.last();
-    if needs_all || last.is_some_and(|step| step.contains("for any state of")) {
+    if needs_all || last.is_some_and(|step| step.text.contains("for any state of")) {
         return;
     }
     let budget = Budget {
@@ -213,7 +213,8 @@ fn assert_witness_is_minimal<O: Object>(
         );
         let rest = rest.expect("the operations are supported").violations;
         // The remaining operations may still contain a different violation.
-        let is_same = |found: &Violation| [found.kind, "no-order"].contains(&violation.kind);
+        let is_same =
+            |found: &Anomaly<u32>| [found.kind, AnomalyKind::NoOrder].contains(&violation.kind);
         assert!(
             !rest.iter().any(is_same),
             "seed {seed}: {op} can be left out of {violation:?}: {rest:?}"

@@ -9,7 +9,7 @@ use crate::testing::TestHistory;
 #[test]
 fn validate_accepts_only_supported_levels() {
     for &model in ModelKind::ALL {
-        for level in Level::ALL {
+        for level in Level::CONSISTENCY {
             let is_supported = Guarantee { model, level }.validate().is_ok();
             assert_eq!(
                 is_supported,
@@ -36,7 +36,7 @@ fn unsupported_level_is_unknown() {
     history.ok("n0", "read", (), 1);
     let history = history.into_history();
     for &model in ModelKind::ALL {
-        let levels = Level::ALL.into_iter().chain(TRANSACTION_LEVELS);
+        let levels = Level::ALL.into_iter();
         let guarantees = levels.map(|level| Guarantee { model, level });
         for guarantee in guarantees.filter(|guarantee| guarantee.validate().is_err()) {
             let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);

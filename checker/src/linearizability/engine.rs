@@ -16,7 +16,7 @@ use crate::history::{History, Val};
 use crate::linearizability::by_key::{KeyIndex, parse_parts};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::search::{SearchProgress, SearchResult, search};
-use crate::report::{Coverage, Report, UndecidedObject, UnsupportedOp, Violation};
+use crate::report::{Anomaly, Coverage, Report, UndecidedObject, UnsupportedOp};
 
 /// Maximum number of steps for minimizing the witnesses of all violations, about half a second.
 const MAX_EXPLAIN_STEPS: u64 = 50_000_000;
@@ -112,7 +112,7 @@ enum PartOutcome<'a> {
 }
 
 /// A closure that builds a violation. It runs only after all verdicts are known.
-type ExplainFn<'a> = Box<dyn Fn(&Budget<'_>) -> Violation + Send + Sync + 'a>;
+type ExplainFn<'a> = Box<dyn Fn(&Budget<'_>) -> Anomaly<u32> + Send + Sync + 'a>;
 
 impl Report {
     /// Adds the results of all keys to the report, and explains their violations.
@@ -158,7 +158,7 @@ impl Report {
 }
 
 /// Explains all violations in parallel, giving each an equal share of the step budget.
-fn explain_all(violations: &[ExplainFn<'_>], budget: &Budget<'_>) -> Vec<Violation> {
+fn explain_all(violations: &[ExplainFn<'_>], budget: &Budget<'_>) -> Vec<Anomaly<u32>> {
     let count = (violations.len() as u64).max(1);
     let steps = MAX_EXPLAIN_STEPS.min(budget.remaining_steps()) / count;
     let explain = |at: usize| {
@@ -228,7 +228,7 @@ fn explain<O: Object>(
     part: &Subhistory<ObjectOp<O>>,
     contradiction: &Contradiction<ObjectOp<O>>,
     budget: &Budget<'_>,
-) -> Violation {
+) -> Anomaly<u32> {
     let evidence = EvidenceBuilder::new(object, history, part);
     match contradiction {
         Contradiction::Witness(witness) => evidence.explain_witness(witness, budget),
@@ -246,7 +246,7 @@ pub(crate) fn find_violation<O: Object>(
     history: &History,
     part: &Subhistory<ObjectOp<O>>,
     budget: &Budget<'_>,
-) -> Option<Violation> {
+) -> Option<Anomaly<u32>> {
     let Decision::Contradiction(contradiction) = decide(object, part, budget, false).1 else {
         return None;
     };
@@ -259,6 +259,7 @@ mod tests {
     use super::*;
     use crate::history::read_diagram;
     use crate::models::{FailedCas, Registers};
+    use crate::report::AnomalyKind;
 
     #[test]
     fn thin_air_reads_need_no_search() {
@@ -267,12 +268,12 @@ mod tests {
         let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
         let report = check_linearizability(&registers, &history, &Budget::DEFAULT, false);
         let report = report.expect("the history has only register operations");
-        let kinds: Vec<&str> = report
+        let kinds: Vec<_> = report
             .violations
             .iter()
             .map(|violation| violation.kind)
             .collect();
-        assert_eq!(kinds, ["thin-air-read"]);
+        assert_eq!(kinds, [AnomalyKind::ThinAirRead]);
         assert_eq!(
             report.methods.into_iter().collect::<Vec<_>>(),
             [("values", 1)]

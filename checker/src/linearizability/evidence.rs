@@ -12,10 +12,10 @@ use super::window::Window;
 use crate::budget::Budget;
 use crate::delta_debug::delta_debug;
 use crate::history::{History, NEVER, Val};
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::linearizability::model::Model;
 use crate::linearizability::search::SearchProgress;
-use crate::report::{UndecidedObject, Violation};
+use crate::report::{Anomaly, AnomalyKind, Edge, Relation, Step, UndecidedObject};
 
 /// Builds the report entry for one object that is not linearizable or is undecided.
 pub(super) struct EvidenceBuilder<'a, O: Object> {
@@ -46,7 +46,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         &self,
         witness: &Witness<ObjectOp<O>>,
         budget: &Budget<'_>,
-    ) -> Violation {
+    ) -> Anomaly<u32> {
         let (summary, mut steps) = self.object.explain(&self.explainer, witness);
         if let Some((reader, writer, write_op)) = self.find_failed_writer(witness) {
             if self.history.ops[writer as usize].call < self.explainer.history_op(reader).ret {
@@ -55,24 +55,22 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
             // A failed write that started after the read completed cannot be the source of the
             // value.
             let writer = self.history.op_label(writer);
-            steps = vec![format!(
+            let text = format!(
                 "The value appears in {writer}, but that operation started later and failed."
-            )];
+            );
+            steps = vec![text.into()];
         }
         let mut involved = witness.ops.clone();
         involved.sort_unstable_by_key(|op| self.explainer.op(*op).call);
         involved.dedup();
         let witness_ops = self.witness_ops(witness, &involved, budget);
-        Violation {
-            key: self.part.key,
-            element: self.part.element,
-            kind: witness.kind.as_str(),
-            summary,
+        Anomaly {
             steps,
             ops: self.history_indices(&involved),
             witness: self.history_indices(&witness_ops),
+            ..Anomaly::new(witness.kind, summary)
         }
-        .with_label(self.history)
+        .with_object(self.part.key, self.part.element, self.history)
     }
 
     /// Returns a subset of the recorded operations that is not linearizable on its own.
@@ -140,32 +138,37 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
 
     /// Builds the violation for an aborted read, which observed a value that a failed operation
     /// wrote.
-    fn explain_aborted_read(&self, op: u32, writer: u32, write_op: &ObjectOp<O>) -> Violation {
+    fn explain_aborted_read(&self, op: u32, writer: u32, write_op: &ObjectOp<O>) -> Anomaly<u32> {
         let failed = self.history.op_label(writer);
         let description = self.object.describe_op(write_op, &self.history.values);
-        let mut ops = vec![writer, self.part.op_indices[op as usize]];
+        let reader = self.part.op_indices[op as usize];
+        let edge = Some(Edge {
+            from: writer,
+            relation: Relation::WriteRead,
+            to: reader,
+        });
+        let text = format!(
+            "A failed operation must have no effect. If {failed} may have taken effect, it must be \
+             reported as indeterminate (`info`)."
+        );
+        let mut ops = vec![writer, reader];
         ops.sort_unstable();
-        Violation {
-            key: self.part.key,
-            element: self.part.element,
-            kind: "aborted-read",
-            summary: format!(
-                "{}, but that result depends on a failed operation ({failed}, which {description}).",
-                self.explainer.describe(op)
-            ),
-            steps: vec![format!(
-                "A failed operation must have no effect. If {failed} may have taken effect, it \
-                 must be reported as indeterminate (`info`)."
-            )],
+        let summary = format!(
+            "{}, but that result depends on a failed operation ({failed}, which {description}).",
+            self.explainer.describe(op)
+        );
+        Anomaly {
+            steps: vec![Step { text, edge }],
             witness: ops.clone(),
             ops,
+            ..Anomaly::new(AnomalyKind::AbortedRead, summary)
         }
-        .with_label(self.history)
+        .with_object(self.part.key, self.part.element, self.history)
     }
 
     /// Builds a violation from a failed search, in which no ordering of `window` can linearize the
     /// operation `stuck`.
-    pub(super) fn explain_stuck_op(&self, stuck: u32, window: &ObjectWindow<O>) -> Violation {
+    pub(super) fn explain_stuck_op(&self, stuck: u32, window: &ObjectWindow<O>) -> Anomaly<u32> {
         let mut steps = Vec::new();
         let noun = self.object.type_name();
         let count = window.ops.len();
@@ -184,19 +187,17 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
                 self.explainer.op_name(*first)
             ));
         }
-        Violation {
-            key: self.part.key,
-            element: self.part.element,
-            kind: "no-order",
-            summary: format!(
-                "{}, which no ordering of the operations can explain.",
-                self.explainer.describe(stuck)
-            ),
-            steps,
+        let summary = format!(
+            "{}, which no ordering of the operations can explain.",
+            self.explainer.describe(stuck)
+        );
+        Anomaly {
+            steps: steps.into_iter().map(Step::from).collect(),
             ops: self.history_indices(&[stuck]),
             witness: self.history_indices(&window.ops),
+            ..Anomaly::new(AnomalyKind::NoOrder, summary)
         }
-        .with_label(self.history)
+        .with_object(self.part.key, self.part.element, self.history)
     }
 
     /// Summarizes the progress of a search that ran out of budget.

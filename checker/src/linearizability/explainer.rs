@@ -2,6 +2,11 @@
 
 use super::subhistory::Subhistory;
 use crate::history::{History, Op, TimedOp, Val, ValueTable};
+use crate::report::{Edge, Relation, Step};
+
+/// The summary of an anomaly and the steps of the reasoning. The summary follows the anomaly's
+/// label, so it starts in lowercase. Edges identify operations by their index in the history.
+pub type Explanation = (String, Vec<Step<u32>>);
 
 /// Describes the operations on one object. Methods identify an operation by its zero-based index
 /// among those operations.
@@ -97,10 +102,10 @@ impl<'a, O> Explainer<'a, O> {
     }
 
     /// Returns one sentence for each operation that is not in `except`, in invocation order.
-    pub(crate) fn describe_each(&self, ops: &[u32], except: &[u32]) -> Vec<String> {
+    pub(crate) fn describe_each(&self, ops: &[u32], except: &[u32]) -> Vec<Step<u32>> {
         let ops = self.sorted_by_call(ops).into_iter();
         let ops = ops.filter(|op| !except.contains(op));
-        ops.map(|op| format!("{}.", self.describe_capitalized(op)))
+        ops.map(|op| format!("{}.", self.describe_capitalized(op)).into())
             .collect()
     }
 
@@ -112,30 +117,43 @@ impl<'a, O> Explainer<'a, O> {
         ops
     }
 
+    /// Creates a step whose `text` states that `first` completed before `second` started.
+    #[must_use]
+    pub fn real_time_step(&self, first: u32, second: u32, text: String) -> Step<u32> {
+        let [from, to] = [first, second].map(|op| self.part.op_indices[op as usize]);
+        let relation = Relation::RealTime;
+        Step {
+            text,
+            edge: Some(Edge { from, relation, to }),
+        }
+    }
+
     /// States the real-time order of two operations, such as `Op 5 completed before op 7 started.`
     #[must_use]
-    pub fn describe_order(&self, first: u32, second: u32) -> String {
-        let (first, second) = (capitalize(&self.op_name(first)), self.op_name(second));
-        format!("{first} completed before {second} started.")
+    pub fn describe_order(&self, first: u32, second: u32) -> Step<u32> {
+        let (earlier, later) = (capitalize(&self.op_name(first)), self.op_name(second));
+        let text = format!("{earlier} completed before {later} started.");
+        self.real_time_step(first, second, text)
     }
 
     /// Describes `first` and states that it precedes `second`, such as `Op 5 wrote 1 and completed
     /// before op 7 started.`
     #[must_use]
-    pub fn describe_with_order(&self, first: u32, second: u32) -> String {
-        let (first, second) = (self.describe_capitalized(first), self.op_name(second));
-        format!("{first} and completed before {second} started.")
+    pub fn describe_with_order(&self, first: u32, second: u32) -> Step<u32> {
+        let (earlier, later) = (self.describe_capitalized(first), self.op_name(second));
+        let text = format!("{earlier} and completed before {later} started.");
+        self.real_time_step(first, second, text)
     }
 
     /// Describes operations in invocation order, noting each one that completed before the next
     /// started.
-    pub(crate) fn describe_sequence(&self, ops: &[u32]) -> Vec<String> {
+    pub(crate) fn describe_sequence(&self, ops: &[u32]) -> Vec<Step<u32>> {
         let ops = self.sorted_by_call(ops);
         let sentence = |(at, op): (usize, &u32)| match ops.get(at + 1) {
             Some(next) if self.op(*op).precedes(self.op(*next)) => {
                 self.describe_with_order(*op, *next)
             }
-            _ => format!("{}.", self.describe_capitalized(*op)),
+            _ => format!("{}.", self.describe_capitalized(*op)).into(),
         };
         ops.iter().enumerate().map(sentence).collect()
     }

@@ -3,8 +3,9 @@
 use super::object::{Object, ObjectOp};
 use crate::budget::Budget;
 use crate::history::{TimedOp, Val};
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::search::{SearchResult, search};
+use crate::report::AnomalyKind;
 
 /// Returns whether `ops` is linearizable, or `None` if the budget runs out. `ops` must be sorted by
 /// invocation.

@@ -31,8 +31,8 @@ pub(crate) mod subhistory;
 mod window;
 
 pub use engine::check_linearizability;
-pub use explainer::Explainer;
-pub use fast_path::{AnomalyKind, FastPathResult, Witness};
+pub use explainer::{Explainer, Explanation};
+pub use fast_path::{FastPathResult, Witness};
 pub use model::{Model, Role};
 pub use object::{FinalState, Object, ObjectOp, ObjectState};
 pub use online::OnlineChecker;

@@ -4,7 +4,7 @@ use crate::history::{History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::model::Model;
 
-use super::explainer::Explainer;
+use super::explainer::{Explainer, Explanation};
 use super::subhistory::OpSink;
 
 /// The operation type of an object's model.
@@ -77,13 +77,12 @@ pub trait Object: Sync {
     /// Describes an operation as a past-tense verb phrase, such as `read 5`.
     fn describe_op(&self, op: &ObjectOp<Self>, values: &ValueTable) -> String;
 
-    /// Explains why a witness is not linearizable. Returns a summary and one sentence for each step
-    /// of the argument. The summary follows the anomaly's label, so it starts in lowercase.
+    /// Explains why a witness is not linearizable.
     fn explain(
         &self,
         explainer: &Explainer<'_, ObjectOp<Self>>,
         witness: &Witness<ObjectOp<Self>>,
-    ) -> (String, Vec<String>)
+    ) -> Explanation
     where
         Self: Sized,
     {

@@ -30,7 +30,7 @@ use super::subhistory::{Subhistories, Subhistory};
 use crate::budget::Budget;
 use crate::history::{EventKind, History, NEVER, Op, TimedOp, Val, sort_by_call};
 use crate::linearizability::by_key::{KeyOps, parse_into, parse_parts};
-use crate::report::{UnsupportedOp, Violation};
+use crate::report::{Anomaly, AnomalyKind, Step, UnsupportedOp};
 
 /// Minimum number of new operations before an object is rechecked.
 const MIN_GROWTH: usize = 64;
@@ -42,6 +42,7 @@ const MAX_FINAL_STATES: usize = 8;
 ///
 /// ```
 /// use splitbrain_checker::history::JsonLinesReader;
+/// use splitbrain_checker::report::AnomalyKind;
 /// use splitbrain_checker::{Budget, ModelKind, Settings};
 ///
 /// let mut lines = JsonLinesReader::default();
@@ -52,7 +53,7 @@ const MAX_FINAL_STATES: usize = 8;
 /// let first = online.advance(lines.history(), &Budget::DEFAULT)?;
 /// assert_eq!(first, None, "a single operation does not trigger a check");
 /// let violation = online.flush(lines.history(), &Budget::DEFAULT);
-/// assert_eq!(violation.map(|found| found.kind), Some("thin-air-read"));
+/// assert_eq!(violation.map(|found| found.kind), Some(AnomalyKind::ThinAirRead));
 /// # Ok::<(), splitbrain_checker::report::UnsupportedOp>(())
 /// ```
 pub struct OnlineChecker(pub(crate) Box<dyn IncrementalCheck + Send>);
@@ -74,13 +75,13 @@ impl OnlineChecker {
         &mut self,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Result<Option<Violation>, UnsupportedOp> {
+    ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
         self.0.advance(history, budget)
     }
 
     /// Checks all consumed operations that have not been checked yet, and returns the first
     /// violation found. Call this when the input is idle or the history has ended.
-    pub fn flush(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
+    pub fn flush(&mut self, history: &History, budget: &Budget<'_>) -> Option<Anomaly<u32>> {
         self.0.flush(history, budget)
     }
 
@@ -93,8 +94,12 @@ impl OnlineChecker {
 
 /// The type-erased implementation behind [`OnlineChecker`].
 pub(crate) trait IncrementalCheck {
-    fn advance(&mut self, _: &History, _: &Budget<'_>) -> Result<Option<Violation>, UnsupportedOp>;
-    fn flush(&mut self, _: &History, _: &Budget<'_>) -> Option<Violation>;
+    fn advance(
+        &mut self,
+        _: &History,
+        _: &Budget<'_>,
+    ) -> Result<Option<Anomaly<u32>>, UnsupportedOp>;
+    fn flush(&mut self, _: &History, _: &Budget<'_>) -> Option<Anomaly<u32>>;
     fn retained_ops(&self) -> usize;
 }
 
@@ -139,7 +144,7 @@ impl<O: Object> IncrementalCheck for StreamChecker<O> {
         &mut self,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Result<Option<Violation>, UnsupportedOp> {
+    ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
         let mut found = None;
         for (position, event) in self.take_new_events(history)? {
             self.position = position;
@@ -155,7 +160,7 @@ impl<O: Object> IncrementalCheck for StreamChecker<O> {
         Ok(found)
     }
 
-    fn flush(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
+    fn flush(&mut self, history: &History, budget: &Budget<'_>) -> Option<Anomaly<u32>> {
         self.track_new_objects();
         let grown = (0..self.progress.len()).filter(|index| {
             self.subhistories.all[*index].ops.len() > self.progress[*index].checked_ops
@@ -261,7 +266,7 @@ impl<O: Object> StreamChecker<O> {
     }
 
     /// Attempts a cut and runs a check, where due, for each object that the last operation touched.
-    fn check_touched(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
+    fn check_touched(&mut self, history: &History, budget: &Budget<'_>) -> Option<Anomaly<u32>> {
         self.track_new_objects();
         let mut found = None;
         for touched in 0..self.subhistories.touched().len() {
@@ -287,7 +292,7 @@ impl<O: Object> StreamChecker<O> {
         index: usize,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Option<Violation> {
+    ) -> Option<Anomaly<u32>> {
         let ops = self.ops_with_pending(index, history)?;
         let is_invalid = is_linearizable(&self.object, &ops, budget) == Some(false);
         self.mark_checked(index);
@@ -396,7 +401,7 @@ impl<O: Object> StreamChecker<O> {
         index: usize,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Violation {
+    ) -> Anomaly<u32> {
         self.progress[index].next_check_at = usize::MAX;
         self.progress[index].next_cut_at = usize::MAX;
         let part = &self.subhistories.all[index];
@@ -421,7 +426,7 @@ impl<O: Object> StreamChecker<O> {
         part: &Subhistory<ObjectOp<O>>,
         cut: Option<&Cut<O>>,
         history: &History,
-    ) -> Violation {
+    ) -> Anomaly<u32> {
         let noun = self.object.type_name();
         let lines = part
             .op_indices
@@ -437,18 +442,15 @@ impl<O: Object> StreamChecker<O> {
         });
         let mut witness = part.op_indices.clone();
         witness.sort_unstable();
-        Violation {
-            key: part.key,
-            element: part.element,
-            kind: "no-order",
-            summary: format!(
-                "the operations on this {noun} from op {line} onward cannot be linearized."
-            ),
-            steps: steps.into_iter().collect(),
+        let summary =
+            format!("the operations on this {noun} from op {line} onward cannot be linearized.");
+        Anomaly {
+            steps: steps.into_iter().map(Step::from).collect(),
             ops: witness.last().copied().into_iter().collect(),
             witness,
+            ..Anomaly::new(AnomalyKind::NoOrder, summary)
         }
-        .with_label(history)
+        .with_object(part.key, part.element, history)
     }
 }
 

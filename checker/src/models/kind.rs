@@ -102,7 +102,7 @@ impl ModelKind {
         matches!(self, Self::Register | Self::CasRegister | Self::Kv)
     }
 
-    /// Returns whether operations are transactions, which are checked against an [`Isolation`]
+    /// Returns whether operations are transactions, which are checked against an isolation
     /// level.
     #[must_use]
     pub fn is_transactional(self) -> bool {

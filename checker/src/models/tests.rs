@@ -8,7 +8,7 @@ use crate::linearizability::Object;
 use crate::models::container::spec::Discipline;
 use crate::models::kind::{ModelKind, Settings};
 use crate::models::lock::spec::LockState;
-use crate::report::{Report, UnsupportedOp, Verdict};
+use crate::report::{AnomalyKind, Report, UnsupportedOp, Verdict};
 
 fn check_diagram(model: ModelKind, diagram: &str) -> Result<Report, UnsupportedOp> {
     let (history, error) = read_diagram(diagram);
@@ -21,7 +21,7 @@ fn verdict(model: ModelKind, diagram: &str) -> Verdict {
 }
 
 /// Returns the kind of the history's only violation.
-fn violation_kind(model: ModelKind, diagram: &str) -> &'static str {
+fn violation_kind(model: ModelKind, diagram: &str) -> AnomalyKind {
     let report = check_diagram(model, diagram).expect(diagram);
     let [violation] = &report.violations[..] else {
         panic!("{diagram}: {report:?}");
@@ -243,14 +243,20 @@ fn set_elements_are_checked_independently() {
 #[test]
 fn echoed_argument_is_ignored() {
     let tokens = "0: |- acquire = 3 -|  |- release -|  |- acquire = 2 -|";
-    assert_eq!(violation_kind(ModelKind::Mutex, tokens), "token-backwards");
+    assert_eq!(
+        violation_kind(ModelKind::Mutex, tokens),
+        AnomalyKind::NonMonotonicToken
+    );
     let echoes = "0: |- acquire 3 -|  |- release -|  |- acquire 2 -|";
     assert_eq!(verdict(ModelKind::Mutex, echoes), Verdict::Valid);
     let echoes = "0: |- append 1 -|  |- append 2 -|";
     assert_eq!(verdict(ModelKind::Log, echoes), Verdict::Valid);
     // Some responses differ from their arguments, so all responses are offsets, not echoes.
     let offsets = "0: |- append 1 = 1 -|  |- append 2 = 1 -|";
-    assert_eq!(violation_kind(ModelKind::Log, offsets), "same-place");
+    assert_eq!(
+        violation_kind(ModelKind::Log, offsets),
+        AnomalyKind::DuplicateOffset
+    );
     let wrong = "0: |- append 3 = 1 -|  |- append 2 = 0 -|";
     assert_eq!(verdict(ModelKind::Log, wrong), Verdict::Invalid);
 }
@@ -274,11 +280,18 @@ fn detects_aborted_reads() {
             "0: |- remove 2 -| |- add 1 -x  |- read [1] -|",
         ),
     ] {
-        assert_eq!(violation_kind(model, diagram), "aborted-read", "{diagram}");
+        assert_eq!(
+            violation_kind(model, diagram),
+            AnomalyKind::AbortedRead,
+            "{diagram}"
+        );
     }
     // A second add of 1 succeeded, so reading 1 is not an aborted read.
     let twice = "0: |- add 1 -x  |- add 1 -|  |- read [1,2] -|";
-    assert_eq!(violation_kind(ModelKind::GSet, twice), "thin-air-read");
+    assert_eq!(
+        violation_kind(ModelKind::GSet, twice),
+        AnomalyKind::ThinAirRead
+    );
     insta::assert_snapshot!(
         explain(ModelKind::GSet, "0: |- add 1 -x  |- add 2 -|  |- read [1,2] -|"), @r"
     aborted-read: Aborted read: op 2 read [1, 2], but that result depends on a failed 
@@ -561,7 +574,10 @@ fn plausible_echo_is_treated_as_offset() {
             ""
         )
     };
-    assert_eq!(violation_kind(ModelKind::Log, &both("")), "two-places");
+    assert_eq!(
+        violation_kind(ModelKind::Log, &both("")),
+        AnomalyKind::ValueAtTwoOffsets
+    );
     // With more than ten overlapping appends, responses that all equal their arguments are treated
     // as echoes.
     let many: String = (2..14)

@@ -1,6 +1,7 @@
 //! Collects the anomalies of a check, counting all of them but keeping only the first few.
 
-use crate::report::check_result::{Anomaly, CheckResult};
+use crate::report::anomaly::Anomaly;
+use crate::report::check_result::CheckResult;
 
 /// The number of anomalies reserved for each kind, so that a frequent kind cannot crowd out a rare
 /// one.
@@ -148,13 +149,16 @@ impl From<Vec<Anomaly>> for AnomalyCollector {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::report::AnomalyKind::{
+        self, Diverged, LongFork, LostAdd, NoOrder, StaleRead, TooSlow,
+    };
     use crate::report::verdict::Verdict;
 
     #[test]
     fn counts_all_anomalies_but_keeps_a_limited_number() {
         let mut collector = AnomalyCollector::new();
         for n in 0..50 {
-            collector.push_with(|| Anomaly::new("odd", format!("number {n}")));
+            collector.push_with(|| Anomaly::new(StaleRead, format!("number {n}")));
         }
         let result = collector.into_result("odds", "none");
         assert_eq!(result.verdict, Verdict::Invalid);
@@ -165,35 +169,38 @@ mod tests {
     #[test]
     fn frequent_kind_does_not_hide_rare_kind() {
         let mut collector = AnomalyCollector::new();
-        collector.extend((0..50).map(|n| Anomaly::new("odd", format!("number {n}"))));
-        collector.push(Anomaly::new("rare", "one"));
+        collector.extend((0..50).map(|n| Anomaly::new(StaleRead, format!("number {n}"))));
+        collector.push(Anomaly::new(LongFork, "one"));
         assert_eq!(collector.count(), 51);
         let result = collector.into_result("odds", "none");
         assert_eq!(result.summary, "number 0 (50 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
-        assert_eq!(
-            result.anomalies.last().map(|a| a.kind.as_str()),
-            Some("rare")
-        );
+        assert_eq!(result.anomalies.last().map(|a| a.kind), Some(LongFork));
     }
 
     #[test]
     fn unused_capacity_goes_to_next_kind() {
         let mut collector = AnomalyCollector::new();
-        for (kind, count) in [("few", 10), ("many", 90), ("one", 1)] {
+        for (kind, count) in [(LostAdd, 10), (Diverged, 90), (NoOrder, 1)] {
             collector.extend((0..count).map(|_| Anomaly::new(kind, "")));
         }
         let result = collector.into_result("odds", "none");
-        let count_kind = |kind: &str| result.anomalies.iter().filter(|a| a.kind == kind).count();
+        let count_kind =
+            |kind: AnomalyKind| result.anomalies.iter().filter(|a| a.kind == kind).count();
         assert_eq!(
-            (count_kind("few"), count_kind("many"), count_kind("one")),
+            (
+                count_kind(LostAdd),
+                count_kind(Diverged),
+                count_kind(NoOrder)
+            ),
             (10, 9, 1)
         );
     }
 
     #[test]
     fn from_anomalies_sets_verdict_and_summary() {
-        let result = CheckResult::from_anomalies("odds", vec![Anomaly::new("odd", "3")], "none");
+        let result =
+            CheckResult::from_anomalies("odds", vec![Anomaly::new(StaleRead, "3")], "none");
         assert_eq!((result.verdict, &*result.summary), (Verdict::Invalid, "3"));
         let result = CheckResult::from_anomalies("odds", Vec::new(), "none");
         assert_eq!((result.verdict, &*result.summary), (Verdict::Valid, "none"));
@@ -207,20 +214,24 @@ mod tests {
 
     #[test]
     fn chained_collectors_each_keep_their_share() {
-        let many = |kind: &str, n: u64| {
+        let many = |kind: AnomalyKind, n: u64| {
             let mut collector = AnomalyCollector::new();
             (0..n).for_each(|_| collector.push_with(|| Anomaly::new(kind, "")));
             collector
         };
-        let collector = many("lost", 90)
-            .chain(many("odd", 1))
-            .chain(many("late", 90));
+        let collector = many(LostAdd, 90)
+            .chain(many(StaleRead, 1))
+            .chain(many(TooSlow, 90));
         let result = collector.into_result("odds", "none");
-        let kinds: Vec<&str> = result.anomalies.iter().map(|a| a.kind.as_str()).collect();
+        let kinds: Vec<AnomalyKind> = result.anomalies.iter().map(|a| a.kind).collect();
         assert_eq!(kinds.len(), CheckResult::MAX_ANOMALIES);
-        let count_kind = |kind: &str| kinds.iter().filter(|k| **k == kind).count();
+        let count_kind = |kind: AnomalyKind| kinds.iter().filter(|k| **k == kind).count();
         assert_eq!(
-            (count_kind("lost"), count_kind("odd"), count_kind("late")),
+            (
+                count_kind(LostAdd),
+                count_kind(StaleRead),
+                count_kind(TooSlow)
+            ),
             (16, 1, 3)
         );
     }

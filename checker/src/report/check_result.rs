@@ -1,11 +1,11 @@
-//! The serializable result of a check, and the anomalies that it reports.
+//! The serializable result of a check.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::history::Operation;
+use crate::report::anomaly::Anomaly;
 use crate::report::anomaly_collector::AnomalyCollector;
 use crate::report::verdict::Verdict;
 
@@ -28,51 +28,6 @@ pub struct CheckResult {
     /// Measurements that do not affect the verdict.
     #[serde(default)]
     pub figures: CheckStats,
-}
-
-/// One anomaly and its evidence.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Anomaly {
-    /// The anomaly id, such as `lost-add`. `splitbrain explain` describes each one.
-    #[serde(rename = "type")]
-    pub kind: String,
-    /// A description of the anomaly, with the actual and expected values.
-    pub summary: String,
-    /// The operations involved, by the 0-based index of their invocation. Index 6 is `op 7`.
-    #[serde(default)]
-    pub ops: Vec<u64>,
-    /// The ids of the messages involved.
-    #[serde(default)]
-    pub messages: Vec<u64>,
-    /// The nodes involved.
-    #[serde(default)]
-    pub nodes: Vec<String>,
-}
-
-impl Anomaly {
-    /// Creates an anomaly that refers to no operations, messages or nodes.
-    #[must_use]
-    pub fn new(kind: &str, summary: impl Into<String>) -> Self {
-        Self {
-            kind: kind.to_owned(),
-            summary: summary.into(),
-            ops: Vec::new(),
-            messages: Vec::new(),
-            nodes: Vec::new(),
-        }
-    }
-
-    /// Adds `op`, its messages and its node to the evidence.
-    #[must_use]
-    pub fn with_op(mut self, op: &Operation) -> Self {
-        self.ops.push(op.invocation.index);
-        self.messages.extend(op.messages());
-        if !self.nodes.contains(&op.invocation.node) {
-            self.nodes.push(op.invocation.node.clone());
-        }
-        self
-    }
 }
 
 impl CheckResult {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Report, Violation};
+use super::{Anomaly, Report};
 use crate::level::Level;
 
 /// The results for all consistency levels.
@@ -26,7 +26,7 @@ pub struct LevelResult {
     /// Whether the history satisfies the level, or `None` if that is unknown.
     pub holds: Option<bool>,
     /// The violation, if the history does not satisfy the level.
-    pub violation: Option<Violation>,
+    pub violation: Option<Anomaly<u32>>,
     /// The reason why the result is unknown, if it is.
     pub unknown_reason: Option<String>,
 }

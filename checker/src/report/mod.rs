@@ -1,25 +1,30 @@
 //! The results of checks.
 //!
-//! - [`Report`]: the result of checking a history, with its [`Verdict`], [`Violation`]s and
+//! - [`Anomaly`]: one violation, with its explanation and evidence. [`AnomalyKind`] is the
+//!   catalogue of its kinds.
+//! - [`Report`]: the result of checking a history, with its [`Verdict`], anomalies and
 //!   [`Coverage`].
 //! - [`LevelReport`]: the results for every consistency level of a register history.
-//! - [`CheckResult`]: the serializable result of one check of a run. It lists each violation as an
-//!   [`Anomaly`], and [`AnomalyCollector`] builds it.
+//! - [`CheckResult`]: the serializable result of one check of a run. [`AnomalyCollector`] builds
+//!   it.
 //! - [`OpCounts`], [`MessageCounts`], [`LatencyMs`]: the statistics of a run.
 
+mod anomaly;
 mod anomaly_collector;
 mod check_result;
 mod coverage;
-mod label;
+mod kind;
 mod levels;
 mod stats;
 mod verdict;
 mod wording;
 
+pub use anomaly::{Anomaly, Edge, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
+pub use check_result::CheckResult;
 pub(crate) use check_result::not_tested_summary;
-pub use check_result::{Anomaly, CheckResult};
 pub use coverage::Coverage;
+pub use kind::AnomalyKind;
 pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
 pub use verdict::Verdict;
@@ -65,7 +70,7 @@ pub struct Report {
     pub coverage: Coverage,
     /// One violation for each object that is not linearizable, or the first few of each kind for a
     /// replicated object.
-    pub violations: Vec<Violation>,
+    pub violations: Vec<Anomaly<u32>>,
     /// Total number of violations, including those omitted from `violations`.
     pub violation_count: u64,
     /// The objects whose check exhausted the budget.
@@ -89,7 +94,7 @@ pub struct Report {
 
 impl Report {
     /// Creates a report that contains the collected violations.
-    pub(super) fn from_violations(violations: AnomalyCollector<Violation>) -> Self {
+    pub(super) fn from_violations(violations: AnomalyCollector<Anomaly<u32>>) -> Self {
         Self {
             violation_count: violations.count(),
             violations: violations.into_vec(),
@@ -156,8 +161,8 @@ impl Report {
         let (verdict, summary) = (self.verdict(), self.summary());
         let anomalies: Vec<Anomaly> = self
             .violations
-            .iter()
-            .map(|v| v.to_anomaly(history))
+            .into_iter()
+            .map(|anomaly| to_run_anomaly(anomaly, history))
             .collect();
         let count = self.violation_count.max(anomalies.len() as u64);
         let mut result = match verdict {
@@ -172,49 +177,20 @@ impl Report {
     }
 }
 
-/// A set of recorded operations that contradicts the consistency model, with an explanation.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Violation {
-    /// The key of the object, or null.
-    pub key: Val,
-    /// The set element, if elements are checked independently. Null otherwise.
-    pub element: Val,
-    /// The identifier of the anomaly kind, such as `stale-read`.
-    pub kind: &'static str,
-    /// A summary with the anomaly's label, the key (if any), and the actual and expected results.
-    pub summary: String,
-    /// The reasoning that shows the contradiction, with one sentence per step.
-    pub steps: Vec<String>,
-    /// Indices of the operations that the explanation mentions, in invocation order.
-    pub ops: Vec<u32>,
-    /// Indices of the operations in `ops` and those they depend on. Together they form a
-    /// counterexample.
-    pub witness: Vec<u32>,
-}
-
-impl Violation {
-    /// Converts the violation into an anomaly for a run's results, which identify operations by the
-    /// position of their invocation.
-    fn to_anomaly(&self, history: &History) -> Anomaly {
-        let mut anomaly = Anomaly::new(self.kind, self.summary.clone());
-        for step in &self.steps {
-            anomaly.summary += &format!(" {step}");
+/// Lists the nodes involved in an anomaly, and identifies its operations by the index of their
+/// invocation, as the results of a run do.
+fn to_run_anomaly(mut anomaly: Anomaly<u32>, history: &History) -> Anomaly {
+    // Blame the nodes that served the reads. If there are no reads, list all nodes involved.
+    let is_read = |op: &u32| history.ops[*op as usize].common_function == CommonFunction::Read;
+    let has_read = anomaly.ops.iter().any(is_read);
+    for op in anomaly.ops.iter().filter(|op| !has_read || is_read(op)) {
+        let node = history.values.display(history.origin(*op).node);
+        let node = node.trim_matches('"').to_owned();
+        if !anomaly.nodes.contains(&node) {
+            anomaly.nodes.push(node);
         }
-        let call = |op: &u32| u64::from(history.ops[*op as usize].call);
-        anomaly.ops = self.ops.iter().map(call).collect();
-        // Blame the nodes that served the reads. If there are no reads, list all nodes involved.
-        let is_read =
-            |op: &&u32| history.ops[**op as usize].common_function == CommonFunction::Read;
-        let has_read = self.ops.iter().any(|op| is_read(&op));
-        for op in self.ops.iter().filter(|op| !has_read || is_read(op)) {
-            let node = history.values.display(history.origin(*op).node);
-            let node = node.trim_matches('"').to_owned();
-            if !anomaly.nodes.contains(&node) {
-                anomaly.nodes.push(node);
-            }
-        }
-        anomaly
     }
+    anomaly.map_ops(|op| history.ops[op as usize].call.into())
 }
 
 /// An object whose linearizability could not be decided within the budget.

@@ -4,6 +4,7 @@
 //! which generates histories, and `oracle`, a brute-force linearizability checker.
 //!
 //! ```
+//! use splitbrain_checker::report::AnomalyKind;
 //! use splitbrain_checker::testing::TestHistory;
 //! use splitbrain_checker::{Level, ModelKind, Verdict};
 //!
@@ -13,7 +14,7 @@
 //! history.ok("n0", "read", (), vec![]);
 //! let result = history.check(ModelKind::GSet, Level::Eventual);
 //! assert_eq!(result.verdict, Verdict::Invalid);
-//! assert_eq!(result.anomalies[0].kind, "lost-element");
+//! assert_eq!(result.anomalies[0].kind, AnomalyKind::LostElement);
 //! ```
 
 #[cfg(test)]

@@ -7,17 +7,17 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
-use super::kinds::DirectAnomaly;
+use super::kinds::{DIRECT_ANOMALIES, is_forbidden};
 use super::micro_ops::{MicroOp, Transactions, Write};
 use crate::history::{EventKind, Val};
-use crate::level::Isolation;
-use crate::report::{AnomalyCollector, Violation};
+use crate::level::Level;
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
 
 /// Returns the direct anomalies that `level` forbids, ordered by kind.
 pub(super) fn find_anomalies(
     txns: &Transactions<'_>,
-    level: Isolation,
-) -> AnomalyCollector<Violation> {
+    level: Level,
+) -> AnomalyCollector<Anomaly<u32>> {
     let mut scanner = Scanner {
         txns,
         level,
@@ -31,14 +31,15 @@ pub(super) fn find_anomalies(
             scanner.check_transaction(op);
         }
     }
-    let kinds = scanner.anomalies.into_values();
+    let kinds = DIRECT_ANOMALIES.iter();
+    let kinds = kinds.filter_map(|(kind, _)| scanner.anomalies.remove(kind));
     kinds.fold(AnomalyCollector::new(), AnomalyCollector::chain)
 }
 
 struct Scanner<'a> {
     txns: &'a Transactions<'a>,
-    level: Isolation,
-    anomalies: BTreeMap<DirectAnomaly, AnomalyCollector<Violation>>,
+    level: Level,
+    anomalies: BTreeMap<AnomalyKind, AnomalyCollector<Anomaly<u32>>>,
     /// The position of the last read that observed each write, indexed by the write's position.
     last_read_by: Vec<usize>,
     /// The longest list read so far from each key.
@@ -70,12 +71,12 @@ impl<'a> Scanner<'a> {
     /// kept for the report.
     fn report(
         &mut self,
-        kind: DirectAnomaly,
+        kind: AnomalyKind,
         key: Val,
         ops: &[u32],
         summary: impl FnOnce() -> String,
     ) {
-        if !kind.is_forbidden(self.level) {
+        if !is_forbidden(kind, self.level) {
             return;
         }
         let history = self.txns.history;
@@ -83,16 +84,12 @@ impl<'a> Scanner<'a> {
             let mut ops = ops.to_vec();
             ops.sort_unstable();
             ops.dedup();
-            Violation {
-                key,
-                element: Val::NULL,
-                kind: kind.as_str(),
-                summary: summary(),
-                steps: Vec::new(),
+            Anomaly {
                 witness: ops.clone(),
                 ops,
+                ..Anomaly::new(kind, summary())
             }
-            .with_label(history)
+            .with_object(key, Val::NULL, history)
         });
     }
 
@@ -100,7 +97,7 @@ impl<'a> Scanner<'a> {
     /// a message such as "op 7 read 1, but ...".
     fn report_read(
         &mut self,
-        kind: DirectAnomaly,
+        kind: AnomalyKind,
         read: Read,
         others: &[u32],
         reason: impl FnOnce() -> String,
@@ -120,7 +117,7 @@ impl<'a> Scanner<'a> {
         let txns = self.txns;
         if !txns.response_matches[op as usize] {
             let recorded = &txns.history.ops[op as usize];
-            return self.report(DirectAnomaly::AlteredTxn, Val::NULL, &[op], || {
+            return self.report(AnomalyKind::AlteredTxn, Val::NULL, &[op], || {
                 format!(
                     "{} requested {}, but the response was {}. A response must repeat all \
                      micro-operations in order, unchanged except for the values that were read.",
@@ -152,7 +149,7 @@ impl<'a> Scanner<'a> {
                 value: *value,
             };
             let Some(elements) = txns.elements(value) else {
-                self.report_read(DirectAnomaly::ThinAirRead, read, &[], || {
+                self.report_read(AnomalyKind::ThinAirRead, read, &[], || {
                     "that is not a list".to_owned()
                 });
                 continue;
@@ -172,7 +169,7 @@ impl<'a> Scanner<'a> {
             let format_element = || txns.format_value(*element);
             let Some(&Write { op, position, .. }) = txns.writes.get(&(read.key, *element)) else {
                 let reason = || format!("no transaction wrote {} to that key", format_element());
-                self.report_read(DirectAnomaly::ThinAirRead, read, &[], reason);
+                self.report_read(AnomalyKind::ThinAirRead, read, &[], reason);
                 continue;
             };
             let [writer, reader] = [op, read.op].map(|op| &txns.history.ops[op as usize]);
@@ -184,11 +181,11 @@ impl<'a> Scanner<'a> {
                 )
             };
             if std::mem::replace(&mut self.last_read_by[position], read.position) == read.position {
-                self.report_read(DirectAnomaly::DuplicateElement, read, &[op], || {
+                self.report_read(AnomalyKind::DuplicateElement, read, &[op], || {
                     written_by(" only once")
                 });
             } else if writer.call > reader.ret {
-                self.report_read(DirectAnomaly::FutureRead, read, &[op], || {
+                self.report_read(AnomalyKind::FutureRead, read, &[op], || {
                     written_by(", which started later")
                 });
             } else if op == read.op && position > read.position {
@@ -198,16 +195,16 @@ impl<'a> Scanner<'a> {
                         format_element()
                     )
                 };
-                self.report_read(DirectAnomaly::OwnFutureRead, read, &[], reason);
+                self.report_read(AnomalyKind::OwnFutureRead, read, &[], reason);
             } else if writer.outcome == EventKind::Fail {
-                self.report_read(DirectAnomaly::AbortedRead, read, &[op], || {
+                self.report_read(AnomalyKind::AbortedRead, read, &[op], || {
                     written_by(", which failed (G1a)")
                 });
                 aborted = Some(op);
             } else if let Some(failed) = aborted.take_if(|_| writer.outcome == EventKind::Ok) {
                 let suffix =
                     || format!(" on top of a write by {}, which failed", txns.label(failed));
-                self.report_read(DirectAnomaly::DirtyUpdate, read, &[failed, op], || {
+                self.report_read(AnomalyKind::DirtyUpdate, read, &[failed, op], || {
                     written_by(&suffix())
                 });
             }
@@ -228,7 +225,7 @@ impl<'a> Scanner<'a> {
             (false, None) => (true, Some(elements)),
         };
         if !matches_writes {
-            self.report_read(DirectAnomaly::Internal, read, &[], || {
+            self.report_read(AnomalyKind::Internal, read, &[], || {
                 let own: Vec<String> = new_writes
                     .iter()
                     .map(|value| txns.format_value(*value))
@@ -241,7 +238,7 @@ impl<'a> Scanner<'a> {
         } else if let (Some((earlier, before, _)), Some(rest)) = (state.last_read, rest)
             && rest != before
         {
-            self.report_read(DirectAnomaly::Internal, read, &[], || {
+            self.report_read(AnomalyKind::Internal, read, &[], || {
                 let earlier = txns.format_value(earlier.value);
                 format!(
                     "the same transaction had previously read {earlier}, and its own writes do not \
@@ -261,7 +258,7 @@ impl<'a> Scanner<'a> {
             && write.is_intermediate
             && write.op != read.op
         {
-            self.report_read(DirectAnomaly::IntermediateRead, read, &[write.op], || {
+            self.report_read(AnomalyKind::IntermediateRead, read, &[write.op], || {
                 format!(
                     "{} wrote to that key again after writing {}, so this state was never \
                      committed (G1b)",
@@ -275,8 +272,8 @@ impl<'a> Scanner<'a> {
         }
         // At weak isolation levels, other appends may commit ahead of this transaction's own
         // appends, so leave those out of the prefix comparison.
-        let is_isolated = [DirectAnomaly::Internal, DirectAnomaly::LostUpdate]
-            .map(|it| it.is_forbidden(self.level));
+        let is_isolated = [AnomalyKind::Internal, AnomalyKind::LostUpdate]
+            .map(|kind| is_forbidden(kind, self.level));
         let list = if is_isolated == [true; 2] {
             elements
         } else {
@@ -286,7 +283,7 @@ impl<'a> Scanner<'a> {
         if list.starts_with(longest) {
             self.longest_reads.insert(read.key, (read, list));
         } else if !longest.starts_with(list) {
-            self.report_read(DirectAnomaly::IncompatibleOrder, read, &[other.op], || {
+            self.report_read(AnomalyKind::IncompatibleOrder, read, &[other.op], || {
                 format!(
                     "{} read {}. Lists are append-only, so one result must be a prefix of the \
                      other",
@@ -305,7 +302,7 @@ impl<'a> Scanner<'a> {
             .entry((read.key, version))
             .or_insert(read.op);
         if first != read.op {
-            self.report_read(DirectAnomaly::LostUpdate, read, &[first], || {
+            self.report_read(AnomalyKind::LostUpdate, read, &[first], || {
                 format!(
                     "{} read the same value, and both then wrote to the key and committed. One of \
                      them missed the other's write",

@@ -1,56 +1,27 @@
 //! The kinds of direct anomaly and the weakest isolation level that forbids each.
 
-use crate::level::Isolation;
+use crate::level::Level;
+use crate::report::AnomalyKind;
 
-/// A kind of direct anomaly. Reports list anomalies in this order, most informative first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum DirectAnomaly {
-    AlteredTxn,
-    ThinAirRead,
-    FutureRead,
-    DuplicateElement,
-    OwnFutureRead,
-    /// Adya's G1a.
-    AbortedRead,
-    DirtyUpdate,
-    Internal,
-    /// Adya's G1b.
-    IntermediateRead,
-    IncompatibleOrder,
-    LostUpdate,
-}
+/// Each direct anomaly with the weakest level that forbids it. Reports list anomalies in this
+/// order, most informative first.
+pub(super) const DIRECT_ANOMALIES: [(AnomalyKind, Level); 11] = [
+    (AnomalyKind::AlteredTxn, Level::ReadUncommitted),
+    (AnomalyKind::ThinAirRead, Level::ReadUncommitted),
+    (AnomalyKind::FutureRead, Level::ReadUncommitted),
+    (AnomalyKind::DuplicateElement, Level::ReadUncommitted),
+    (AnomalyKind::OwnFutureRead, Level::ReadCommitted),
+    (AnomalyKind::AbortedRead, Level::ReadCommitted),
+    (AnomalyKind::DirtyUpdate, Level::ReadCommitted),
+    (AnomalyKind::Internal, Level::ReadAtomic),
+    (AnomalyKind::IntermediateRead, Level::ReadCommitted),
+    (AnomalyKind::IncompatibleOrder, Level::ReadCommitted),
+    (AnomalyKind::LostUpdate, Level::CursorStability),
+];
 
-impl DirectAnomaly {
-    /// Returns the name used in reports, such as `lost-update`.
-    pub(super) fn as_str(self) -> &'static str {
-        match self {
-            Self::AlteredTxn => "altered-txn",
-            Self::ThinAirRead => "thin-air-read",
-            Self::FutureRead => "future-read",
-            Self::DuplicateElement => "duplicate-element",
-            Self::OwnFutureRead => "own-future-read",
-            Self::AbortedRead => "aborted-read",
-            Self::DirtyUpdate => "dirty-update",
-            Self::Internal => "internal",
-            Self::IntermediateRead => "intermediate-read",
-            Self::IncompatibleOrder => "incompatible-order",
-            Self::LostUpdate => "lost-update",
-        }
-    }
-
-    /// Returns whether `level` forbids this anomaly.
-    pub(super) fn is_forbidden(self, level: Isolation) -> bool {
-        level.implies(match self {
-            Self::AlteredTxn | Self::ThinAirRead | Self::FutureRead | Self::DuplicateElement => {
-                Isolation::ReadUncommitted
-            }
-            Self::OwnFutureRead
-            | Self::AbortedRead
-            | Self::DirtyUpdate
-            | Self::IntermediateRead
-            | Self::IncompatibleOrder => Isolation::ReadCommitted,
-            Self::Internal => Isolation::ReadAtomic,
-            Self::LostUpdate => Isolation::CursorStability,
-        })
-    }
+/// Returns whether `level` forbids the direct anomaly `kind`.
+pub(super) fn is_forbidden(kind: AnomalyKind, level: Level) -> bool {
+    let row = DIRECT_ANOMALIES.iter().find(|(known, _)| *known == kind);
+    debug_assert!(row.is_some(), "{kind} is not a direct anomaly");
+    row.is_some_and(|(_, weakest)| level.implies(*weakest))
 }

@@ -19,10 +19,10 @@ mod micro_ops;
 use crate::budget::Budget;
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History};
-use crate::level::{Isolation, Level};
+use crate::level::Level;
 use crate::linearizability::online::IncrementalCheck;
 use crate::models::ModelKind;
-use crate::report::{Report, UnsupportedOp, Violation};
+use crate::report::{Anomaly, Report, UnsupportedOp};
 use micro_ops::Transactions;
 
 /// Checks a history for the direct anomalies that `level` forbids.
@@ -34,7 +34,7 @@ use micro_ops::Transactions;
 /// Fails if a transaction is malformed or a written value is not unique for its key.
 pub(super) fn check(
     model: ModelKind,
-    level: Isolation,
+    level: Level,
     history: &History,
 ) -> Result<Report, UnsupportedOp> {
     let transactions = Transactions::parse(model, history)?;
@@ -50,7 +50,7 @@ pub(super) fn check(
         noun: "store",
         object_count: 1,
         checked_ops: checked,
-        level: Level::Isolation(level),
+        level,
         unknown_reason: (checked > 0).then_some(unknown_reason),
         methods: [("direct anomalies", 1)].into(),
         ..Report::from_violations(direct::find_anomalies(&transactions, level))
@@ -74,9 +74,9 @@ impl OnlineTransactionChecker {
         }
     }
 
-    fn check(&mut self, history: &History) -> Result<Option<Violation>, UnsupportedOp> {
+    fn check(&mut self, history: &History) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
         self.checked_len = history.ops.len();
-        let report = check(self.model, Isolation::StrictSerializable, history)?;
+        let report = check(self.model, Level::StrictSerializable, history)?;
         Ok(report.violations.into_iter().next())
     }
 }
@@ -86,14 +86,14 @@ impl IncrementalCheck for OnlineTransactionChecker {
         &mut self,
         history: &History,
         _: &Budget<'_>,
-    ) -> Result<Option<Violation>, UnsupportedOp> {
+    ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
         match history.ops.len() > 2 * self.checked_len {
             true => self.check(history),
             false => Ok(None),
         }
     }
 
-    fn flush(&mut self, history: &History, _: &Budget<'_>) -> Option<Violation> {
+    fn flush(&mut self, history: &History, _: &Budget<'_>) -> Option<Anomaly<u32>> {
         self.check(history).ok().flatten()
     }
 

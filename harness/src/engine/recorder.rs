@@ -138,7 +138,7 @@ impl Engine<'_> {
     ) {
         let hint = details
             .hint
-            .unwrap_or_else(|| problem.def().hint.to_owned());
+            .unwrap_or_else(|| problem.kind().hint().to_owned());
         let (message, op) = (details.message, details.op);
         let event = ProblemEvent {
             problem,

@@ -188,7 +188,7 @@ impl JournalDecoder<'_> {
                 let details: ProblemDetails = serde_json::from_str(body.get()).ok()?;
                 let mut known = Problem::ALL.iter();
                 NodeEventKind::Problem(ProblemEvent {
-                    problem: *known.find(|known| known.def().name == details.problem)?,
+                    problem: *known.find(|known| known.kind().as_str() == details.problem)?,
                     description: text.to_owned(),
                     hint: details.hint,
                     message: details.message,

@@ -1,7 +1,7 @@
 //! Tests help output, default arguments, and the names that commands accept.
 
+use checker::Level;
 use checker::models::ModelKind;
-use checker::{Isolation, Level};
 use workloads::options::Fault;
 
 use super::TestEnv;
@@ -138,8 +138,8 @@ fn every_model_level_and_fault_is_listed_and_explained() {
     };
     let listed = env.stdout("COLUMNS=120 splitbrain list models; splitbrain list faults");
     let models = ModelKind::ALL.iter().map(|model| (model.as_str(), "model"));
-    let levels = Level::ALL.map(|level| (level.as_str(), "consistency level"));
-    let isolation = Isolation::ALL
+    let levels = Level::CONSISTENCY.map(|level| (level.as_str(), "consistency level"));
+    let isolation = Level::ISOLATION
         .iter()
         .map(|l| (l.as_str(), "isolation level"));
     let faults = Fault::ALL.iter().map(|fault| (fault.as_str(), "fault"));

@@ -1,6 +1,6 @@
 //! Generates the anomaly reference page.
 
-use workloads::anomaly;
+use checker::report::AnomalyKind;
 
 use super::markdown::{GENERATED_NOTICE, code_block, paragraph};
 
@@ -13,13 +13,10 @@ pub(crate) fn render_page() -> String {
          protocol](protocol.md#protocol-errors-and-warnings).",
     );
     let mut sections = vec![format!("# Anomalies\n\n{GENERATED_NOTICE}\n{intro}")];
-    sections.extend(anomaly::all().map(|anomaly| {
-        format!(
-            "## {}\n\n{}\n{}",
-            anomaly.name,
-            paragraph(anomaly.meaning),
-            code_block("", anomaly.example)
-        )
+    sections.extend(AnomalyKind::ALL.iter().filter_map(|kind| {
+        let example = code_block("", kind.example()?);
+        let meaning = paragraph(kind.meaning());
+        Some(format!("## {kind}\n\n{meaning}\n{example}"))
     }));
     sections.join("\n")
 }

@@ -3,7 +3,7 @@
 use checker::report::display_text;
 use protocol::ERROR_CODES;
 use results::Exit;
-use workloads::event::{Problem, ProblemCategory, ProblemDef};
+use workloads::event::{Problem, ProblemCategory};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
 
@@ -113,34 +113,32 @@ fn problems_section() -> String {
          Unless noted otherwise, the run continues after a problem. The Check column shows which \
          check fails when the problem occurs. Warnings do not affect the verdict.",
     );
-    let rows = all_problems().map(|problem| {
-        let check = match problem.category {
+    let rows = Problem::ALL.iter().map(|problem| {
+        let check = match problem.category() {
             ProblemCategory::Protocol => "protocol",
             ProblemCategory::Crash => "crash",
             ProblemCategory::Progress => "progress",
             ProblemCategory::Note => "none (warning)",
         };
         vec![
-            inline_code(problem.name),
+            inline_code(problem.kind().as_str()),
             check.to_owned(),
-            problem.doc.to_owned(),
+            problem.kind().meaning().to_owned(),
         ]
     });
     format!("{intro}\n{}", table(&["Problem", "Check", "Meaning"], rows))
 }
 
-fn all_problems() -> impl Iterator<Item = &'static ProblemDef> {
-    Problem::ALL.iter().map(|problem| problem.def())
-}
-
 /// Renders the table of common protocol problems and their fixes.
 pub(crate) fn render_common_problems() -> String {
-    let with_hint = all_problems().filter(|problem| !problem.hint.is_empty());
+    let with_hint = Problem::ALL
+        .iter()
+        .filter(|problem| !problem.kind().hint().is_empty());
     let rows = with_hint.map(|problem| {
         vec![
-            inline_code(problem.name),
-            problem.doc.to_owned(),
-            display_text(problem.hint).into_owned(),
+            inline_code(problem.kind().as_str()),
+            problem.kind().meaning().to_owned(),
+            display_text(problem.kind().hint()).into_owned(),
         ]
     });
     table(&["Problem", "Symptom", "Fix"], rows)

@@ -1,6 +1,5 @@
 //! Enforces the project conventions that neither the compiler nor Clippy checks.
 
-mod anomalies;
 mod cpu_arch;
 mod layers;
 mod make_targets;

@@ -66,7 +66,7 @@ impl CheckDriver {
         let anomalies = checks.iter().flat_map(|check| &check.anomalies);
         (
             Verdict::merge(checks.iter().map(|check| check.verdict)),
-            anomalies.map(|anomaly| anomaly.kind.clone()).collect(),
+            anomalies.map(|anomaly| anomaly.kind.to_string()).collect(),
         )
     }
 }

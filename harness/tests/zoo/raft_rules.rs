@@ -53,7 +53,7 @@ fn model_bugs_are_detected() {
             .map(|seed| check_raft(node_count, &generate_events(seed, node_count, Some(bug))));
         let mut anomalies = results.flat_map(|result| result.anomalies);
         assert!(
-            anomalies.any(|anomaly| anomaly.kind == kind),
+            anomalies.any(|anomaly| anomaly.kind.as_str() == kind),
             "{bug:?}: {kind}"
         );
     }

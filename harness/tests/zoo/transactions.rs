@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use checker::Isolation::{
+use checker::Level::{
     self, CursorStability, ReadAtomic, ReadCommitted, ReadUncommitted, Serializable,
     SnapshotIsolation, StrictSerializable,
 };
 use checker::ModelKind::{self, ListAppend, RwRegister};
 use checker::testing::TestHistory;
-use checker::{EventKind, Level, Verdict};
+use checker::{EventKind, Verdict};
 use serde_json::{Value, json};
 use workloads::RunOptions;
 use workloads::options::{Availability, ConsistencyModels, Fault};
@@ -59,7 +59,7 @@ fn apply(store: &mut Store, steps: &[(usize, Option<u64>)]) {
 
 /// Executes the transactions in a random interleaving that `level` permits. Writes are buffered
 /// until commit.
-fn execute(txns: &mut [Txn], level: Isolation, random: &mut RandomStream) {
+fn execute(txns: &mut [Txn], level: Level, random: &mut RandomStream) {
     let mut store = Store::default();
     let mut snapshots: Vec<Option<Store>> = vec![None; txns.len()];
     let mut done = vec![0; txns.len()];
@@ -114,7 +114,7 @@ fn read_value(model: ModelKind, list: &[u64]) -> Value {
 /// returns the kinds of its anomalies.
 fn check_history(
     model: ModelKind,
-    level: Isolation,
+    level: Level,
     txns: &[(Value, Value, EventKind)],
 ) -> Vec<String> {
     let mut history = TestHistory::new();
@@ -129,15 +129,19 @@ fn check_history(
             _ => history.complete_info(invocation),
         }
     }
-    let result = history.check(model, Level::Isolation(level));
+    let result = history.check(model, level);
     assert!(
         result.verdict != Verdict::Valid && !result.summary.starts_with("line"),
         "{result:?}"
     );
-    result.anomalies.into_iter().map(|it| it.kind).collect()
+    result
+        .anomalies
+        .into_iter()
+        .map(|it| it.kind.to_string())
+        .collect()
 }
 
-fn check_txns(model: ModelKind, level: Isolation, txns: &[Txn]) -> Vec<String> {
+fn check_txns(model: ModelKind, level: Level, txns: &[Txn]) -> Vec<String> {
     let write = if model == ListAppend { "append" } else { "w" };
     let steps = |txn: &Txn, reads: &[Vec<u64>]| -> Value {
         let mut reads = reads.iter().map(|list| read_value(model, list));
@@ -243,7 +247,7 @@ fn serializable_histories_have_no_anomalies() {
 /// Example histories, as (anomaly, weakest level that forbids it, responses). A leading `!` marks
 /// an aborted transaction.
 #[rustfmt::skip]
-const ANOMALY_EXAMPLES: &[(&str, Isolation, &[&str])] = &[
+const ANOMALY_EXAMPLES: &[(&str, Level, &[&str])] = &[
     ("thin-air-read", ReadUncommitted, &[r#"[["w",1,7]]"#, r#"[["r",2,7]]"#]),
     ("duplicate-element", ReadUncommitted, &[r#"[["append",1,7]]"#, r#"[["r",1,[7,7]]]"#]),
     ("aborted-read", ReadCommitted, &[r#"![["w",1,7]]"#, r#"[["r",1,7]]"#]),
@@ -284,7 +288,7 @@ fn anomalies_are_found_at_levels_that_forbid_them() {
             RwRegister
         };
         let txns: Vec<_> = responses.iter().map(txn).collect();
-        for level in Isolation::ALL {
+        for level in &Level::ISOLATION {
             let is_found = check_history(model, *level, &txns)
                 .iter()
                 .any(|it| it == kind);
@@ -323,7 +327,11 @@ fn available_store_survives_partitions_but_is_not_serializable() {
         let checks = run_trial("txn-rw-register", None, 1, options)
             .checks
             .into_iter();
-        BTreeSet::from_iter(checks.flat_map(|check| check.anomalies).map(|it| it.kind))
+        BTreeSet::from_iter(
+            checks
+                .flat_map(|check| check.anomalies)
+                .map(|it| it.kind.to_string()),
+        )
     };
     assert_eq!(kinds("read-uncommitted,read-atomic"), BTreeSet::new());
     for models in ["serializable", "read-atomic,cursor-stability"] {

@@ -1,6 +1,6 @@
 //! Runs a buggy or correct reference node in process, with a simulated clock.
 
-use checker::{Isolation, Verdict};
+use checker::{Level, Verdict};
 use harness::run::simulate;
 use workloads::checks::RunReport;
 use workloads::options::{Concurrency, Fault, LatencyDist};
@@ -36,8 +36,7 @@ pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]
         nemesis_interval: 3.0,
         timeout: 1000,
         services: workload_by_name(workload).is_ok_and(|definition| definition.options.services),
-        consistency_models: (workload == "txn-rw-register")
-            .then(|| Isolation::ReadCommitted.into()),
+        consistency_models: (workload == "txn-rw-register").then(|| Level::ReadCommitted.into()),
         ..RunOptions::default()
     }
 }

@@ -1,6 +1,7 @@
 //! `splitbrain/check/1`: the result of checking a recorded history.
 
 use checker::Verdict;
+use checker::report::{AnomalyKind, Edge};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +31,7 @@ pub struct CheckDocument {
     /// Statistics that show how thoroughly the history exercised the system.
     pub coverage: Coverage,
     /// The violations found, one for each object that failed the check.
-    pub violations: Vec<Violation>,
+    pub violations: Vec<AnomalyView>,
     /// The objects for which the checker reached no verdict.
     pub undecided: Vec<UndecidedObject>,
     /// The results for each consistency level. Present if a weaker level was requested or the
@@ -57,12 +58,14 @@ impl CheckDocument {
     pub const SCHEMA: &'static str = "splitbrain/check/1";
 }
 
-/// A set of operations that violates the consistency model.
+/// An anomaly in the published form of this document, which quotes its operations in full.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Violation {
+#[schemars(rename = "Violation")]
+pub struct AnomalyView {
     /// The anomaly id, as accepted by `splitbrain explain`.
     #[serde(rename = "type")]
-    pub kind: String,
+    #[schemars(with = "String")]
+    pub kind: AnomalyKind,
     /// The key of the affected object as JSON, if the history has several objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
@@ -70,6 +73,10 @@ pub struct Violation {
     pub summary: String,
     /// A step-by-step explanation of why the operations violate the model.
     pub steps: Vec<String>,
+    /// For each step, the ordering of two operations that it states, or null. Operations are
+    /// identified by their `line`.
+    #[serde(default)]
+    pub edges: Vec<Option<Edge>>,
     /// The operations that form the counterexample, in order of invocation.
     pub ops: Vec<WitnessOp>,
 }

@@ -1,6 +1,6 @@
 //! Test fixtures: the documents of a counter run that lost an add, and related examples.
 
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{EventKind, Verdict};
 use serde_json::json;
 
@@ -13,7 +13,7 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         messages: vec![113, 114, 240, 241],
         nodes: vec!["n2".to_owned(), "n0".to_owned()],
         ..Anomaly::new(
-            "lost-add",
+            AnomalyKind::LostAdd,
             "Lost updates: n0's final read (op 41) returned 14, expected 17 (the sum of \
              acknowledged adds).",
         )
@@ -78,7 +78,7 @@ pub(crate) fn valid_verdict() -> VerdictDocument {
 pub(crate) fn cluster_verdict() -> VerdictDocument {
     let description = "client/large.txt: found 65536 bytes, expected the 340000 bytes of \
                  server/files/large.txt: the last 274464 are missing.";
-    let anomaly = Anomaly::new("wrong-file", description);
+    let anomaly = Anomaly::new(AnomalyKind::WrongFile, description);
     let checks = vec![
         CheckResult::valid("start", "All programs were ready."),
         CheckResult::valid("crash", "No program ended too early."),

@@ -82,7 +82,7 @@ impl VerdictDocument {
             Some(check) => check
                 .anomalies
                 .first()
-                .map_or(&check.name, |anomaly| &anomaly.kind),
+                .map_or(&check.name, |anomaly| anomaly.kind.as_str()),
             None => "undecided",
         }
     }
@@ -220,6 +220,8 @@ impl std::fmt::Display for NodeExit {
 
 #[cfg(test)]
 mod tests {
+    use checker::report::AnomalyKind;
+
     use checker::report::Anomaly;
 
     use super::*;
@@ -228,7 +230,7 @@ mod tests {
     fn summary_comes_from_worst_check() {
         let valid = CheckResult::valid("protocol", "all messages were well formed");
         let unknown = CheckResult::unknown("linear", "the search ran out of budget");
-        let anomalies = vec![Anomaly::new("lost-add", "an add of 3 is missing")];
+        let anomalies = vec![Anomaly::new(AnomalyKind::LostAdd, "an add of 3 is missing")];
         let invalid = CheckResult::from_anomalies("counter", anomalies, "");
         let checks = [valid.clone(), unknown, invalid];
         insta::assert_snapshot!(VerdictDocument::summarize(&checks), @"an add of 3 is missing");
@@ -245,7 +247,7 @@ mod tests {
     #[test]
     fn crash_takes_precedence_in_summary() {
         let invalid = |name: &str, text: &str| {
-            CheckResult::invalid(name, text, vec![Anomaly::new("odd", text)])
+            CheckResult::invalid(name, text, vec![Anomaly::new(AnomalyKind::LostAdd, text)])
         };
         let checks = [
             invalid("protocol", "half a line"),

@@ -3,7 +3,7 @@
 use checker::formatting::{format_list, pluralize};
 use checker::{Level, Verdict};
 
-use crate::document::check::{LevelVerdict, StalenessStats, UndecidedObject, Violation};
+use crate::document::check::{AnomalyView, LevelVerdict, StalenessStats, UndecidedObject};
 use crate::document::{CheckDocument, WitnessOp};
 use crate::quote::truncate_middle;
 
@@ -22,16 +22,16 @@ pub(super) const LEVEL_COLUMNS: [&str; 3] = ["consistency level", "result", "det
 pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
     match (&check.broken_off, &check.violations[..]) {
         (Some(error), []) => (truncate_message(error), false),
-        (_, [only]) if check.objects == 1 => (describe_violation(only), false),
+        (_, [only]) if check.objects == 1 => (truncate_message(&only.summary), false),
         _ => (check.summary.clone(), true),
     }
 }
 
 /// Returns the steps that explain a violation. Steps beyond `MAX_STEPS` are replaced by a note.
-pub(super) fn explanation_steps(violation: &Violation) -> Vec<String> {
-    let steps = violation.steps.iter().take(MAX_STEPS);
-    let mut steps: Vec<String> = steps.map(|step| truncate_message(step)).collect();
-    let more = violation.steps.len().saturating_sub(MAX_STEPS);
+pub(super) fn explanation_steps(steps: &[impl AsRef<str>]) -> Vec<String> {
+    let more = steps.len().saturating_sub(MAX_STEPS);
+    let steps = steps.iter().take(MAX_STEPS);
+    let mut steps: Vec<String> = steps.map(|step| truncate_message(step.as_ref())).collect();
     if more > 0 {
         let more = pluralize(more, "more step");
         steps.push(format!("Use --format json to see {more}."));
@@ -62,16 +62,6 @@ pub(super) fn key_suffix(key: Option<&String>) -> String {
     key.map_or_else(String::new, |key| format!(" on {}", object_name(key)))
 }
 
-/// Returns the summary of a violation, with the object's name appended unless the summary already
-/// contains it.
-pub(super) fn describe_violation(violation: &Violation) -> String {
-    let summary = truncate_message(&violation.summary);
-    match violation.key.as_deref().map(object_name) {
-        Some(name) if !summary.contains(&name) => format!("{summary} ({name})"),
-        _ => summary,
-    }
-}
-
 /// Describes an operation for a table or tooltip, with its outcome unless it succeeded.
 pub(super) fn describe_operation(op: &WitnessOp) -> String {
     let outcome = match op.end_line {
@@ -83,7 +73,7 @@ pub(super) fn describe_operation(op: &WitnessOp) -> String {
 }
 
 /// Returns one `explain` command for each kind of violation.
-pub(super) fn explain_commands(violations: &[Violation]) -> Vec<String> {
+pub(super) fn explain_commands(violations: &[AnomalyView]) -> Vec<String> {
     let mut kinds: Vec<&str> = violations.iter().map(|found| found.kind.as_str()).collect();
     kinds.sort_unstable();
     kinds.dedup();

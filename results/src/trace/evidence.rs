@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{Finding, Op, Trace};
+use checker::report::Anomaly;
+
+use super::model::{Op, Trace};
 use crate::run_dir::JournalEvent;
 
 /// Maximum number of values traced per anomaly.
@@ -14,19 +16,19 @@ const MAX_VALUES: usize = 2;
 const MAX_DROPPED: usize = 3;
 
 impl Trace {
-    /// Adds to `finding` the requests and responses of its operations, and the messages that
-    /// propagated their values.
-    pub(super) fn with_evidence(&self, mut finding: Finding) -> Finding {
+    /// Returns two lists of message IDs. The first has the anomaly's own messages and the requests
+    /// and responses of its operations. The second has the messages that propagated their values.
+    pub(crate) fn evidence_messages(&self, anomaly: &Anomaly) -> (Vec<u64>, Vec<u64>) {
+        let lines: BTreeSet<u64> = anomaly.ops.iter().map(|index| index + 1).collect();
         let ops: Vec<&Op> = self
             .ops
             .iter()
-            .filter(|op| finding.lines.contains(&op.line))
+            .filter(|op| lines.contains(&op.line))
             .collect();
-        finding
-            .messages
-            .extend(ops.iter().flat_map(|op| op.messages).flatten());
-        finding.messages.sort_unstable();
-        finding.messages.dedup();
+        let mut messages = anomaly.messages.clone();
+        messages.extend(ops.iter().flat_map(|op| op.messages).flatten());
+        messages.sort_unstable();
+        messages.dedup();
         let is_unique = |op: &&&Op| {
             op.values[0] != "null"
                 && self
@@ -37,10 +39,10 @@ impl Trace {
                     .is_none()
         };
         let written = ops.iter().filter(is_unique).take(MAX_VALUES);
-        finding.related = written
+        let related = written
             .flat_map(|op| self.trace_propagation(&op.values[0], op.messages[0]))
             .collect();
-        finding
+        (messages, related)
     }
 
     fn trace_propagation(&self, value: &str, request: Option<u64>) -> Vec<u64> {

@@ -11,5 +11,5 @@ mod read;
 #[cfg(test)]
 mod tests;
 
-pub use model::{Finding, Op, Trace};
+pub use model::{Op, Trace};
 pub use read::MessageLimit;

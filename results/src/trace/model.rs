@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::EventKind;
+use checker::report::Anomaly;
 use serde::Serialize;
 
 use crate::run_dir::JournalEvent;
@@ -17,6 +18,8 @@ pub struct Trace {
     /// Maps each name to its index in `names`. Used only while the trace is loaded.
     pub(crate) name_indices: BTreeMap<String, usize>,
     pub(crate) node_count: usize,
+    /// Whether the run was a cluster scenario.
+    pub(crate) is_cluster: bool,
     /// The messages, sorted by ID.
     pub(crate) messages: Vec<Message>,
     /// The events, in journal order.
@@ -31,8 +34,8 @@ pub struct Trace {
     pub(crate) omitted_messages: u64,
     /// The operations, in order of invocation.
     pub ops: Vec<Op>,
-    /// The anomalies that the checks found.
-    pub findings: Vec<Finding>,
+    /// The anomalies that the checks found. They identify an operation by its line minus 1.
+    pub anomalies: Vec<Anomaly>,
 }
 
 /// A sent message. `src` and `dest` are indices into `Trace::names`.
@@ -112,23 +115,4 @@ impl Op {
         };
         format!("{} → {result}", invocation.join(" "))
     }
-}
-
-/// An anomaly with its evidence.
-#[derive(Debug, Clone, Default, Serialize)]
-pub struct Finding {
-    /// The name of the anomaly type.
-    pub kind: String,
-    /// A description of this occurrence.
-    pub summary: String,
-    /// A general explanation of the anomaly type.
-    pub meaning: String,
-    /// The history lines of the invocations of the operations involved.
-    pub lines: Vec<u64>,
-    /// The IDs of the messages involved.
-    pub messages: Vec<u64>,
-    /// The IDs of further messages that show how the written values propagated.
-    pub related: Vec<u64>,
-    /// The positions of the node events that report the anomaly.
-    pub node_events: Vec<usize>,
 }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::EventKind;
+use checker::report::Anomaly;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::model::{Fault, Finding, Message, Op, Trace, TraceEvent};
+use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::truncate_middle_bytes;
 use crate::run_dir::{
@@ -145,43 +146,24 @@ impl Trace {
                 }
             }
         }
-        let is_cluster = run.stats.links.is_some();
-        for anomaly in run
-            .failed_checks()
-            .into_iter()
-            .flat_map(|check| &check.anomalies)
-        {
-            let finding = trace.with_evidence(Finding {
-                kind: anomaly.kind.clone(),
-                summary: anomaly.summary.clone(),
-                lines: anomaly.ops.iter().map(|index| index + 1).collect(),
-                messages: anomaly.messages.clone(),
-                node_events: trace.find_node_events(
-                    anomaly.kind.as_str(),
-                    &anomaly.nodes,
-                    is_cluster,
-                ),
-                ..Finding::default()
-            });
-            trace.findings.push(finding);
-        }
+        trace.is_cluster = run.stats.links.is_some();
+        let failed = run.failed_checks().into_iter();
+        trace.anomalies = failed.flat_map(|check| check.anomalies.clone()).collect();
         Ok(trace)
     }
 
-    /// Returns the positions of the events that report an anomaly of this kind on `nodes`.
-    pub(super) fn find_node_events(
-        &self,
-        kind: &str,
-        nodes: &[String],
-        is_cluster: bool,
-    ) -> Vec<usize> {
+    /// Returns the positions of the node events that report `anomaly`.
+    pub(crate) fn find_node_events(&self, anomaly: &Anomaly) -> Vec<usize> {
         // A cluster run records only failures as node events, and does not name their kind. In
         // other runs, an anomaly describes the first occurrence of a problem.
-        let (problem, limit) = match is_cluster {
+        let (problem, limit) = match self.is_cluster {
             true => (None, usize::MAX),
-            false => (Some(kind.to_owned()), 1),
+            false => (Some(anomaly.kind.to_string()), 1),
         };
-        let nodes = nodes.iter().filter_map(|node| self.name_indices.get(node));
+        let nodes = anomaly
+            .nodes
+            .iter()
+            .filter_map(|node| self.name_indices.get(node));
         let events = nodes.filter_map(|node| self.node_events.get(&(*node, problem.clone())));
         let events = events.flat_map(|positions| positions.iter().take(limit));
         events.copied().collect()

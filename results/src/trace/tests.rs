@@ -1,5 +1,6 @@
 //! Tests of evidence tracing and the Perfetto export, using a small journal.
 
+use checker::report::{Anomaly, AnomalyKind};
 use prost::Message;
 use serde_json::json;
 
@@ -62,18 +63,26 @@ fn faults_and_node_events_are_indexed_by_their_fields() {
         ("kill", 7, Some(9))
     );
     assert_eq!(fault.nodes, ["n1"]);
-    let find = |kind, node: &str| trace.find_node_events(kind, &[node.to_owned()], false);
-    assert_eq!(find("not-json", "n2"), [first + 1]);
-    assert!(find("not-json", "n1").is_empty() && find("exited", "n2").is_empty());
+    let find = |kind, node: &str| {
+        trace.find_node_events(&Anomaly {
+            nodes: vec![node.to_owned()],
+            ..Anomaly::new(kind, "")
+        })
+    };
+    assert_eq!(find(AnomalyKind::NotJson, "n2"), [first + 1]);
+    assert!(
+        find(AnomalyKind::NotJson, "n1").is_empty() && find(AnomalyKind::Exited, "n2").is_empty()
+    );
 }
 
 #[test]
 fn traces_value_propagation() {
-    let finding = sample_trace().with_evidence(Finding {
-        lines: vec![1],
-        ..Finding::default()
-    });
-    assert_eq!((finding.messages, finding.related), (vec![0], vec![3, 4]));
+    let anomaly = Anomaly {
+        ops: vec![0],
+        ..Anomaly::new(AnomalyKind::LostElement, "")
+    };
+    let messages = sample_trace().evidence_messages(&anomaly);
+    assert_eq!(messages, (vec![0], vec![3, 4]));
 }
 
 #[test]

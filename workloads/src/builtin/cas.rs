@@ -6,7 +6,7 @@
 
 use checker::canonical_json;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use rustc_hash::FxHashMap;
 
 use crate::checks::CAS_CHECK_NAME;
@@ -60,7 +60,7 @@ impl CasMonitor {
             "Wrongly rejected CAS on key {key}: {node} returned error 20 (key does not exist), \
              but the key already held {value}."
         );
-        let anomaly = || Anomaly::new("refused-cas", summary);
+        let anomaly = || Anomaly::new(AnomalyKind::RefusedCas, summary);
         self.anomalies
             .push_with(|| anomaly().with_op(before).with_op(op));
     }
@@ -76,7 +76,10 @@ impl CasMonitor {
                 "Wrongly rejected CAS on key {key}: {node} returned error 22 for a CAS from \
                  {value}, but other operations observed {value} both before and after the CAS."
             );
-            let (anomaly, ops) = (Anomaly::new("refused-cas", summary), [before, cas, op]);
+            let (anomaly, ops) = (
+                Anomaly::new(AnomalyKind::RefusedCas, summary),
+                [before, cas, op],
+            );
             (self.anomalies).push_with(|| ops.into_iter().fold(anomaly, Anomaly::with_op));
             self.rejected.remove(state);
         }

@@ -3,7 +3,7 @@
 
 use checker::formatting::pluralize;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 
 use crate::monitor::{Monitor, MonitorFactory};
@@ -40,7 +40,7 @@ impl Monitor for EchoMonitor {
                 let node = &op.invocation.node;
                 let summary =
                     format!("Echo mismatch: {node} returned {received}, expected {sent}.");
-                Anomaly::new("echo-mismatch", summary).with_op(op)
+                Anomaly::new(AnomalyKind::EchoMismatch, summary).with_op(op)
             });
         }
     }
@@ -97,7 +97,7 @@ mod tests {
         ] {
             let result = check_echo(sent, received);
             assert_eq!(result.verdict, Verdict::Invalid, "{sent}");
-            assert_eq!(result.anomalies[0].kind, "echo-mismatch");
+            assert_eq!(result.anomalies[0].kind, AnomalyKind::EchoMismatch);
             assert_eq!(result.anomalies[0].ops, [0]);
         }
         insta::assert_snapshot!(

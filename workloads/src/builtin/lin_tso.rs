@@ -1,7 +1,7 @@
 //! The `lin-tso` workload: a timestamp oracle whose timestamps must increase in real-time order.
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 use rustc_hash::FxHashMap;
 
@@ -55,7 +55,7 @@ impl Monitor for MonotonicityCheck {
                 "Timestamp did not increase: {now} after {before}. The two operations did not \
                  overlap."
             );
-            let anomaly = Anomaly::new("timestamp-regress", summary);
+            let anomaly = Anomaly::new(AnomalyKind::TimestampRegress, summary);
             self.anomalies
                 .push_with(|| anomaly.with_op(&floor).with_op(op));
         }

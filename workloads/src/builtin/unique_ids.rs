@@ -6,7 +6,7 @@ use std::hash::Hasher;
 
 use checker::canonical_json;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use rustc_hash::FxHashMap;
 
 use crate::monitor::{Monitor, MonitorFactory};
@@ -52,7 +52,7 @@ impl UniqueIdsMonitor {
                 first.op + 1,
                 op.invocation.index + 1
             );
-            let mut anomaly = Anomaly::new("duplicate-id", summary);
+            let mut anomaly = Anomaly::new(AnomalyKind::DuplicateId, summary);
             anomaly.ops.push(first.op);
             anomaly.nodes.push(first_node.clone());
             anomaly.with_op(op)
@@ -137,7 +137,7 @@ mod tests {
     fn duplicate_reports_both_operations() {
         let result = check_responses(&[("n0", "7"), ("n1", "8"), ("n2", "7.0"), ("n0", "7")]);
         assert_eq!(result.anomalies.len(), 2);
-        assert_eq!(result.anomalies[0].kind, "duplicate-id");
+        assert_eq!(result.anomalies[0].kind, AnomalyKind::DuplicateId);
         assert_eq!(result.anomalies[0].ops, [0, 4]);
         assert_eq!(result.anomalies[0].nodes, ["n0", "n2"]);
         insta::assert_snapshot!(

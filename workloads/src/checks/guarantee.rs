@@ -50,8 +50,7 @@ impl GuaranteeMonitor {
         let Guarantee { model, level } = spec.guarantee;
         let requested = options.consistency_models.iter();
         let requested = requested.filter(|_| model.is_transactional());
-        let mut levels =
-            requested.flat_map(|all| all.levels().iter().copied().map(Level::Isolation));
+        let mut levels = requested.flat_map(|all| all.levels().iter().copied());
         let level = levels.next().unwrap_or(level);
         let mut history = HistoryBuilder::default();
         Self {

@@ -1,6 +1,6 @@
 //! The `limits` check: messages per operation and latencies must not exceed the configured limits.
 
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use serde_json::Value;
 
 use super::stats::Stats;
@@ -14,7 +14,7 @@ pub(crate) const STABLE_LATENCY_MS: &str = "stable_latency_ms";
 
 /// A configured limit and the measured value.
 struct Limit {
-    anomaly: &'static str,
+    anomaly: AnomalyKind,
     stat_name: &'static str,
     label: String,
     unit: &'static str,
@@ -56,7 +56,7 @@ fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -
     let mut limits = Vec::new();
     if let Some(allowed) = options.max_msgs_per_op {
         limits.push(Limit {
-            anomaly: "too-many-messages",
+            anomaly: AnomalyKind::TooManyMessages,
             stat_name: "messages_per_op",
             label: "Inter-node messages per operation".to_owned(),
             unit: "",
@@ -74,7 +74,7 @@ fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -
         (options.max_latency_max, "Maximum", "latency_ms_max", max),
     ] {
         limits.extend(allowed.map(|allowed| Limit {
-            anomaly: "too-slow",
+            anomaly: AnomalyKind::TooSlow,
             stat_name,
             label: format!("{statistic} {latency_label}"),
             unit: " ms",

@@ -37,7 +37,7 @@ impl ProblemLog {
 
     pub(super) fn on_event(&mut self, event: &Event) {
         if let Some((node, problem)) = as_problem(event)
-            && problem.problem.def().category == self.category
+            && problem.problem.category() == self.category
         {
             self.add(&node.node, problem);
         }
@@ -53,7 +53,7 @@ impl ProblemLog {
             }
             None => {
                 self.group_indices.insert(key, self.groups.len());
-                let mut anomaly = Anomaly::new(event.problem.def().name, describe(event));
+                let mut anomaly = Anomaly::new(event.problem.kind(), describe(event));
                 anomaly.nodes.push(node.to_owned());
                 self.groups.push(ProblemGroup {
                     anomaly,
@@ -138,7 +138,7 @@ impl ProblemCheck {
             } else {
                 &format!("{count} times")
             };
-            text += &format!(" Note (seen {times}): {}", problem.def().doc);
+            text += &format!(" Note (seen {times}): {}", problem.kind().meaning());
         }
         text
     }
@@ -156,7 +156,7 @@ impl Monitor for ProblemCheck {
         else {
             return;
         };
-        if problem.problem.def().category == ProblemCategory::Note {
+        if problem.problem.category() == ProblemCategory::Note {
             *self.notes.entry(problem.problem).or_default() += 1;
         }
     }
@@ -171,7 +171,7 @@ impl Monitor for ProblemCheck {
             .take_anomalies()
             .into_result(self.name, &self.pass_summary());
         for (problem, count) in &self.notes {
-            result = result.with_stat(problem.def().name, *count);
+            result = result.with_stat(problem.kind().as_str(), *count);
         }
         result
     }

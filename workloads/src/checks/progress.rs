@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
 use checker::history::{OpError, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 
 use super::problems::ProblemLog;
 use crate::client::operations::RequiredOp;
@@ -83,7 +83,7 @@ impl ProgressCheck {
         tally.ok += u64::from(op.is_ok());
         if let Some(name) = name {
             *tally.errors.entry(name.to_owned()).or_default() += 1;
-            let evidence = || Anomaly::new("no-answer", "").with_op(op);
+            let evidence = || Anomaly::new(AnomalyKind::NoAnswer, "").with_op(op);
             tally.first_failure.get_or_insert_with(evidence);
         }
         // An operation that the end of the run interrupted had no time to get a response.
@@ -217,7 +217,7 @@ impl FunctionTally {
             ..self
                 .first_failure
                 .clone()
-                .unwrap_or_else(|| Anomaly::new("no-answer", ""))
+                .unwrap_or_else(|| Anomaly::new(AnomalyKind::NoAnswer, ""))
         }
     }
 }
@@ -243,7 +243,7 @@ impl FinalTally {
 
     /// Returns the anomaly kind and a description if the node was stuck or unresponsive in the
     /// final phase.
-    fn diagnose(&self, node: &str) -> Option<(&'static str, String)> {
+    fn diagnose(&self, node: &str) -> Option<(AnomalyKind, String)> {
         let mut errors = self
             .unanswered
             .values()
@@ -257,17 +257,17 @@ impl FinalTally {
             let requests = pluralize(self.completed, "final request");
             let description =
                 format!("{node} is stuck: after {requests}, it still returned {name}{text}");
-            return Some(("stuck", description));
+            return Some((AnomalyKind::Stuck, description));
         }
         if self.ok == 0 {
             let description = format!(
                 "{node} is unresponsive: {} at the end of the run got no successful response",
                 pluralize(self.completed, "request")
             );
-            return Some(("no-answer", description));
+            return Some((AnomalyKind::NoAnswer, description));
         }
         let description = || format!("{node} stopped responding: its last request got no response");
-        (!self.unanswered.is_empty()).then(|| ("no-answer", description()))
+        (!self.unanswered.is_empty()).then(|| (AnomalyKind::NoAnswer, description()))
     }
 }
 

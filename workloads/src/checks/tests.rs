@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use checker::Verdict;
 use checker::history::Operation;
+use checker::report::AnomalyKind;
 use checker::testing::{TestEvent, TestHistory};
 use protocol::RawValue;
 
@@ -117,7 +118,7 @@ fn run_without_acknowledgements_fails() {
     history.fail("n0", "echo", "b");
     let report = check_events(&events(history));
     let progress = find_check(&report, "progress");
-    assert_eq!(progress.anomalies[0].kind, "no-answer");
+    assert_eq!(progress.anomalies[0].kind, AnomalyKind::NoAnswer);
     assert!(
         progress.summary.contains("2 sent: 1 node-down, 1 timeout"),
         "{}",
@@ -142,8 +143,8 @@ fn uninvoked_function_is_not_reported_with_unacknowledged_one() {
     }
     let report = checks.finish();
     let progress = find_check(&report, "progress");
-    let kinds: Vec<&str> = progress.anomalies.iter().map(|a| a.kind.as_str()).collect();
-    assert_eq!(kinds, ["no-answer"]);
+    let kinds: Vec<_> = progress.anomalies.iter().map(|a| a.kind).collect();
+    assert_eq!(kinds, [AnomalyKind::NoAnswer]);
 }
 
 #[test]
@@ -233,7 +234,7 @@ fn problems_are_grouped_by_kind_and_node() {
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
     assert_eq!(protocol.figures["late-reply"], 1);
     let crash = find_check(&report, "crash");
-    assert_eq!(crash.anomalies[0].kind, "exited");
+    assert_eq!(crash.anomalies[0].kind, AnomalyKind::Exited);
     assert_eq!(find_check(&report, "echo").verdict, Verdict::Valid);
 }
 

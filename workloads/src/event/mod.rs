@@ -1,11 +1,11 @@
 //! The events of a run. The engine emits them, and the checks, the journal, the history and the
-//! progress display consume them. [`Problem`] is the catalog of protocol violations.
+//! progress display consume them. [`Problem`] lists the protocol violations.
 
 mod note;
 mod problem;
 
 pub use note::{DropReason, Excerpt, MessageNote};
-pub use problem::{Problem, ProblemCategory, ProblemDef};
+pub use problem::{Problem, ProblemCategory};
 
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::str::FromStr;
 
-use checker::Isolation;
+use checker::Level;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -13,18 +13,18 @@ use super::unknown_name_message;
 /// Isolation levels, all of which must hold. There is at least one, and none implies another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "Value")]
-pub struct ConsistencyModels(Vec<Isolation>);
+pub struct ConsistencyModels(Vec<Level>);
 
 impl ConsistencyModels {
     /// Returns the isolation levels.
     #[must_use]
-    pub fn levels(&self) -> &[Isolation] {
+    pub fn levels(&self) -> &[Level] {
         &self.0
     }
 }
 
-impl From<Isolation> for ConsistencyModels {
-    fn from(level: Isolation) -> Self {
+impl From<Level> for ConsistencyModels {
+    fn from(level: Level) -> Self {
         Self(vec![level])
     }
 }
@@ -35,17 +35,18 @@ impl FromStr for ConsistencyModels {
     /// Parses a comma-separated list, dropping levels that another listed level implies.
     fn from_str(text: &str) -> Result<Self, String> {
         let level = |word: &str| {
-            let known = Isolation::ALL.iter().map(|level| level.as_str());
-            Isolation::from_name(word)
+            let known = Level::ISOLATION.iter().map(|level| level.as_str());
+            Level::from_name(word)
+                .filter(|level| level.is_isolation())
                 .ok_or_else(|| unknown_name_message("consistency model", word, known))
         };
         let requested = text.split(',').map(str::trim).map(level);
         let requested = requested.collect::<Result<Vec<_>, _>>()?;
-        let is_strongest = |level: &Isolation| {
+        let is_strongest = |level: &Level| {
             let mut stronger = requested.iter().filter(|other| other.implies(*level));
             requested.contains(level) && stronger.all(|other| other == level)
         };
-        let all = Isolation::ALL.iter().copied();
+        let all = Level::ISOLATION.iter().copied();
         Ok(Self(all.filter(is_strongest).collect()))
     }
 }
@@ -75,7 +76,10 @@ impl JsonSchema for ConsistencyModels {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let words: Vec<&str> = Isolation::ALL.iter().map(|level| level.as_str()).collect();
+        let words: Vec<&str> = Level::ISOLATION
+            .iter()
+            .map(|level| level.as_str())
+            .collect();
         json_schema!({
             "description": "Isolation levels, as a list or a comma-separated string.",
             "anyOf": [

@@ -1,6 +1,6 @@
 //! The state of one rule during a run, and the violations found so far.
 
-use checker::report::{Anomaly, AnomalyCollector};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind};
 use checker::{canonical_json, json_integer};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -75,7 +75,7 @@ impl RuleStatus {
             let description: String = describe(self.rule).chars().take(MAX_CHARS).collect();
             let (title, node) = (&self.rule.title, &context.names[node]);
             let mut anomaly = Anomaly::new(
-                "broken-rule",
+                AnomalyKind::BrokenRule,
                 format!("Rule \"{title}\" violated: {node} {description}."),
             );
             for sent in witness {

@@ -30,17 +30,18 @@ pub(super) use walk::walk;
 
 use super::dependency_graph::{DependencyGraph, INITIAL};
 use super::order::{DerivedEdge, EdgeReason, PartialOrder};
-use super::witness::{LevelAnomaly, Step, reads_from_step};
+use super::witness::{WitnessStep, reads_from_step};
 use crate::budget::{Budget, Exhausted};
+use crate::report::AnomalyKind;
 use walk::Visit;
 
 /// Result of the causal checks.
 #[derive(Debug, Default)]
 pub(super) struct CausalAnalysis {
     /// A violation of causal consistency, if any.
-    pub causal_violation: Option<(LevelAnomaly, Vec<Step>)>,
+    pub causal_violation: Option<(AnomalyKind, Vec<WitnessStep>)>,
     /// A violation of causal convergence, if any.
-    pub convergence_violation: Option<(LevelAnomaly, Vec<Step>)>,
+    pub convergence_violation: Option<(AnomalyKind, Vec<WitnessStep>)>,
     /// For each node, whether it is a read that contradicts its causal past. All entries are `true`
     /// if happens-before has a cycle. May be empty if there is no violation.
     pub suspects: Vec<bool>,
@@ -90,7 +91,7 @@ pub(super) fn check(
     if !is_complete {
         let violation = happens_before
             .find_cycle()
-            .map(|steps| (LevelAnomaly::Cycle, steps));
+            .map(|steps| (AnomalyKind::OrderCycle, steps));
         analysis.suspects = vec![true; graph.nodes.len()];
         (analysis.causal_violation, analysis.convergence_violation) =
             (violation.clone(), violation);
@@ -111,7 +112,11 @@ pub(super) fn check(
         let inner = edges.into_iter().filter(is_inner).collect();
         stale.extend(find_stale_reads(graph, &happens_before, inner, budget)?);
         analysis.record_stale_reads(graph, &happens_before, &stale);
-        let cycle = || order.find_cycle().map(|steps| (LevelAnomaly::Cycle, steps));
+        let cycle = || {
+            order
+                .find_cycle()
+                .map(|steps| (AnomalyKind::OrderCycle, steps))
+        };
         analysis.convergence_violation = analysis.causal_violation.clone().or_else(cycle);
     }
     analysis.derived_edges = order.into_derived_edges();
@@ -136,7 +141,7 @@ impl CausalAnalysis {
         let explanations = explanations
             .map(|(read, write)| explain_stale_read(graph, happens_before, *read, *write));
         let shortest = explanations.min_by_key(Vec::len);
-        self.causal_violation = shortest.map(|steps| (LevelAnomaly::StaleRead, steps));
+        self.causal_violation = shortest.map(|steps| (AnomalyKind::StaleRead, steps));
     }
 }
 
@@ -181,7 +186,7 @@ fn explain_stale_read(
     happens_before: &PartialOrder<'_>,
     read: u32,
     write: u32,
-) -> Vec<Step> {
+) -> Vec<WitnessStep> {
     let node = graph.node(read);
     let mut steps = Vec::new();
     let mut explain = |from, to| {
@@ -195,7 +200,7 @@ fn explain_stale_read(
     }
     explain(write, read);
     steps.extend(reads_from_step(graph, read));
-    steps.push(Step::StaleRead {
+    steps.push(WitnessStep::StaleRead {
         read: node.op,
         newer: graph.node(write).op,
     });

@@ -54,11 +54,8 @@ fn violated_level_is_explained_step_by_step() {
         .level(Level::MonotonicReads)
         .expect("the level was checked");
     let violation = level.violation.as_ref().expect("the level is violated");
-    let messages = [
-        &violation.steps[..],
-        std::slice::from_ref(&violation.summary),
-    ]
-    .concat();
+    let steps = violation.steps.iter().map(|step| &*step.text);
+    let messages: Vec<&str> = steps.chain([&*violation.summary]).collect();
     insta::assert_snapshot!(messages.join("\n"), @r#"
     Op 2 wrote 1, and then op 4 wrote 2 in the same session.
     Op 4 wrote 2, and op 6 observed that write.

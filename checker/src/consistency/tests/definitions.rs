@@ -138,7 +138,7 @@ impl BruteForceOracle {
             Level::MonotonicWrites => n().all(|a| !self.violates_monotonic_writes(a)),
             Level::WritesFollowReads => n().all(|a| !self.violates_writes_follow_reads(a)),
             Level::Eventual => return self.is_eventual(),
-            Level::Isolation(_) => unreachable!("the oracle does not support isolation levels"),
+            _ => unreachable!("the oracle does not support isolation levels"),
         })
     }
 

@@ -6,6 +6,7 @@ use super::histories::Op;
 use super::{check_history, holds};
 use crate::history::{NEVER, TimedOp};
 use crate::level::Level;
+use crate::report::AnomalyKind;
 
 /// Parses a history with one session per line. Operations are `w x 1` (write), `r x 1` (read),
 /// `u x 1>2` (update) and `o x 1` (indeterminate write).
@@ -194,13 +195,13 @@ fn aborted_read_violates_all_levels() {
     let mut ops = parse_history(&["w x 1", "r x 1"], false);
     ops[0].timed.op = Access::Aborted(1);
     let report = check_history(&ops);
-    for level in Level::ALL {
+    for level in Level::CONSISTENCY {
         assert_eq!(holds(&report, level), Some(false), "{level:?}");
     }
     let super::LevelStatus::Violated(witness) = report.status(Level::Causal) else {
         panic!("the level should be violated");
     };
-    assert_eq!(witness.anomaly, super::LevelAnomaly::AbortedRead);
+    assert_eq!(witness.anomaly, AnomalyKind::AbortedRead);
     assert_eq!(witness.ops, [1, 0]);
 }
 

@@ -15,6 +15,7 @@ use super::*;
 use crate::budget::{Budget, Exhausted};
 use crate::history::NEVER;
 use crate::level::Level;
+use crate::report::AnomalyKind;
 use crate::testing::oracle::for_each_case;
 use rand::RngExt;
 
@@ -32,7 +33,7 @@ fn holds(report: &ConsistencyReport<u8>, level: Level) -> Option<bool> {
 }
 
 fn level_results(report: &ConsistencyReport<u8>) -> Vec<(Level, Option<bool>)> {
-    Level::ALL
+    Level::CONSISTENCY
         .into_iter()
         .map(|level| (level, holds(report, level)))
         .collect()
@@ -45,7 +46,7 @@ fn every_level_agrees_with_its_definition() {
         let ops = generate(random);
         let report = check_history(&ops);
         let oracle = BruteForceOracle::new(&ops);
-        for level in Level::ALL {
+        for level in Level::CONSISTENCY {
             let Some(actual) = holds(&report, level) else {
                 assert_eq!(level, Level::Eventual);
                 assert_eq!(oracle.holds(level), None, "seed {seed}: {ops:#?}");
@@ -56,7 +57,7 @@ fn every_level_agrees_with_its_definition() {
             *counts.borrow_mut().entry((level, actual)).or_default() += 1;
         }
     });
-    for level in Level::ALL {
+    for level in Level::CONSISTENCY {
         for found in [true, false] {
             let count = counts.borrow().get(&(level, found)).copied().unwrap_or(0);
             assert!(count > 20, "{level:?} {found}: {count}");
@@ -71,8 +72,8 @@ fn stronger_levels_imply_weaker_ones() {
     for_each_case(|seed, random| {
         let ops = generate(random);
         let report = check_history(&ops);
-        for strong in Level::ALL {
-            for weak in Level::ALL {
+        for strong in Level::CONSISTENCY {
+            for weak in Level::CONSISTENCY {
                 let both = (holds(&report, strong), holds(&report, weak));
                 if both == (Some(true), Some(false)) {
                     assert!(
@@ -89,8 +90,8 @@ fn stronger_levels_imply_weaker_ones() {
     });
     // Every pair of levels without an implication must have a counterexample.
     let mut missing: Vec<(Level, Level)> = Vec::new();
-    for strong in Level::ALL {
-        for weak in Level::ALL {
+    for strong in Level::CONSISTENCY {
+        for weak in Level::CONSISTENCY {
             let has_counterexample = counterexamples.borrow().contains_key(&(strong, weak));
             if !has_counterexample && !strong.implies(weak) {
                 missing.push((strong, weak));
@@ -113,7 +114,7 @@ fn witness_alone_violates_level() {
         let ops = generate(random);
         let report = check_history(&ops);
         let oracle = BruteForceOracle::new(&ops);
-        for level in Level::ALL {
+        for level in Level::CONSISTENCY {
             let LevelStatus::Violated(witness) = report.status(level) else {
                 continue;
             };
@@ -181,7 +182,7 @@ fn sequential_histories_satisfy_all_implied_levels() {
     for_each_case(|seed, random| {
         let ops = generate_sequential(random);
         let report = check_history(&ops);
-        for level in Level::ALL
+        for level in Level::CONSISTENCY
             .into_iter()
             .filter(|level| Level::Sequential.implies(*level))
         {
@@ -331,13 +332,13 @@ fn aborted_read_witness_includes_aborted_write() {
         (op.timed.call, op.timed.ret) = (2 * at, 2 * at + 1);
     }
     let report = check_history(&ops);
-    for level in Level::ALL {
+    for level in Level::CONSISTENCY {
         let LevelStatus::Violated(witness) = report.status(level) else {
             panic!("{level:?} of {report:?}");
         };
         assert_eq!(
             (witness.anomaly, &witness.ops[..]),
-            (LevelAnomaly::AbortedRead, &[3, 2][..])
+            (AnomalyKind::AbortedRead, &[3, 2][..])
         );
         assert_eq!(witness.subhistory, ops[2..]);
     }
@@ -353,11 +354,6 @@ fn names_match_documentation() {
     for (level, name) in levels {
         assert_eq!(level.as_str(), name);
     }
-    assert_eq!(LevelAnomaly::AbortedRead.as_str(), "aborted-read");
-    assert_eq!(
-        LevelAnomaly::Register(crate::linearizability::fast_path::AnomalyKind::StaleRead).as_str(),
-        "stale-read"
-    );
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn format_violation(report: &Report) -> String {
         panic!("{report:?}");
     };
     let mut text = wrap_lines(&format!("{}: {}", violation.kind, violation.summary));
-    for step in &violation.steps {
+    for step in violation.steps.iter().map(|step| &step.text) {
         text += &wrap_lines(&format!("\n- {step}"));
     }
     text + &format!("\nops {:?}, proof {:?}", violation.ops, violation.witness)

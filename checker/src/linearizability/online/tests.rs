@@ -10,6 +10,7 @@ use crate::models::{
     Container, ContainerOp, Containers, Counter, CounterOp, Counters, Discipline, FailedCas,
     ModelKind, RegisterOp, Registers, Settings,
 };
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
 
 /// An operation as a history records it: function, argument, response and completion type.
@@ -400,7 +401,7 @@ fn violation_is_reported_despite_later_events() {
     let mut stream = StreamChecker::new((REGISTERS.object)(), 1);
     let found = stream.advance(builder.history(), &Budget::DEFAULT);
     let kind = found.map(|found| found.map(|violation| violation.kind));
-    assert_eq!(kind, Ok(Some("thin-air-read")));
+    assert_eq!(kind, Ok(Some(AnomalyKind::ThinAirRead)));
 }
 
 #[test]
@@ -449,8 +450,9 @@ fn fallback_violation_reports_state_at_cut() {
         violation.summary,
         @"No valid order: the operations on this register from op 129 onward cannot be linearized."
     );
+    assert_eq!(violation.steps.len(), 1);
     insta::assert_snapshot!(
-        violation.steps.join("\n"),
+        violation.steps[0].text,
         @"The earlier operations leave only one possible state: the register held 3 before op 129."
     );
     assert_eq!((violation.witness[0], violation.witness.len()), (64, 17));
@@ -468,6 +470,6 @@ fn pending_drain_defers_check() {
     let found = stream.advance(builder.history(), &Budget::DEFAULT);
     assert_eq!(
         found.map(|found| found.map(|v| v.kind)),
-        Ok(Some("never-put"))
+        Ok(Some(AnomalyKind::UnexpectedValue))
     );
 }

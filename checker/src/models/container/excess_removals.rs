@@ -2,7 +2,7 @@
 
 use crate::formatting::format_times;
 use crate::history::{TimedOp, Val};
-use crate::linearizability::explainer::Explainer;
+use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::models::container::spec::ContainerOp;
 
 type Op = ContainerOp<Val>;
@@ -27,7 +27,7 @@ fn count_puts(explainer: &Explainer<'_, Op>, take: u32) -> usize {
 
 /// Explains a value that was removed more often than it was added. Returns a summary and the steps
 /// of the reasoning.
-pub(super) fn explain(explainer: &Explainer<'_, Op>, ops: &[u32]) -> (String, Vec<String>) {
+pub(super) fn explain(explainer: &Explainer<'_, Op>, ops: &[u32]) -> Explanation {
     let puts = filter_puts(explainer, ops);
     let takes: Vec<u32> = ops
         .iter()
@@ -51,9 +51,10 @@ pub(super) fn explain(explainer: &Explainer<'_, Op>, ops: &[u32]) -> (String, Ve
     let until = explainer.op_name(last);
     let summary = if put_before.filter(is_same).count() > 0 {
         let since = explainer.op_name(puts.first().copied().unwrap_or(last));
-        steps.push(format!(
-            "Before {since}, {value} had been removed as many times as it had been added."
-        ));
+        steps.push(
+            format!("Before {since}, {value} had been removed as many times as it had been added.")
+                .into(),
+        );
         format!("from {since} to {until}, {counts}.")
     } else if count_puts(explainer, last) == puts.len() {
         format!("{counts}.")

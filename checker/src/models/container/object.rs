@@ -5,13 +5,14 @@ use std::slice::from_ref;
 use super::{excess_removals, value_counts};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::fast_path::{bag, excess_takes, priority_queue, queue, stack};
 use crate::models::container::spec::{Container, ContainerOp, Discipline};
 use crate::models::function_name;
+use crate::report::{AnomalyKind, Step};
 
 /// Queues, stacks, priority queues and bags. Values are added with `enqueue`, `push`, `insert` or
 /// `put`, and removed with `dequeue`, `pop` or `take`. `drain` removes all values.
@@ -184,12 +185,13 @@ impl Object for Containers {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let (summary, mut steps) = self.explain_witness(explainer, witness);
-        steps.extend(value_counts::describe_wrong_values(
-            explainer,
-            self.0.discipline,
-        ));
+        steps.extend(
+            value_counts::describe_wrong_values(explainer, self.0.discipline)
+                .into_iter()
+                .map(Step::from),
+        );
         (summary, steps)
     }
 
@@ -233,7 +235,7 @@ impl Containers {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let [added, _] = self.past_tense_verbs();
         let (summary, mut steps) = match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::UnexpectedValue | AnomalyKind::ThinAirRead, [take, ..]) => (
@@ -268,7 +270,7 @@ impl Containers {
                 ),
                 vec![
                     explainer.describe_order(*take, *put),
-                    format!("No other operation {added} that value."),
+                    format!("No other operation {added} that value.").into(),
                 ],
             ),
             (AnomalyKind::PriorityViolation, [taken, others @ ..]) => (
@@ -290,7 +292,7 @@ impl Containers {
             }
             (kind, all) => explain_queue_order(explainer, kind, all),
         };
-        steps.extend(describe_indeterminate_removals(explainer, &witness.ops));
+        steps.extend(describe_indeterminate_removals(explainer, &witness.ops).map(Step::from));
         (summary, steps)
     }
 
@@ -318,7 +320,7 @@ fn explain_stack_order(
     explainer: &Explainer<'_, ModelOp>,
     kind: AnomalyKind,
     all: &[u32],
-) -> (String, Vec<String>) {
+) -> Explanation {
     let summary = match kind {
         AnomalyKind::LostValue => "a value was never popped, although a value below it was.",
         _ => "values were not popped in last-in, first-out order.",
@@ -340,7 +342,7 @@ fn explain_queue_order(
     explainer: &Explainer<'_, ModelOp>,
     kind: AnomalyKind,
     all: &[u32],
-) -> (String, Vec<String>) {
+) -> Explanation {
     let value = |op: &u32| match explainer.op(*op).op {
         ModelOp::Put(value) | ModelOp::Take(value) | ModelOp::Peek(value) => {
             explainer.format_value(value)
@@ -348,12 +350,13 @@ fn explain_queue_order(
         ModelOp::ObserveEmpty | ModelOp::TakeUnknown => "another value".to_owned(),
     };
     let enqueued = |first: &u32, second: &u32| {
-        format!(
+        let text = format!(
             "{} and completed before the enqueue of {} ({}) started.",
             explainer.describe_capitalized(*first),
             value(second),
             explainer.op_name(*second)
-        )
+        );
+        explainer.real_time_step(*first, *second, text)
     };
     match (kind, all) {
         (AnomalyKind::OutOfOrder, [first, second, taken, late]) => (
@@ -364,10 +367,14 @@ fn explain_queue_order(
             ),
             vec![
                 enqueued(first, second),
-                format!(
-                    "{}, but started after {} completed.",
-                    explainer.describe_capitalized(*late),
-                    explainer.op_name(*taken)
+                explainer.real_time_step(
+                    *taken,
+                    *late,
+                    format!(
+                        "{}, but started after {} completed.",
+                        explainer.describe_capitalized(*late),
+                        explainer.op_name(*taken)
+                    ),
                 ),
             ],
         ),
@@ -404,7 +411,7 @@ fn describe_other_lifetimes(
     explainer: &Explainer<'_, ModelOp>,
     ops: &[u32],
     except: u32,
-) -> Vec<String> {
+) -> Vec<Step<u32>> {
     let op_value = |op: u32| match explainer.op(op).op {
         ModelOp::Put(value) | ModelOp::Take(value) => Some(value),
         _ => None,
@@ -419,7 +426,7 @@ fn describe_lifetimes(
     explainer: &Explainer<'_, ModelOp>,
     puts: &[u32],
     among: &[u32],
-) -> Vec<String> {
+) -> Vec<Step<u32>> {
     let messages = puts
         .iter()
         .take(MAX_EXPLAINED_VALUES)
@@ -427,7 +434,7 @@ fn describe_lifetimes(
     let more = puts.len().saturating_sub(MAX_EXPLAINED_VALUES);
     let more =
         (more > 0).then(|| format!("The same applies to {}.", pluralize(more, "more value")));
-    messages.chain(more).collect()
+    messages.chain(more).map(Step::from).collect()
 }
 
 /// Describes the interval in which the value of `put` must have been in the container.

@@ -2,13 +2,14 @@
 
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{FinalState, Object};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::counter::fast_path;
 use crate::models::counter::spec::{Counter, CounterOp};
 use crate::models::function_name;
+use crate::report::{AnomalyKind, Step};
 
 /// Counters with the functions `add` (or `inc`, `dec`) and `read`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -94,14 +95,15 @@ impl Object for Counters {
         &self,
         explainer: &Explainer<'_, CounterOp>,
         witness: &Witness<CounterOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let number = |op: &u32| match explainer.op(*op).op {
             CounterOp::Add(number) | CounterOp::Read(number) => i128::from(number),
         };
         let at_least = |read: &u32, min: i128| {
             format!("{}, expected at least {min}.", explainer.describe(*read))
         };
-        let monotonic_note = "No operation in this history decreases the counter.".to_owned();
+        let monotonic_note =
+            Step::from("No operation in this history decreases the counter.".to_owned());
         match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::StaleRead, [first, second]) => (
                 at_least(second, number(first)),
@@ -119,7 +121,7 @@ impl Object for Counters {
                 );
                 (
                     at_least(second, number(first) + sum),
-                    vec![added, monotonic_note],
+                    vec![added.into(), monotonic_note],
                 )
             }
             (_, [read, ..]) => explain_bounds(explainer, witness, *read),
@@ -152,7 +154,7 @@ fn explain_bounds(
     explainer: &Explainer<'_, CounterOp>,
     witness: &Witness<CounterOp>,
     read: u32,
-) -> (String, Vec<String>) {
+) -> Explanation {
     let mut sums = [0i128; 2];
     let mut counts = [0usize; 2];
     for timed in &witness.subhistory {
@@ -181,5 +183,6 @@ fn explain_bounds(
         ),
     };
     let subtractions = (counts[1] > 0).then_some(subtractions);
-    (summary, [adds].into_iter().chain(subtractions).collect())
+    let steps = [adds].into_iter().chain(subtractions);
+    (summary, steps.map(Step::from).collect())
 }

@@ -3,14 +3,15 @@
 use rustc_hash::FxHashSet;
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::value_counts::summarize_values;
 use crate::models::grow_set::fast_path;
 use crate::models::grow_set::spec::{GrowOnlySet, GrowOnlySetOp};
 use crate::models::{format_unwritten_value, function_name};
+use crate::report::{AnomalyKind, Step};
 
 /// Grow-only sets with the functions `add` and `read`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -76,12 +77,13 @@ impl Object for GrowOnlySets {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let (summary, mut steps) = explain_witness(explainer, witness);
         let last = witness.ops.iter().max_by_key(|op| explainer.op(**op).call);
         steps.extend(
             last.into_iter()
-                .flat_map(|op| describe_wrong_values(explainer, *op)),
+                .flat_map(|op| describe_wrong_values(explainer, *op))
+                .map(Step::from),
         );
         (summary, steps)
     }
@@ -102,10 +104,7 @@ impl Object for GrowOnlySets {
 }
 
 /// Explains the witness itself, which involves one or two values.
-fn explain_witness(
-    explainer: &Explainer<'_, ModelOp>,
-    witness: &Witness<ModelOp>,
-) -> (String, Vec<String>) {
+fn explain_witness(explainer: &Explainer<'_, ModelOp>, witness: &Witness<ModelOp>) -> Explanation {
     let values = explainer.values();
     let witness_values: Vec<Val> = witness
         .subhistory
@@ -140,13 +139,16 @@ fn explain_witness(
                 "{}, but one result must be a subset of the other.",
                 explainer.describe_all(&witness.ops)
             ),
-            vec![format!(
-                "Only {} contains {}, and only {} contains {}.",
-                explainer.op_name(*one),
-                first_difference(*one, *other).unwrap_or_default(),
-                explainer.op_name(*other),
-                first_difference(*other, *one).unwrap_or_default()
-            )],
+            vec![
+                format!(
+                    "Only {} contains {}, and only {} contains {}.",
+                    explainer.op_name(*one),
+                    first_difference(*one, *other).unwrap_or_default(),
+                    explainer.op_name(*other),
+                    first_difference(*other, *one).unwrap_or_default()
+                )
+                .into(),
+            ],
         ),
         (AnomalyKind::FutureRead, [read, add]) => (
             format!(

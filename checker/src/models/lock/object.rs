@@ -2,13 +2,14 @@
 
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::{Explainer, capitalize};
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation, capitalize};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::function_name;
 use crate::models::lock::fast_path;
 use crate::models::lock::spec::{Lock, LockOp, LockState};
+use crate::report::{AnomalyKind, Step};
 
 /// Locks with the functions `acquire` and `release`. A numeric response to an acquire is treated as
 /// a fencing token.
@@ -135,7 +136,7 @@ impl Object for Locks {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let holder = |op: &u32| match explainer.op(*op).op {
             ModelOp::Acquire { process: by, .. } | ModelOp::Release { process: by } => by,
         };
@@ -172,7 +173,8 @@ impl Object for Locks {
             ))
         };
         let steps = explainer.sorted_by_call(&witness.ops).into_iter().map(step);
-        (summary, steps.chain([last.to_owned()]).collect())
+        let steps = steps.chain([last.to_owned()]);
+        (summary, steps.map(Step::from).collect())
     }
 
     fn describe_state(&self, state: &LockState<u32>, _: &ValueTable) -> Option<String> {
@@ -186,7 +188,7 @@ impl Locks {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         all: &[u32],
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let Some((&release, earlier)) = all.split_last() else {
             return (String::new(), Vec::new());
         };
@@ -197,11 +199,14 @@ impl Locks {
             explainer.op_name(release)
         );
         let steps = match *earlier {
-            [acquire, release] => vec![format!(
-                "It had acquired the lock in {} and already released it in {}.",
-                explainer.op_name(acquire),
-                explainer.op_name(release)
-            )],
+            [acquire, release] => vec![
+                format!(
+                    "It had acquired the lock in {} and already released it in {}.",
+                    explainer.op_name(acquire),
+                    explainer.op_name(release)
+                )
+                .into(),
+            ],
             _ => explainer.describe_each(earlier, &[]),
         };
         (summary, steps)

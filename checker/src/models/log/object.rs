@@ -3,14 +3,15 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::value_counts::summarize_values;
 use crate::models::log::fast_path;
 use crate::models::log::spec::{Log, LogOp};
 use crate::models::{format_unwritten_value, function_name};
+use crate::report::{AnomalyKind, Step};
 
 /// Logs with the functions `append`, `read` and `poll`. An append returns its offset or null. A
 /// read returns all values in order. A poll returns the value at an offset, or null.
@@ -172,7 +173,7 @@ impl Object for Logs {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let all = explainer.sorted_by_call(&witness.ops);
         let (Some(first), Some(last)) = (witness.ops.get(..1), all.rchunks(1).next()) else {
             return (String::new(), Vec::new());
@@ -186,7 +187,7 @@ impl Object for Logs {
             }
             AnomalyKind::LongFork => (&all[..], "but one result must be a prefix of the other"),
             AnomalyKind::DuplicateOffset => (&all[..], "which puts two values at the same offset"),
-            AnomalyKind::InconsistentOffsets => (&all[..], "which puts one value at two offsets"),
+            AnomalyKind::ValueAtTwoOffsets => (&all[..], "which puts one value at two offsets"),
             AnomalyKind::OffsetOutOfRange => (
                 first,
                 "but too few values were appended to reach that offset",
@@ -204,12 +205,13 @@ impl Object for Logs {
         };
         let summary = format!("{}, {problem}.", explainer.describe_all(subject));
         let mut steps = explainer.describe_each(&all, subject);
-        steps.extend(recording_hint(explainer.ops(), witness.kind));
+        steps.extend(recording_hint(explainer.ops(), witness.kind).map(Step::from));
         let reads = witness.ops.iter().rev().map(|op| explainer.op(*op));
         steps.extend(
             reads
                 .into_iter()
-                .find_map(|read| describe_missing_values(explainer, read)),
+                .find_map(|read| describe_missing_values(explainer, read))
+                .map(Step::from),
         );
         (summary, steps)
     }
@@ -258,7 +260,7 @@ fn recording_hint(ops: &[TimedOp<ModelOp>], kind: AnomalyKind) -> Option<String>
         kind,
         AnomalyKind::OffsetOutOfRange
             | AnomalyKind::DuplicateOffset
-            | AnomalyKind::InconsistentOffsets
+            | AnomalyKind::ValueAtTwoOffsets
     );
     let offsets = ops.iter().filter_map(|timed| match timed.op {
         ModelOp::Append { offset, .. } => offset,

@@ -15,7 +15,7 @@ use crate::history::{EventKind, History, Op, Val};
 use crate::models::kind::ModelKind;
 use crate::models::versioned::mv_register::VectorClock;
 use crate::models::{as_pair, parse_clocked, parse_timestamped};
-use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// A value with the stamp that orders it relative to other versions.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -162,11 +162,11 @@ impl RegisterChecker<'_> {
     /// Builds a violation whose summary describes `read` and continues with `reason`.
     fn read_violation(
         &self,
-        kind: &'static str,
+        kind: AnomalyKind,
         read: u32,
         reason: &str,
         other: Option<u32>,
-    ) -> Violation {
+    ) -> Anomaly<u32> {
         let history = self.replicas.history;
         let response = history.values.display(self.replicas.op(read).response);
         let summary = format!(
@@ -178,7 +178,7 @@ impl RegisterChecker<'_> {
 
     /// Finds a version in `read` that had not been written yet, or that one of its siblings
     /// supersedes.
-    fn find_invalid_version(&self, read: u32) -> Option<Violation> {
+    fn find_invalid_version(&self, read: u32) -> Option<Anomaly<u32>> {
         let was_written = |version: &Version| {
             let write = self.writes.get(version);
             write.is_some_and(|write| !self.replicas.precedes(read, *write))
@@ -191,11 +191,14 @@ impl RegisterChecker<'_> {
             let (kind, problem) =
                 if !was_written(version) && !was_written(&unstamped_version(version.value)) {
                     (
-                        "thin-air-read",
+                        AnomalyKind::ThinAirRead,
                         "does not match any version written by then",
                     )
                 } else if covering.nth(1).is_some() {
-                    ("dominated-sibling", "is superseded by one of its siblings")
+                    (
+                        AnomalyKind::DominatedSibling,
+                        "is superseded by one of its siblings",
+                    )
                 } else {
                     return None;
                 };
@@ -206,11 +209,11 @@ impl RegisterChecker<'_> {
 
     /// Finds a version that `read` fails to cover, from the previous read on its node or, for a
     /// last final read, from an acknowledged write.
-    fn find_missed_version(&self, read: u32) -> Option<Violation> {
+    fn find_missed_version(&self, read: u32) -> Option<Anomaly<u32>> {
         let replicas = &self.replicas;
         let previous_read = replicas
             .previous_read(read)
-            .map(|op| (op, "stale-read", "returned by"));
+            .map(|op| (op, AnomalyKind::StaleRead, "returned by"));
         let writes = match replicas.final_reads.contains(&read) {
             true => &replicas.updates[..],
             false => &[],
@@ -218,7 +221,7 @@ impl RegisterChecker<'_> {
         let writes = writes
             .iter()
             .filter(|write| replicas.precedes(**write, read));
-        let writes = writes.map(|op| (*op, "lost-write", "written by"));
+        let writes = writes.map(|op| (*op, AnomalyKind::LostWrite, "written by"));
         previous_read
             .into_iter()
             .chain(writes)

@@ -4,14 +4,15 @@ use std::slice::from_ref;
 
 use super::stale_reads;
 use crate::history::{CommonFunction, EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{FinalState, Object};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
 use crate::models::function_name;
 use crate::models::register::fast_path;
 use crate::models::register::spec::{Register, RegisterOp};
+use crate::report::AnomalyKind;
 
 /// The meaning of a compare-and-set that completed with `fail`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -186,7 +187,7 @@ impl Object for Registers {
         &self,
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let found =
             |op: u32| explainer.format_value(stale_reads::expected_value(&explainer.op(op).op));
         match (witness.kind, &witness.ops[..]) {
@@ -196,32 +197,40 @@ impl Object for Registers {
                     explainer.describe(*op),
                     found(*op)
                 ),
-                vec![format!(
-                    "The initial value is {}.",
-                    explainer.format_value(self.model.initial)
-                )],
+                vec![
+                    format!(
+                        "The initial value is {}.",
+                        explainer.format_value(self.model.initial)
+                    )
+                    .into(),
+                ],
             ),
-            (AnomalyKind::FutureRead, [read, write]) => (
-                format!(
-                    "{}, but {} had not been written yet.",
-                    explainer.describe(*read),
-                    found(*read)
-                ),
-                vec![format!(
+            (AnomalyKind::FutureRead, [read, write]) => {
+                (
+                    format!(
+                        "{}, but {} had not been written yet.",
+                        explainer.describe(*read),
+                        found(*read)
+                    ),
+                    vec![explainer.real_time_step(*read, *write, format!(
                     "The first write of that value is {}, which started after {} completed.",
                     explainer.op_name(*write),
                     explainer.op_name(*read)
-                )],
-            ),
+                ))],
+                )
+            }
             (AnomalyKind::DoubleCas, [one, _]) => (
                 format!(
                     "{}, but only one of them can succeed.",
                     explainer.describe_all(&witness.ops)
                 ),
-                vec![format!(
-                    "The register held {} only once, because no value is written twice.",
-                    found(*one)
-                )],
+                vec![
+                    format!(
+                        "The register held {} only once, because no value is written twice.",
+                        found(*one)
+                    )
+                    .into(),
+                ],
             ),
             (AnomalyKind::CasCycle, cycle) => (
                 format!(
@@ -231,10 +240,9 @@ impl Object for Registers {
                 ),
                 Vec::new(),
             ),
-            (AnomalyKind::StaleRead, [later, earlier]) => {
-                stale_reads::explain_stale_after_cas(explainer, *later, *earlier)
-            }
-            (AnomalyKind::OverwrittenRead, [reader, other, writers @ ..]) => {
+            (AnomalyKind::StaleRead, [reader, other, writers @ ..])
+                if stale_reads::is_overwrite_witness(explainer, &witness.ops) =>
+            {
                 stale_reads::explain_overwritten(
                     explainer,
                     *reader,
@@ -242,6 +250,9 @@ impl Object for Registers {
                     writers,
                     self.model.initial,
                 )
+            }
+            (AnomalyKind::StaleRead, [later, earlier]) => {
+                stale_reads::explain_stale_after_cas(explainer, *later, *earlier)
             }
             (_, all) => stale_reads::explain_value_cycle(explainer, all, self.model.initial),
         }

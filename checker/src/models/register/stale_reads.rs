@@ -1,11 +1,9 @@
 //! Explanations of stale reads from registers.
 
 use crate::history::{TimedOp, Val};
-use crate::linearizability::explainer::Explainer;
+use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::models::register::spec::RegisterOp as Op;
-
-/// A summary, and one sentence for each step of the reasoning.
-type Explanation = (String, Vec<String>);
+use crate::report::Step;
 
 /// Returns a summary stating that `reader` observed a stale value after `other` had written or read
 /// a newer one.
@@ -18,6 +16,12 @@ fn summarize_stale_read(explainer: &Explainer<'_, Op<Val>>, reader: u32, other: 
     };
     let (finder, other) = (explainer.describe(reader), explainer.op_name(other));
     format!("{finder}, after {other} had {action} {newer}.")
+}
+
+/// Returns whether the operations of a stale read come from the precheck, which lists them from
+/// latest to earliest. A witness of the zone algorithm ends with two operations in real-time order.
+pub(super) fn is_overwrite_witness(explainer: &Explainer<'_, Op<Val>>, ops: &[u32]) -> bool {
+    matches!(ops, [.., one, other] if !explainer.op(*one).precedes(explainer.op(*other)))
 }
 
 /// Explains a stale read in which `other` wrote or observed a different value after all `writers`
@@ -33,7 +37,7 @@ pub(super) fn explain_overwritten(
         .copied()
         .unwrap_or(initial);
     let value = explainer.format_value(found);
-    let mut steps: Vec<String> = writers
+    let mut steps: Vec<Step<u32>> = writers
         .iter()
         .map(|m| explainer.describe_with_order(*m, other))
         .collect();
@@ -45,9 +49,9 @@ pub(super) fn explain_overwritten(
     };
     let count = explainer.ops().iter().filter(may_write).count();
     if writers.is_empty() {
-        steps.push(format!("The initial value is {value}."));
+        steps.push(format!("The initial value is {value}.").into());
     }
-    steps.push(match count.saturating_sub(writers.len()) {
+    let text = match count.saturating_sub(writers.len()) {
         0 => format!("No operation wrote {value} again."),
         _ => format!(
             "Every other write of {value} completed before {} started, or started after {} \
@@ -55,7 +59,8 @@ pub(super) fn explain_overwritten(
             explainer.op_name(other),
             explainer.op_name(reader)
         ),
-    });
+    };
+    steps.push(text.into());
     (summarize_stale_read(explainer, reader, other), steps)
 }
 
@@ -85,7 +90,8 @@ pub(super) fn explain_stale_after_cas(
         format!(
             "One or more compare-and-sets changed {old_value} to {new_value}, and no value is \
              written twice."
-        ),
+        )
+        .into(),
     ];
     (summary, steps)
 }
@@ -110,18 +116,19 @@ pub(super) fn explain_value_cycle(
     let value = |op: u32| resulting_value(&explainer.op(op).op);
     let mut steps = Vec::new();
     if ops.len() == 4 {
-        steps.push(format!(
+        let text = format!(
             "{} and completed before {} started, so {} is older than {}.",
             explainer.describe_capitalized(a_first),
             explainer.op_name(b_last),
             explainer.format_value(value(a_first)),
             explainer.format_value(value(b_last))
-        ));
+        );
+        steps.push(explainer.real_time_step(a_first, b_last, text));
     }
     steps.push(explainer.describe_order(b_first, a_last));
     let has_only_two_values = value(a_first) == found && value(b_first) == value(b_last);
     let formatted = explainer.format_value(found);
-    steps.push(match ops.len() {
+    let text = match ops.len() {
         3 if found == initial => {
             format!("The initial value is {formatted}, and no operation wrote it again.")
         }
@@ -131,7 +138,8 @@ pub(super) fn explain_value_cycle(
              {formatted} cannot come after {}.",
             explainer.format_value(value(b_first))
         ),
-    });
+    };
+    steps.push(text.into());
     (summarize_stale_read(explainer, a_last, b_first), steps)
 }
 

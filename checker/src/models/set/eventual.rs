@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::eventual::replica_history::ReplicaHistory;
 use crate::eventual::{canonical_function, new_violation, unsupported_op};
 use crate::history::{History, Val};
-use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// The rule for resolving an add and a removal that have not observed each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,7 +75,7 @@ pub(crate) fn check(history: &History, policy: ConflictPolicy) -> Result<Report,
                 "{} on {node} returned {duplicate} twice.",
                 history.op_label(*read)
             );
-            violations.push_with(|| new_violation("duplicate-element", summary, [*read]));
+            violations.push_with(|| new_violation(AnomalyKind::DuplicateElement, summary, [*read]));
         }
     }
     let checker = SetChecker {
@@ -127,17 +127,17 @@ impl SetChecker<'_> {
         first.is_some_and(|update| !self.replicas.precedes(read, *update))
     }
 
-    fn find_phantom(&self, read: u32) -> Option<Violation> {
+    fn find_phantom(&self, read: u32) -> Option<Anomaly<u32>> {
         let value = self.read_results[&read].iter().find(|value| {
             let element = self.elements.get(value);
             !element.is_some_and(|element| self.may_observe(read, &element.adds))
         })?;
         let (value, location) = (self.format_value(*value), self.op_location(read));
         let summary = format!("{location} returned {value}, which had not been added.");
-        Some(new_violation("phantom-element", summary, [read]))
+        Some(new_violation(AnomalyKind::PhantomElement, summary, [read]))
     }
 
-    fn find_vanished(&self, read: u32) -> Option<Violation> {
+    fn find_vanished(&self, read: u32) -> Option<Anomaly<u32>> {
         let before = self.replicas.previous_read(read)?;
         let mut gone = self.read_results[&before].difference(&self.read_results[&read]);
         let value = gone.find(|value| {
@@ -150,12 +150,21 @@ impl SetChecker<'_> {
             self.format_value(*value),
             self.op_location(before)
         );
-        Some(new_violation("lost-element", summary, [before, read]))
+        Some(new_violation(
+            AnomalyKind::LostElement,
+            summary,
+            [before, read],
+        ))
     }
 
     /// Finds an acknowledged add that no removal can have canceled, for an element that the final
     /// read lacks.
-    fn find_lost_add(&self, value: Val, element: &ElementUpdates, read: u32) -> Option<Violation> {
+    fn find_lost_add(
+        &self,
+        value: Val,
+        element: &ElementUpdates,
+        read: u32,
+    ) -> Option<Anomaly<u32>> {
         let replicas = &self.replicas;
         let survives = |add: u32, removal: u32| match self.policy {
             ConflictPolicy::AddWins => replicas.precedes(removal, add),
@@ -173,7 +182,11 @@ impl SetChecker<'_> {
             replicas.history.op_label(read),
             self.op_location(add)
         );
-        Some(new_violation("lost-element", summary, [add, read]))
+        Some(new_violation(
+            AnomalyKind::LostElement,
+            summary,
+            [add, read],
+        ))
     }
 
     /// Reports an element in a final read if an acknowledged removal had observed each of its adds.
@@ -182,7 +195,7 @@ impl SetChecker<'_> {
         value: Val,
         element: &ElementUpdates,
         read: u32,
-    ) -> Option<Violation> {
+    ) -> Option<Anomaly<u32>> {
         let replicas = &self.replicas;
         // With several adds, a read does not reveal which one the node has observed.
         let was_read_before = |removal: u32| {
@@ -207,7 +220,7 @@ impl SetChecker<'_> {
             self.op_location(removal)
         );
         Some(new_violation(
-            "seen-after-removal",
+            AnomalyKind::SeenAfterRemoval,
             summary,
             [add, removal, read],
         ))

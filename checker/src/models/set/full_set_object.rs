@@ -4,8 +4,8 @@ use std::slice::from_ref;
 
 use super::object::{parse_element_op, requires_presence};
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::Witness;
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::grow_set::object::{format_set, parse_set};
@@ -13,6 +13,7 @@ use crate::models::set::fast_path;
 use crate::models::set::full_set_spec::{FullSet, FullSetOp};
 use crate::models::set::spec::SetOp;
 use crate::models::{format_unwritten_value, function_name};
+use crate::report::AnomalyKind;
 
 /// Sets with the functions `add`, `remove`, `contains` and `read`. A read observes all elements at
 /// once, so the set is checked as one object, by search.
@@ -79,7 +80,7 @@ impl Object for WholeSets {
         &self,
         explainer: &Explainer<'_, WholeOp>,
         witness: &Witness<WholeOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         let first = witness.ops.first().map(|op| explainer.describe(*op));
         let first = first.unwrap_or_default();
         if let (AnomalyKind::ThinAirRead, [read, ..]) = (witness.kind, &witness.ops[..]) {
@@ -114,12 +115,13 @@ impl Object for WholeSets {
             _ => format!("{value} was removed more times than it was added."),
         };
         let mut steps = explainer.describe_sequence(&witness.ops);
-        steps.push(match witness.kind {
+        let text = match witness.kind {
             AnomalyKind::MissedValue => {
                 format!("No operation could have removed {value} in between.")
             }
             _ => format!("Only one operation added {value}."),
-        });
+        };
+        steps.push(text.into());
         (summary, steps)
     }
 

@@ -2,13 +2,14 @@
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::Model;
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::function_name;
 use crate::models::set::fast_path;
 use crate::models::set::spec::{SetElement, SetOp};
+use crate::report::AnomalyKind;
 
 /// Sets with the functions `add`, `remove` and `contains`, checked one element at a time.
 #[derive(Debug, Clone, Copy, Default)]
@@ -66,11 +67,7 @@ impl Object for Sets {
         .to_owned()
     }
 
-    fn explain(
-        &self,
-        explainer: &Explainer<'_, SetOp>,
-        witness: &Witness<SetOp>,
-    ) -> (String, Vec<String>) {
+    fn explain(&self, explainer: &Explainer<'_, SetOp>, witness: &Witness<SetOp>) -> Explanation {
         match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::ThinAirRead, [found, ..]) => (
                 format!("{}, but it was never added.", explainer.describe(*found)),
@@ -108,7 +105,7 @@ impl Object for Sets {
                         ),
                         vec![
                             explainer.describe_order(removal, seen),
-                            "No operation added the element again.".to_owned(),
+                            "No operation added the element again.".to_owned().into(),
                         ],
                     ),
                     None => (explainer.describe_conflict(all), Vec::new()),
@@ -119,7 +116,11 @@ impl Object for Sets {
                 [
                     vec![explainer.describe_with_order(*first, *missed)],
                     explainer.describe_each(rest, &[*first]),
-                    vec!["No operation could have removed it in between.".to_owned()],
+                    vec![
+                        "No operation could have removed it in between."
+                            .to_owned()
+                            .into(),
+                    ],
                 ]
                 .concat(),
             ),

@@ -13,8 +13,9 @@
 mod tests;
 
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::versioned::spec::{LwwEntry, VersionedOp};
+use crate::report::AnomalyKind;
 
 type Op<V> = VersionedOp<LwwEntry<V>, Option<LwwEntry<V>>>;
 

@@ -13,9 +13,10 @@ use std::hash::Hash;
 use rustc_hash::FxHashSet;
 
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::models::versioned::mv_register::insert_sibling;
 use crate::models::versioned::spec::{MultiValueEntry, VersionedOp};
+use crate::report::AnomalyKind;
 
 type Op<V> = VersionedOp<MultiValueEntry<V>, Vec<MultiValueEntry<V>>>;
 

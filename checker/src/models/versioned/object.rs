@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable, json_integer};
-use crate::linearizability::explainer::Explainer;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::explainer::{Explainer, Explanation};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::function_name;
@@ -14,6 +14,7 @@ use crate::models::versioned::spec::{
     LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp,
 };
 use crate::models::versioned::{lww_fast_path, mv_precheck};
+use crate::report::AnomalyKind;
 
 /// Last-writer-wins registers: `write` and `read` have the value `[value, timestamp]`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -83,7 +84,7 @@ impl Object for LwwRegisters {
         &self,
         explainer: &Explainer<'_, StampedOp>,
         witness: &Witness<StampedOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::FutureRead, [read, write]) => {
                 explain_future_read(explainer, *read, *write)
@@ -161,7 +162,7 @@ impl Object for MvRegisters {
         &self,
         explainer: &Explainer<'_, ClockedOp>,
         witness: &Witness<ClockedOp>,
-    ) -> (String, Vec<String>) {
+    ) -> Explanation {
         match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::StaleRead, [read, before]) => {
                 explain_missed_version(explainer, *read, *before)
@@ -190,7 +191,7 @@ fn format_version((clock, value): &MultiValueEntry<Val>, values: &ValueTable) ->
 fn explain_unwritten_version<V, R>(
     explainer: &Explainer<'_, VersionedOp<V, R>>,
     all: &[u32],
-) -> (String, Vec<String>) {
+) -> Explanation {
     let reads = explainer.describe_all(all);
     (
         format!("{reads}, which includes a version that was never written."),
@@ -198,11 +199,7 @@ fn explain_unwritten_version<V, R>(
     )
 }
 
-fn explain_future_read(
-    explainer: &Explainer<'_, StampedOp>,
-    read: u32,
-    write: u32,
-) -> (String, Vec<String>) {
+fn explain_future_read(explainer: &Explainer<'_, StampedOp>, read: u32, write: u32) -> Explanation {
     (
         format!(
             "{} before {} wrote it.",
@@ -220,7 +217,7 @@ fn explain_stale_version(
     read: u32,
     newer: u32,
     late: &[u32],
-) -> (String, Vec<String>) {
+) -> Explanation {
     let version = |op: u32| match explainer.op(op).op {
         VersionedOp::Write(version) => Some(version),
         VersionedOp::Read(found) => found,
@@ -243,6 +240,7 @@ fn explain_stale_version(
             "{}, so that write should have been ignored.",
             explainer.describe_capitalized(*write)
         )
+        .into()
     }));
     (summary, steps)
 }
@@ -252,7 +250,7 @@ fn explain_missed_version(
     explainer: &Explainer<'_, ClockedOp>,
     read: u32,
     before: u32,
-) -> (String, Vec<String>) {
+) -> Explanation {
     let versions = |op: u32| match &explainer.op(op).op {
         VersionedOp::Write(version) => std::slice::from_ref(version),
         VersionedOp::Read(found) => &found[..],

@@ -16,11 +16,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::Verdict;
+use checker::report::AnomalyKind;
 use results::document::{GradeDocument, ItemResult};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
 use workloads::Event;
-use workloads::event::Problem;
 use workloads::random::Seed;
 use workloads::suite::scenario::Scenario;
 use workloads::suite::transcript::Case;
@@ -349,7 +349,7 @@ impl<'a> Grader<'a> {
 
 fn has_infinite_loop(run: &VerdictDocument) -> bool {
     let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
-    anomalies.any(|anomaly| anomaly.kind == Problem::EndlessLoop.def().name)
+    anomalies.any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
 }
 
 /// Runs a transcript in the item's own directory and scores it.

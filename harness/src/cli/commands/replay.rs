@@ -181,7 +181,11 @@ fn summarize_verdict(verdict: &VerdictDocument) -> String {
         .filter(|c| c.name != REPLAY_CHECK_NAME);
     let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
     let describe = |check: &CheckResult| {
-        let kinds: BTreeSet<&str> = check.anomalies.iter().map(|found| &*found.kind).collect();
+        let kinds: BTreeSet<&str> = check
+            .anomalies
+            .iter()
+            .map(|found| found.kind.as_str())
+            .collect();
         match kinds.is_empty() {
             true => format!(", {} (undecided)", check.name),
             false => format!(", {} ({})", check.name, Vec::from_iter(kinds).join(", ")),

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use checker::{Isolation, Level};
+use checker::Level;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
@@ -10,25 +10,14 @@ use clap::builder::PossibleValue;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LevelName(pub(crate) Level);
 
-static ALL: LazyLock<Vec<LevelName>> = LazyLock::new(|| {
-    let isolation = Isolation::ALL.iter().copied().map(Level::Isolation);
-    Level::ALL
-        .into_iter()
-        .chain(isolation)
-        .map(LevelName)
-        .collect()
-});
+static ALL: LazyLock<[LevelName; Level::ALL.len()]> = LazyLock::new(|| Level::ALL.map(LevelName));
 
 impl ValueEnum for LevelName {
     fn value_variants<'a>() -> &'a [Self] {
-        &ALL
+        &*ALL
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        let value = PossibleValue::new(self.0.as_str());
-        Some(match self.0 {
-            Level::Isolation(level) => value.aliases(level.aliases()),
-            _ => value,
-        })
+        Some(PossibleValue::new(self.0.as_str()).aliases(self.0.aliases()))
     }
 }

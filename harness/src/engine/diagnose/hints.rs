@@ -90,7 +90,7 @@ impl Engine<'_> {
     /// and the language is known.
     pub(in crate::engine) fn logging_hint(&self, problem: Problem) -> Option<String> {
         let language = self.limits.language?;
-        let plain = problem.def().hint.strip_suffix('.')?;
+        let plain = problem.kind().hint().strip_suffix('.')?;
         (problem == Problem::NotJson).then(|| format!("{plain}: {}.", language.stderr_hint))
     }
 

@@ -61,7 +61,7 @@ fn failures(run: &VerdictDocument) -> BTreeSet<(&str, Option<&str>)> {
             check
                 .anomalies
                 .iter()
-                .map(|a| (&*check.name, Some(&*a.kind))),
+                .map(|a| (&*check.name, Some(a.kind.as_str()))),
         );
         all.extend(check.anomalies.is_empty().then_some((&*check.name, None)));
     }

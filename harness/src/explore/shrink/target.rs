@@ -3,14 +3,14 @@
 use std::fmt;
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{AnomalyKind, CheckResult};
 use results::VerdictDocument;
 
 /// Identifies a failure by the name of the failed check and the kind of its first anomaly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureSignature {
     check: String,
-    anomaly: Option<String>,
+    anomaly: Option<AnomalyKind>,
 }
 
 impl FailureSignature {
@@ -34,7 +34,7 @@ impl FailureSignature {
         let check = checks.iter().find(|c| c.verdict == Verdict::Invalid)?;
         Some(Self {
             check: check.name.clone(),
-            anomaly: first_anomaly_kind(check).map(str::to_owned),
+            anomaly: first_anomaly_kind(check),
         })
     }
 
@@ -51,8 +51,8 @@ impl FailureSignature {
     }
 }
 
-fn first_anomaly_kind(check: &CheckResult) -> Option<&str> {
-    check.anomalies.first().map(|a| a.kind.as_str())
+fn first_anomaly_kind(check: &CheckResult) -> Option<AnomalyKind> {
+    check.anomalies.first().map(|a| a.kind)
 }
 
 impl fmt::Display for FailureSignature {
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
     use checker::report::Anomaly;
 
-    fn invalid(name: &str, kind: &str) -> CheckResult {
+    fn invalid(name: &str, kind: AnomalyKind) -> CheckResult {
         CheckResult::invalid(name, "wrong", vec![Anomaly::new(kind, "wrong")])
     }
 
@@ -77,14 +77,14 @@ mod tests {
     fn signature_requires_same_check_and_anomaly_kind() {
         let checks = [
             CheckResult::valid("crash", "none"),
-            invalid("counter", "lost-add"),
+            invalid("counter", AnomalyKind::LostAdd),
         ];
         let target = FailureSignature::from_checks(&checks).expect("a failed check");
         insta::assert_snapshot!(target.to_string(), @"the check `counter` fails with lost-add");
         assert!(target.matches(&checks));
         assert!(!target.matches(&checks[..1]));
-        assert!(!target.matches(&[invalid("counter", "phantom")]));
-        assert!(!target.matches(&[invalid("set", "lost-add")]));
+        assert!(!target.matches(&[invalid("counter", AnomalyKind::PhantomAdd)]));
+        assert!(!target.matches(&[invalid("set", AnomalyKind::LostAdd)]));
         assert_eq!(FailureSignature::from_checks(&checks[..1]), None);
     }
 }

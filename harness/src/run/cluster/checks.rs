@@ -4,7 +4,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use checker::formatting::format_list;
-use checker::report::{Anomaly, CheckResult, display_text};
+use checker::report::{Anomaly, AnomalyKind, CheckResult, display_text};
 use workloads::suite::scenario::{Check, CheckTarget, ExpectedText, TrafficCondition};
 
 use super::document::REQUIRED_KEY;
@@ -52,13 +52,16 @@ pub(super) async fn evaluate(
     programs: &Path,
     members: &[MemberSnapshot<'_>],
     traffic: &[&TrafficCondition],
-) -> Result<(), (&'static str, String)> {
+) -> Result<(), (AnomalyKind, String)> {
     let (kind, message) = match (
         evaluate_subject(check, programs, members, traffic).await,
         check.is_negated,
     ) {
         (Ok(()), false) | (Err(_), true) => return Ok(()),
-        (Ok(()), true) => ("forbidden-outcome", describe_forbidden(&check.target)),
+        (Ok(()), true) => (
+            AnomalyKind::ForbiddenOutcome,
+            describe_forbidden(&check.target),
+        ),
         (Err(failure), false) => failure,
     };
     match &check.explanation {
@@ -97,7 +100,7 @@ async fn evaluate_subject(
     programs: &Path,
     members: &[MemberSnapshot<'_>],
     traffic: &[&TrafficCondition],
-) -> Result<(), (&'static str, String)> {
+) -> Result<(), (AnomalyKind, String)> {
     let member = |name: &str| members.iter().find(|member| member.name == name);
     match &check.target {
         CheckTarget::File { path, expected } => {
@@ -108,7 +111,7 @@ async fn evaluate_subject(
         }
         CheckTarget::Exit { process, code } => {
             let state = member(process).map(|member| &member.state);
-            check_exit(process, state, *code).map_err(|message| ("wrong-exit", message))
+            check_exit(process, state, *code).map_err(|message| (AnomalyKind::WrongExit, message))
         }
         CheckTarget::Http {
             process,
@@ -119,7 +122,7 @@ async fn evaluate_subject(
             let port = member(process).map(|member| member.port);
             let to_failure = |message| {
                 (
-                    "wrong-answer",
+                    AnomalyKind::WrongAnswer,
                     format!("GET {path} on {process}: {message}"),
                 )
             };
@@ -129,7 +132,10 @@ async fn evaluate_subject(
             check_response(&response, *status, expected.as_ref()).map_err(to_failure)
         }
         CheckTarget::Traffic(all) => match all.iter().find(|wanted| !traffic.contains(wanted)) {
-            Some(missing) => Err(("no-traffic", format!("No {missing} crossed a link."))),
+            Some(missing) => Err((
+                AnomalyKind::NoTraffic,
+                format!("No {missing} crossed a link."),
+            )),
             None => Ok(()),
         },
     }
@@ -139,15 +145,15 @@ fn check_file(
     programs: &Path,
     name: &str,
     expected: &ExpectedText,
-) -> Result<(), (&'static str, String)> {
+) -> Result<(), (AnomalyKind, String)> {
     match read_output_file(programs, name) {
         Ok(bytes) => expected
             .check(&String::from_utf8_lossy(&bytes))
-            .map_err(|mismatch| ("wrong-file", format!("{name}: {mismatch}."))),
+            .map_err(|mismatch| (AnomalyKind::WrongFile, format!("{name}: {mismatch}."))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            Err(("no-file", format!("{name} was not created.")))
+            Err((AnomalyKind::NoFile, format!("{name} was not created.")))
         }
-        Err(error) => Err(("no-file", format!("Cannot read {name}: {error}."))),
+        Err(error) => Err((AnomalyKind::NoFile, format!("Cannot read {name}: {error}."))),
     }
 }
 
@@ -168,7 +174,7 @@ fn read_output_file(programs: &Path, name: &str) -> io::Result<Vec<u8>> {
 /// Attributes a missing file to a crash of the program in whose directory it should be. Returns
 /// `message` unchanged in all other cases.
 fn explain_missing_file(
-    kind: &str,
+    kind: AnomalyKind,
     message: String,
     path: &str,
     members: &[MemberSnapshot<'_>],
@@ -183,7 +189,7 @@ fn explain_missing_file(
                 description: how,
                 error,
             },
-        )) if kind == "no-file" => {
+        )) if kind == AnomalyKind::NoFile => {
             let error = error
                 .as_ref()
                 .map_or(String::new(), |error| format!("{}. ", display_text(error)));
@@ -236,7 +242,7 @@ fn check_response(
 /// ran.
 pub(super) fn to_check_result(
     check: &Check,
-    outcome: Option<Result<(), (&'static str, String)>>,
+    outcome: Option<Result<(), (AnomalyKind, String)>>,
 ) -> CheckResult {
     let (points, result) = match outcome {
         None => {
@@ -267,7 +273,7 @@ mod tests {
         let contains = ExpectedText::Contains("x".to_owned());
         let (kind, message) =
             check_file(Path::new("/dev"), "zero", &contains).expect_err("not a file");
-        assert_eq!(kind, "no-file");
+        assert_eq!(kind, AnomalyKind::NoFile);
         insta::assert_snapshot!(message, @"Cannot read zero: it is not a regular file.");
     }
 }

@@ -1,5 +1,6 @@
 //! Descriptions of startup failures, exits and faults.
 
+use checker::report::AnomalyKind;
 use workloads::suite::scenario::{FailureMode, LinkFault, ScenarioFault, Signal};
 
 use super::build::format_output_tail;
@@ -8,22 +9,25 @@ use super::members::{Member, MemberState};
 use crate::supervisor::ExitStatus;
 
 /// Returns the kind of anomaly and the message for a program that did not become ready.
-pub(super) fn describe_not_ready(member: &Member<'_>) -> (&'static str, String) {
+pub(super) fn describe_not_ready(member: &Member<'_>) -> (AnomalyKind, String) {
     let name = &member.process.name;
     let output = format_output_tail(&member.output_tail());
     match &member.state {
         MemberState::StartFailed(reason) => (
-            "never-ready",
+            AnomalyKind::NeverReady,
             format!("{name} could not be started: {reason}."),
         ),
         MemberState::Exited(exit) => (
-            "never-ready",
+            AnomalyKind::NeverReady,
             format!(
                 "{name} {} before it was ready.{output}",
                 describe_exit(exit.status)
             ),
         ),
-        _ => ("never-ready", describe_closed_port(member) + &output),
+        _ => (
+            AnomalyKind::NeverReady,
+            describe_closed_port(member) + &output,
+        ),
     }
 }
 

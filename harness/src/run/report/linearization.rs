@@ -51,9 +51,9 @@ pub(super) fn annotate(
     settings: &Settings,
 ) {
     let (ops, mut keys) = (history.ops(), Vec::<Val>::new());
-    let lines = trace.findings.iter().flat_map(|finding| &finding.lines);
-    let anomalous = lines.filter_map(|line| {
-        ops.binary_search_by_key(line, |op| op.call_line.into())
+    let indices = trace.anomalies.iter().flat_map(|anomaly| &anomaly.ops);
+    let anomalous = indices.filter_map(|index| {
+        ops.binary_search_by_key(&(index + 1), |op| op.call_line.into())
             .ok()
     });
     for op in anomalous.map(|at| &ops[at]).chain(ops) {

@@ -1,25 +1,24 @@
-//! Builds HTML reports, adding information that only the harness has: anomaly explanations and
-//! workload guarantees.
+//! Builds HTML reports, adding information that only the harness has: workload guarantees and
+//! linearizations.
 
 mod linearization;
 
 use std::path::Path;
 
+use checker::report::Anomaly;
 use checker::{History, ModelKind, Settings};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument, ItemResult};
 use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument};
 use results::render::{self, LinkBase};
 use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
-use results::trace::{Finding, MessageLimit, Op, Trace};
+use results::trace::{MessageLimit, Op, Trace};
 use results::{RunDir, VerdictDocument};
-use workloads::anomaly;
-use workloads::event::Problem;
 
 /// Number of operations that a history report shows on each side of the first violation.
 const CONTEXT_OPS: usize = 500;
 /// Maximum number of violations in a history report.
-const MAX_FINDINGS: usize = 20;
+const MAX_ANOMALIES: usize = 20;
 
 /// Renders the HTML report for an outcome.
 ///
@@ -78,24 +77,7 @@ fn load_trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
     }
     let mut trace = Trace::read(&RunDir::open(dir)?, run, MessageLimit::Page)?;
     linearization::annotate_run(dir, &mut trace);
-    Ok(with_explanations(trace))
-}
-
-fn with_explanations(mut trace: Trace) -> Trace {
-    for finding in &mut trace.findings {
-        let problems = Problem::ALL
-            .iter()
-            .map(|one| (one.def().name, one.def().doc));
-        let mut all = anomaly::all()
-            .map(|one| (one.name, one.meaning))
-            .chain(problems);
-        finding.meaning = all
-            .find(|(name, _)| *name == finding.kind)
-            .unwrap_or_default()
-            .1
-            .to_owned();
-    }
-    trace
+    Ok(trace)
 }
 
 /// Renders the HTML report for a checked history. If `model` is given, the report includes a
@@ -103,47 +85,31 @@ fn with_explanations(mut trace: Trace) -> Trace {
 #[must_use]
 pub fn render_history_html(
     check: &CheckDocument,
+    anomalies: &[Anomaly<u32>],
     history: &History,
     model: Option<(ModelKind, &Settings)>,
 ) -> String {
-    let mut trace = Trace::default();
-    trace
-        .findings
-        .extend(check.violations.iter().take(MAX_FINDINGS).map(|violation| {
-            Finding {
-                kind: violation.kind.clone(),
-                summary: violation.summary.clone(),
-                lines: violation
-                    .ops
-                    .iter()
-                    .rev()
-                    .filter(|op| op.is_told)
-                    .take(CONTEXT_OPS / 10)
-                    .map(|op| op.line.into())
-                    .collect(),
-                ..Finding::default()
-            }
-        }));
-    trace
-        .findings
-        .iter_mut()
-        .for_each(|finding| finding.lines.sort_unstable());
-    let lines: Vec<u64> = trace
-        .findings
+    let mut anomalies: Vec<_> = anomalies.iter().take(MAX_ANOMALIES).cloned().collect();
+    for Anomaly { ops, .. } in &mut anomalies {
+        ops.sort_unstable();
+        ops.drain(..ops.len().saturating_sub(CONTEXT_OPS / 10));
+    }
+    let involved: Vec<u32> = anomalies
         .iter()
-        .flat_map(|finding| finding.lines.clone())
+        .flat_map(|anomaly| anomaly.ops.clone())
         .collect();
-    let last = trace
-        .findings
-        .first()
-        .and_then(|finding| finding.lines.last().copied());
-    let centre = history
-        .ops()
-        .partition_point(|op| Some(op.call_line.into()) < last);
-    let ops = history.ops().iter().enumerate();
-    let near = ops.filter(|(at, op)| {
-        at.abs_diff(centre) <= CONTEXT_OPS || lines.contains(&op.call_line.into())
-    });
+    let last = anomalies.first().and_then(|anomaly| anomaly.ops.last());
+    let centre = last.copied().unwrap_or(0);
+    let near = (0_u32..)
+        .zip(history.ops())
+        .filter(|(at, _)| at.abs_diff(centre) as usize <= CONTEXT_OPS || involved.contains(at));
+    let line_index = |op: u32| u64::from(history.ops()[op as usize].call_line).saturating_sub(1);
+    let mut trace = Trace::default();
+    trace.anomalies.extend(
+        anomalies
+            .into_iter()
+            .map(|anomaly| anomaly.map_ops(line_index)),
+    );
     let show = |value| history.values.display(value);
     trace.ops.extend(near.map(|(_, op)| Op {
         line: op.call_line.into(),
@@ -158,5 +124,5 @@ pub fn render_history_html(
     if let Some((model, settings)) = model {
         linearization::annotate(&mut trace, history, model, settings);
     }
-    render::history_page(check, Some(&with_explanations(trace)))
+    render::history_page(check, Some(&trace))
 }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::Operation;
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use harness::plan::Plan;
 use harness::run::simulate;
 use serde_json::Value;
@@ -110,7 +110,9 @@ impl RunLog {
 
 fn update_anomalies(report: &RunReport) -> impl Iterator<Item = &Anomaly> {
     let all = report.checks.iter().flat_map(|check| &check.anomalies);
-    all.filter(|anomaly| ["lost-add", "phantom-add", "lost-element"].contains(&&*anomaly.kind))
+    all.filter(|anomaly| {
+        ["lost-add", "phantom-add", "lost-element"].contains(&anomaly.kind.as_str())
+    })
 }
 
 /// Asserts that an anomaly cites no unrelated add or message. If drops caused it, returns whether
@@ -122,7 +124,7 @@ fn check_explanation(
 ) -> Option<bool> {
     let (adds, reads) = log.cited_ops(anomaly);
     let updates = |message: &MessageEvent| cluster.updates_by_message[&message.id].iter();
-    if anomaly.kind == "lost-element" {
+    if anomaly.kind == AnomalyKind::LostElement {
         let element = &adds.first()?.invocation.value;
         let is_relevant =
             |message: &MessageEvent| updates(message).any(|update| *element == update.1);
@@ -277,7 +279,7 @@ fn explanations_are_accurate_for_zoo_bugs() {
 /// message format.
 fn check_zoo_explanation(anomaly: &Anomaly, log: &RunLog, bug: &str) -> Option<bool> {
     let (adds, reads) = log.cited_ops(anomaly);
-    if anomaly.kind == "lost-element" {
+    if anomaly.kind == AnomalyKind::LostElement {
         let element = &adds.first()?.invocation.value;
         return log.check_messages(anomaly, &reads, |message| {
             let body: Value = serde_json::from_str(message.body.get()).expect("JSON");

@@ -53,7 +53,9 @@ impl TestReport {
                 .filter(|case| case.verdict == verdict)
                 .take(MAX_ANNOTATIONS)
             {
-                let message = format!("{}\n{}", truncate_middle(&case.note, 1000), case.replay);
+                let note = [truncate_middle(&case.note, 1000)];
+                let lines = [&note[..], &case.steps].concat().join("\n");
+                let message = format!("{lines}\n{}", case.replay);
                 text += &workflow_command(
                     kind,
                     &format!("{}: {}", self.name, case.name),

@@ -87,7 +87,7 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
     let kind = check
         .anomalies
         .first()
-        .map_or("undecided", |anomaly| &anomaly.kind);
+        .map_or("undecided", |anomaly| anomaly.kind.as_str());
     let status = status(check.verdict, &check.summary, kind, &text);
     let mut case = TestCase::new(check.name.as_str(), status);
     case.set_classname(run.workload.as_str());
@@ -138,7 +138,7 @@ fn first_anomaly_kind(run: &VerdictDocument) -> &str {
     let mut anomalies = failed.flat_map(|check| &check.anomalies);
     anomalies
         .next()
-        .map_or("undecided", |anomaly| &anomaly.kind)
+        .map_or("undecided", |anomaly| anomaly.kind.as_str())
 }
 
 fn status(verdict: Verdict, message: &str, kind: &str, text: &str) -> TestCaseStatus {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{ClassDocument, EvidenceMessage, GradeDocument, ItemResult, VerdictDocument};
 use crate::outcome::{CommandOutcome, ResultDocument};
+use crate::render::messages::explanation_steps;
 use crate::render::terminal::style::Style;
 use crate::render::terminal::{item_details, render_evidence};
 use crate::run_dir::{VERDICT_FILE, read_json};
@@ -55,6 +56,9 @@ pub struct ReportCase {
     /// The evidence, as lines of text.
     #[serde(skip)]
     pub(crate) details: String,
+    /// The steps that explain the first anomaly.
+    #[serde(skip)]
+    pub(super) steps: Vec<String>,
     #[serde(skip)]
     pub(super) witness: Vec<EvidenceMessage>,
     #[serde(skip)]
@@ -92,10 +96,9 @@ impl ReportCase {
             .into_iter()
             .find(|check| check.name == self.name);
         if let Some(check) = own.or(VerdictDocument::primary_failure(&run.checks)) {
-            let ids = check
-                .anomalies
-                .first()
-                .map_or(&[][..], |anomaly| &anomaly.messages);
+            let first = check.anomalies.first();
+            self.steps = first.map_or_else(Vec::new, |anomaly| explanation_steps(&anomaly.steps));
+            let ids = first.map_or(&[][..], |anomaly| &anomaly.messages);
             self.witness = run
                 .evidence
                 .messages

@@ -57,6 +57,23 @@ fn gradescope_report_has_scores_and_visibility() {
 }
 
 #[test]
+fn exports_show_steps() {
+    const STEP: &str = "Op 1 completed before op 3 started.";
+    let mut run = fixtures::invalid_verdict();
+    for anomaly in run.checks.iter_mut().flat_map(|check| &mut check.anomalies) {
+        anomaly.steps.push(STEP.to_owned().into());
+    }
+    let report = TestReport::from_outcome(&CommandOutcome::from_run(&run));
+    for text in [
+        report.to_annotations(),
+        report.to_gradescope(),
+        report.to_markdown(usize::MAX),
+    ] {
+        assert!(text.contains(STEP), "{text}");
+    }
+}
+
+#[test]
 fn program_output_cannot_inject_workflow_commands() {
     let annotations = hostile_report(30).to_annotations();
     let lines: Vec<&str> = annotations.split_terminator(['\n', '\r']).collect();

@@ -6,10 +6,13 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use checker::report::Anomaly;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
+use serde_json::{Value, json};
 
+use crate::render::messages::explanation_steps;
 use crate::trace::{Op, Trace};
 
 /// A writer that builds a JSON object one column at a time.
@@ -53,6 +56,21 @@ impl ColumnWriter {
     }
 }
 
+/// Returns the fields of an anomaly that the viewer script reads.
+fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
+    let (messages, related) = trace.evidence_messages(anomaly);
+    json!({
+        "kind": anomaly.kind,
+        "summary": anomaly.summary,
+        "steps": explanation_steps(&anomaly.steps),
+        "meaning": anomaly.kind.meaning(),
+        "lines": Vec::from_iter(anomaly.ops.iter().map(|index| index + 1)),
+        "messages": messages,
+        "related": related,
+        "node_events": trace.find_node_events(anomaly),
+    })
+}
+
 /// Encodes `trace` as base64 of gzipped, columnar JSON. `script/model.js` contains the decoder.
 pub(super) fn encode_trace(trace: &Trace) -> String {
     let (messages, steps, ops) = (
@@ -64,7 +82,11 @@ pub(super) fn encode_trace(trace: &Trace) -> String {
     out.write_field("names", &trace.names);
     out.write_field("nodeCount", &trace.node_count);
     out.write_field("faults", &trace.faults);
-    out.write_field("findings", &trace.findings);
+    let anomalies = trace.anomalies.iter();
+    out.write_plain(
+        "findings",
+        anomalies.map(|anomaly| viewer_entry(trace, anomaly)),
+    );
     out.write_field("logs", &trace.logs);
     out.write_deltas("id", messages().map(|message| message.id));
     out.write_plain("src", messages().map(|message| message.src));
@@ -109,4 +131,24 @@ pub(super) fn encode_trace(trace: &Trace) -> String {
             .and_then(|()| zipped.finish())
             .unwrap_or_default(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::report::AnomalyKind;
+
+    use super::*;
+
+    #[test]
+    fn viewer_receives_steps_and_meaning() {
+        let anomaly = Anomaly {
+            steps: vec!["First.".to_owned().into()],
+            ops: vec![6],
+            ..Anomaly::new(AnomalyKind::StaleRead, "")
+        };
+        let entry = viewer_entry(&Trace::default(), &anomaly);
+        assert_eq!(entry["steps"], json!(["First."]));
+        assert_eq!(entry["lines"], json!([7]));
+        assert_eq!(entry["meaning"], AnomalyKind::StaleRead.meaning());
+    }
 }

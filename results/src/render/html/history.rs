@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::layout::{badge, headline, page, render_code_spans};
 use super::viewer::render_viewer;
 use crate::document::CheckDocument;
-use crate::document::check::Violation;
+use crate::document::check::AnomalyView;
 use crate::quote::truncate_middle;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
@@ -100,18 +100,18 @@ fn render_levels(check: &CheckDocument) -> Markup {
     }
 }
 
-fn render_violation(violation: &Violation, has_summary: bool) -> Markup {
+fn render_violation(violation: &AnomalyView, has_summary: bool) -> Markup {
     html! {
         section {
             h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
             @if has_summary { p { (truncate_message(&violation.summary)) } }
-            ol { @for step in explanation_steps(violation) { li { (step) } } }
+            ol { @for step in explanation_steps(&violation.steps) { li { (step) } } }
             div.scroll { (operations_table(violation)) }
         }
     }
 }
 
-fn operations_table(violation: &Violation) -> Markup {
+fn operations_table(violation: &AnomalyView) -> Markup {
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
     html! {
         @if hidden > 0 { (omission_note(hidden, "earlier operation")) }

@@ -10,6 +10,7 @@ use super::style::{Style, Tone};
 use super::text::format_paragraph;
 use crate::document::{Evidence, EvidenceMessage, EvidenceOp};
 use crate::quote::truncate_middle;
+use crate::render::messages::explanation_steps;
 
 /// The maximum number of anomalies shown per failed check. The rest are in `verdict.json`.
 const MAX_ANOMALIES: usize = 3;
@@ -70,21 +71,24 @@ pub(super) fn render_first_anomaly(
     render_section(check, anomaly, &render(&rows), style)
 }
 
-/// Renders an anomaly's title, summary and table. Returns an empty string if they add nothing to
-/// the check's summary.
+/// Renders an anomaly's title, summary, steps and table. Returns an empty string if they add
+/// nothing to the check's summary.
 fn render_section(check: &CheckResult, anomaly: &Anomaly, table: &str, style: Style) -> String {
-    let summary = match check.summary.starts_with(&anomaly.summary) {
+    let mut explanation = match check.summary.starts_with(&anomaly.summary) {
         true => String::new(),
         false => format_paragraph(&anomaly.summary, 2, style.columns()),
     };
-    if summary.is_empty() && table.is_empty() {
+    for step in explanation_steps(&anomaly.steps) {
+        explanation += &format_paragraph(&step, 2, style.columns());
+    }
+    if explanation.is_empty() && table.is_empty() {
         return String::new();
     }
-    render_title(check, anomaly, style) + &summary + table
+    render_title(check, anomaly, style) + &explanation + table
 }
 
 fn render_title(check: &CheckResult, anomaly: &Anomaly, style: Style) -> String {
-    let kind = style.paint(Tone::Strong, &anomaly.kind);
+    let kind = style.paint(Tone::Strong, anomaly.kind.as_str());
     let nodes = match anomaly.nodes.as_slice() {
         [] => String::new(),
         nodes => format!(" on {}", nodes.join(", ")),
@@ -254,4 +258,29 @@ fn message_row(message: &EvidenceMessage) -> Option<Row> {
         tone,
         is_redundant: false,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::report::AnomalyKind;
+
+    use super::*;
+
+    #[test]
+    fn short_and_full_reports_show_steps() {
+        let steps = ["First step.", "Second step."].map(|text| text.to_owned().into());
+        let anomaly = Anomaly {
+            steps: steps.to_vec(),
+            ..Anomaly::new(AnomalyKind::StaleRead, "The summary.")
+        };
+        let check = CheckResult::from_anomalies("kv", vec![anomaly], "");
+        let (evidence, style) = (Evidence::default(), Style::default());
+        let full = render_evidence(&check, &evidence, style);
+        assert_eq!(render_first_anomaly(&check, &evidence, style), full);
+        insta::assert_snapshot!(full, @r"
+        kv: stale-read
+          First step.
+          Second step.
+        ");
+    }
 }

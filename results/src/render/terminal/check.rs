@@ -8,11 +8,11 @@ use super::style::{Style, Tone};
 use super::text::{footer_line, format_paragraph};
 use super::timeline::render_ascii;
 use crate::document::CheckDocument;
-use crate::document::check::Violation;
+use crate::document::check::AnomalyView;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
-    describe_strongest_levels, describe_undecided, describe_violation, explain_commands,
-    explanation_steps, headline_text, level_rows, truncate_message,
+    describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
+    headline_text, level_rows, truncate_message,
 };
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -109,12 +109,12 @@ fn render_levels(check: &CheckDocument, style: Style) -> String {
     })
 }
 
-fn render_violation(violation: &Violation, has_summary: bool, style: Style) -> String {
+fn render_violation(violation: &AnomalyView, has_summary: bool, style: Style) -> String {
     let mut text = String::new();
     if has_summary {
-        text += &format_paragraph(&describe_violation(violation), 0, style.columns());
+        text += &format_paragraph(&truncate_message(&violation.summary), 0, style.columns());
     }
-    for step in explanation_steps(violation) {
+    for step in explanation_steps(&violation.steps) {
         text += &format_paragraph(&step, 2, style.columns());
     }
     text += &render_operations(violation, style);
@@ -132,7 +132,7 @@ fn render_violation(violation: &Violation, has_summary: bool, style: Style) -> S
     text
 }
 
-fn render_operations(violation: &Violation, style: Style) -> String {
+fn render_operations(violation: &AnomalyView, style: Style) -> String {
     let mut text = String::new();
     let mut grid = Grid::new(&["op", "process", "operation"]);
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::canonical_json;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use serde_json::Value;
 
 use super::elements::BitSet;
@@ -90,7 +90,7 @@ impl ConvergenceCheck {
             op.invocation.node,
             self.tracker.interner.format_set(lost),
         );
-        Anomaly::new("lost-element", summary).with_op(op)
+        Anomaly::new(AnomalyKind::LostElement, summary).with_op(op)
     }
 
     fn find_divergence(
@@ -107,7 +107,11 @@ impl ConvergenceCheck {
                 interner.format_set(&a.1.difference(b.1)),
                 interner.format_set(&b.1.difference(&a.1)),
             );
-            return Some(Anomaly::new("diverged", summary).with_op(a.0).with_op(b.0));
+            return Some(
+                Anomaly::new(AnomalyKind::Diverged, summary)
+                    .with_op(a.0)
+                    .with_op(b.0),
+            );
         }
         let (a, b) = (self.digests.get(a_node)?, self.digests.get(b_node)?);
         let digest = |op: &Operation| canonical_json(&op.completion.value["digest"]);
@@ -118,7 +122,7 @@ impl ConvergenceCheck {
                 digest(a),
                 digest(b),
             );
-            Anomaly::new("digest-mismatch", summary)
+            Anomaly::new(AnomalyKind::DigestMismatch, summary)
                 .with_op(a)
                 .with_op(b)
         })

@@ -4,7 +4,7 @@
 use checker::canonical_json;
 use checker::formatting::pluralize;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 
 use super::digests::{DigestIndex, ObservedDigest};
@@ -85,7 +85,7 @@ impl DigestCheck {
                 observed.op + 1,
             )
         };
-        let mut anomaly = Anomaly::new("digest-mismatch", summary).with_op(op);
+        let mut anomaly = Anomaly::new(AnomalyKind::DigestMismatch, summary).with_op(op);
         anomaly.ops.push(other.op);
         if other.node != observed.node {
             anomaly.nodes.push(other.node.clone());
@@ -105,14 +105,14 @@ impl DigestCheck {
         let (kind, hint) = if count < min && count >= unsynced_count && !synced.is_empty() {
             let hint = "The count omits elements received in a sync. After digest_sync, the node \
                         must hold the union of both sets.";
-            ("missing-union", hint)
+            (AnomalyKind::MissingUnion, hint)
         } else if count < min {
             let hint = "Acknowledged elements are missing. To survive a crash, a node must save \
                 its data in its working directory.";
-            ("wrong-count", hint)
+            (AnomalyKind::WrongCount, hint)
         } else {
             let hint = "An element that arrives twice must be counted only once.";
-            ("wrong-count", hint)
+            (AnomalyKind::WrongCount, hint)
         };
         let summary =
             format!("Wrong count: {node} returned count {count}, expected {expected}. {hint}");

@@ -4,7 +4,7 @@
 use checker::canonical_json;
 use checker::formatting::pluralize;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 use serde_json::Value;
 
@@ -69,7 +69,7 @@ impl SyncCheck {
                 "Wrong digest comparison: {node} reported a match for digest {remote}, which no \
                  node had returned. Compare remote_digest with the digest of your own set."
             );
-            return Some(Anomaly::new("wrong-match", summary).with_op(op));
+            return Some(Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op));
         }
         if let Some(observed) = self.digests.find_collision(&digest, bounds) {
             let format_certain =
@@ -83,7 +83,7 @@ impl SyncCheck {
                 format_certain(bounds),
             );
             return Some(with_op_index(
-                Anomaly::new("wrong-match", summary).with_op(op),
+                Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op),
                 observed.op,
             ));
         }
@@ -93,7 +93,7 @@ impl SyncCheck {
                  expected none. Send the set only when the digests differ.",
                 pluralize(list.length, "element")
             );
-            return Some(Anomaly::new("wrong-transferred", summary).with_op(op));
+            return Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op));
         }
         let transferred = transferred_count(op).unwrap_or(0);
         (transferred != 0).then(|| {
@@ -101,7 +101,7 @@ impl SyncCheck {
                 "Wrong transfer count: {node} returned match true with transferred {transferred}, \
                  expected 0. Nothing is transferred when the digests match."
             );
-            Anomaly::new("wrong-transferred", summary).with_op(op)
+            Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op)
         })
     }
 
@@ -119,7 +119,7 @@ impl SyncCheck {
                 observed.op + 1,
             );
             return Some(with_op_index(
-                Anomaly::new("wrong-match", summary).with_op(op),
+                Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op),
                 observed.op,
             ));
         }
@@ -161,13 +161,13 @@ impl SyncCheck {
                 "Unexpected element: {node} returned {extra} in local_messages, which no client \
                  had sent to it."
             );
-            return Some(Anomaly::new("phantom-element", summary).with_op(op));
+            return Some(Anomaly::new(AnomalyKind::PhantomElement, summary).with_op(op));
         }
         if list.set.len() < list.length {
             let summary = format!(
                 "Duplicate element: {node} returned the same element twice in local_messages."
             );
-            return Some(Anomaly::new("wrong-local-messages", summary).with_op(op));
+            return Some(Anomaly::new(AnomalyKind::WrongLocalMessages, summary).with_op(op));
         }
         let missing = bounds.certain.difference(&list.set);
         (!missing.is_empty()).then(|| self.missing_elements_anomaly(op, bounds, list, &missing))
@@ -190,15 +190,15 @@ impl SyncCheck {
         {
             let hint = "local_messages must contain the whole local set, including elements that \
                         the other side already has.";
-            ("wrong-local-messages", hint)
+            (AnomalyKind::WrongLocalMessages, hint)
         } else if missing.is_subset(&self.tracker.synced_elements(node)) {
             let hint = "The node received the missing elements in an earlier digest_sync. After a \
                 sync, the node must hold the union of both sets.";
-            ("missing-union", hint)
+            (AnomalyKind::MissingUnion, hint)
         } else {
             let hint = "Acknowledged elements must not be lost. To survive a crash, a node must \
                 save its data in its working directory.";
-            ("lost-element", hint)
+            (AnomalyKind::LostElement, hint)
         };
         let summary = format!(
             "Missing elements: {node} omitted {} from local_messages, although it had {}. {hint}",
@@ -249,7 +249,7 @@ impl SyncCheck {
                 op.invocation.node,
                 self.tracker.interner.format_set(&remote),
             );
-            Anomaly::new("wrong-transferred", summary).with_op(op)
+            Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op)
         })
     }
 }

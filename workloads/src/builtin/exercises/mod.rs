@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::RawValue;
 use serde_json::Value;
 
@@ -173,7 +173,7 @@ impl CheckContext {
 }
 
 fn rule_anomaly(summary: String) -> Anomaly {
-    Anomaly::new("broken-rule", summary)
+    Anomaly::new(AnomalyKind::BrokenRule, summary)
 }
 
 /// Returns an anomaly whose evidence is `message`, preceded by the message with the ID `earlier` if

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 
 use super::wire::{self, COMMIT, LIST, POLL, SEND};
 use super::{Witness, with_witnesses};
@@ -80,7 +80,7 @@ impl KeyCommits {
                     response.node
                 );
                 with_witnesses(
-                    Anomaly::new("uncommitted-offset", text),
+                    Anomaly::new(AnomalyKind::UncommittedOffset, text),
                     &[message, response],
                 )
             });
@@ -105,7 +105,7 @@ impl KeyCommits {
             commit.node, response.node
         );
         Some(with_witnesses(
-            Anomaly::new("lost-offset", text),
+            Anomaly::new(AnomalyKind::LostOffset, text),
             &[commit, response],
         ))
     }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 
 use super::entry::Entry;
 use super::keys::is_tie_key;
@@ -248,7 +248,7 @@ fn lost_write_anomaly(
         best.invoke_index + 1,
         describe(key, current),
     );
-    let mut anomaly = Anomaly::new("lost-write", summary).with_op(op);
+    let mut anomaly = Anomaly::new(AnomalyKind::LostWrite, summary).with_op(op);
     anomaly.ops.push(best.invoke_index);
     anomaly
 }
@@ -275,5 +275,7 @@ fn divergence_anomaly(
         other.invocation.node,
         describe(key, Some(entry)),
     );
-    Anomaly::new("diverged", summary).with_op(op).with_op(other)
+    Anomaly::new(AnomalyKind::Diverged, summary)
+        .with_op(op)
+        .with_op(other)
 }

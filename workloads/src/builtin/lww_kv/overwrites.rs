@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::Operation;
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use serde_json::Value;
 
 use super::entry::Timestamp;
@@ -153,7 +153,7 @@ fn lost_overwrite_anomaly<const N: usize>(
     op: &Operation,
     writes: [u64; N],
 ) -> Anomaly {
-    let mut anomaly = Anomaly::new("lost-overwrite", summary).with_op(op);
+    let mut anomaly = Anomaly::new(AnomalyKind::LostOverwrite, summary).with_op(op);
     anomaly.ops.extend(writes);
     anomaly
 }

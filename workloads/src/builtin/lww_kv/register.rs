@@ -4,7 +4,7 @@
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::LwwReadError;
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
@@ -121,7 +121,7 @@ impl RegisterCheck {
                  20 (key does not exist). The key was never written.",
                 op.invocation.node
             );
-            Anomaly::new("missing-key", summary).with_op(op)
+            Anomaly::new(AnomalyKind::MissingKey, summary).with_op(op)
         })
     }
 }
@@ -137,7 +137,7 @@ fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {
         op_key(&op.invocation),
         ts.unwrap_or_default(),
     );
-    Anomaly::new("wrong-timestamp", summary).with_op(op)
+    Anomaly::new(AnomalyKind::WrongTimestamp, summary).with_op(op)
 }
 
 fn unexpected_value_anomaly(op: &Operation) -> Anomaly {
@@ -148,7 +148,7 @@ fn unexpected_value_anomaly(op: &Operation) -> Anomaly {
         op.invocation.node,
         op_key(&op.invocation),
     );
-    Anomaly::new("missing-key", summary).with_op(op)
+    Anomaly::new(AnomalyKind::MissingKey, summary).with_op(op)
 }
 
 fn invalid_read_anomaly(
@@ -164,7 +164,7 @@ fn invalid_read_anomaly(
                 "Unexpected value on key {key:?}: kv_read on {node} returned {entry}, which was \
                  never written to that key."
             );
-            Anomaly::new("phantom-value", summary).with_op(op)
+            Anomaly::new(AnomalyKind::PhantomValue, summary).with_op(op)
         }
         LwwReadError::WrongTimestamp {
             expected,
@@ -176,7 +176,7 @@ fn invalid_read_anomaly(
                  {line} wrote that value with ts {expected}. A value must keep its original \
                  timestamp, even when it is merged."
             );
-            let mut anomaly = Anomaly::new("wrong-timestamp", summary).with_op(op);
+            let mut anomaly = Anomaly::new(AnomalyKind::WrongTimestamp, summary).with_op(op);
             anomaly.ops.push(*write);
             anomaly
         }
@@ -197,12 +197,12 @@ fn stale_read_anomaly(op: &Operation, entry: &Entry, bound: &LowerBound, merged:
     );
     let (kind, hint) = if merged {
         let hint = "A merge must keep the entry with the higher timestamp.";
-        ("backwards-merge", hint)
+        (AnomalyKind::BackwardsMerge, hint)
     } else {
         let hint = "Never replace an entry with an older one. A write needs a higher timestamp \
                    than the entry it replaces, even if the clock jumps back. To survive a crash, a \
                    node must save its data in its working directory.";
-        ("lost-write", hint)
+        (AnomalyKind::LostWrite, hint)
     };
     let summary = format!("{description} {hint}");
     with_bound_op(Anomaly::new(kind, summary).with_op(op), bound)
@@ -221,7 +221,10 @@ fn lost_key_anomaly(op: &Operation, bound: &LowerBound) -> Anomaly {
         bound.value,
         bound.ts,
     );
-    with_bound_op(Anomaly::new("lost-write", summary).with_op(op), bound)
+    with_bound_op(
+        Anomaly::new(AnomalyKind::LostWrite, summary).with_op(op),
+        bound,
+    )
 }
 
 fn with_bound_op(mut anomaly: Anomaly, bound: &LowerBound) -> Anomaly {

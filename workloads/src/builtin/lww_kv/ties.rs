@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
@@ -177,5 +177,7 @@ fn tie_break_anomaly(
         entry.value(),
         op.invocation.index + 1,
     );
-    Anomaly::new("diverged", summary).with_op(first).with_op(op)
+    Anomaly::new(AnomalyKind::Diverged, summary)
+        .with_op(first)
+        .with_op(op)
 }

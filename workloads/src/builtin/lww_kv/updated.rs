@@ -2,7 +2,7 @@
 
 use checker::formatting::{pluralize, truncate};
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 
 use super::entry::Entry;
@@ -149,7 +149,7 @@ fn wrong_count_anomaly(
         truncate(&op.invocation.value.to_string(), 200),
         reason.unwrap_or_default(),
     );
-    let mut anomaly = Anomaly::new("wrong-updated", summary).with_op(op);
+    let mut anomaly = Anomaly::new(AnomalyKind::WrongUpdated, summary).with_op(op);
     if reported > max {
         anomaly.ops.extend(old.iter().map(|(_, floor)| floor.op));
     }

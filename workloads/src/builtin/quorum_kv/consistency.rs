@@ -3,7 +3,7 @@
 use checker::consistency::build_level_report;
 use checker::history::{History, HistoryBuilder};
 use checker::models::{ModelKind, Settings as CheckerSettings};
-use checker::report::{Anomaly, CheckResult, LevelReport, LevelResult, Violation};
+use checker::report::{Anomaly, AnomalyKind, CheckResult, LevelReport, LevelResult};
 use checker::{Budget, Level, Verdict};
 use serde_json::{Map, Value};
 
@@ -88,12 +88,14 @@ impl Analysis {
             && let Some(violation) = self.violation(required)
         {
             let is_regular = self.holds(Level::Regular) == Some(true);
-            let mut anomaly = to_anomaly(&violation, ops);
+            let mut anomaly = to_run_anomaly(violation, ops);
             anomaly.summary += messages::possible_causes(required, is_regular);
             anomalies.insert(0, anomaly);
         }
         anomalies.truncate(CheckResult::MAX_ANOMALIES);
-        let tie = anomalies.iter().find(|found| found.kind == ties::KIND);
+        let tie = anomalies
+            .iter()
+            .find(|found| found.kind == AnomalyKind::VersionTie);
         let tie = tie.map(|tie| tie.summary.clone());
         let levels = Some(self.summary(required));
         let staleness = self
@@ -147,7 +149,7 @@ impl Analysis {
     }
 
     /// Returns a violation of `level`, if there is one.
-    fn violation(&self, level: Level) -> Option<Violation> {
+    fn violation(&self, level: Level) -> Option<Anomaly<u32>> {
         let level_violation = |level: &LevelResult| level.violation.clone();
         let weaker = self.level_report.level(level).and_then(level_violation);
         if level != Level::Linearizable {
@@ -191,11 +193,12 @@ impl Analysis {
     }
 }
 
-fn to_anomaly(violation: &Violation, ops: &[CompletedOp]) -> Anomaly {
-    let sentences = std::iter::once(&violation.summary).chain(&violation.steps);
-    let sentences: Vec<&str> = sentences.map(String::as_str).collect();
-    let anomaly = Anomaly::new(violation.kind, sentences.join(" "));
-    let witness = violation.witness.iter();
-    let witness = witness.filter_map(|op| ops.get(*op as usize));
-    witness.fold(anomaly, |anomaly, done| anomaly.with_op(&done.op))
+/// Identifies operations by the index of their invocation, and quotes the whole witness as
+/// evidence.
+fn to_run_anomaly(violation: Anomaly<u32>, ops: &[CompletedOp]) -> Anomaly {
+    let op = |index: u32| &ops[index as usize].op;
+    let witness: Vec<_> = violation.witness.iter().copied().map(op).collect();
+    let mut anomaly = violation.map_ops(|index| op(index).invocation.index);
+    anomaly.ops.clear();
+    witness.into_iter().fold(anomaly, Anomaly::with_op)
 }

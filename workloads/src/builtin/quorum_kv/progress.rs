@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
 use checker::history::OpError;
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 
 use super::CompletedOp;
 use super::mapping::request_line;
@@ -153,7 +153,7 @@ fn check_availability(settings: &Settings, ops: &[CompletedOp]) -> Option<Anomal
 }
 
 fn never_acknowledged_anomaly(first: Option<&CompletedOp>, summary: String) -> Anomaly {
-    let anomaly = Anomaly::new("never-acknowledged", summary);
+    let anomaly = Anomaly::new(AnomalyKind::NeverAcknowledged, summary);
     match first {
         Some(done) => anomaly.with_op(&done.op),
         None => anomaly,

@@ -16,7 +16,7 @@ use crate::options::{
 pub struct Settings {
     /// The required consistency level. The default is `regular` (quorum visibility).
     #[serde(deserialize_with = "level")]
-    #[schemars(with = "String", extend("enum" = Level::ALL.map(Level::as_str)))]
+    #[schemars(with = "String", extend("enum" = Level::CONSISTENCY.map(Level::as_str)))]
     pub level: Level,
     /// The points awarded if the workload passes.
     #[schemars(range(min = 0, max = MAX_POINTS))]
@@ -70,8 +70,9 @@ pub struct ClientSetup {
 
 fn level<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Level, D::Error> {
     let word = String::deserialize(deserializer)?;
-    let known = || Level::ALL.into_iter().map(Level::as_str);
+    let known = || Level::CONSISTENCY.into_iter().map(Level::as_str);
     Level::from_name(&word)
+        .filter(|level| !level.is_isolation())
         .ok_or_else(|| D::Error::custom(unknown_name_message("level", &word, known())))
 }
 

@@ -1,7 +1,7 @@
 //! Tests for response classification, client generation and the checks of `quorum-kv`.
 
 use checker::history::Invocation;
-use checker::report::CheckResult;
+use checker::report::{AnomalyKind, CheckResult};
 use checker::{EventKind, Level, Verdict};
 use serde_json::{Value, json};
 
@@ -212,7 +212,7 @@ fn stale_read_is_reported_with_ops_and_stats() {
           version and 1 ms."
     );
     let anomaly = &consistency.anomalies[0];
-    assert_eq!(anomaly.kind, "stale-read");
+    assert_eq!(anomaly.kind, AnomalyKind::StaleRead);
     assert_eq!(
         (&anomaly.ops[..], &anomaly.nodes[..]),
         (
@@ -276,7 +276,7 @@ fn version_tie_fails_even_if_linearizable() {
           linearizable, which is stronger than required: every read returned the latest write."
     );
     assert_eq!(consistency.anomalies.len(), 1);
-    assert_eq!(consistency.anomalies[0].kind, "version-tie");
+    assert_eq!(consistency.anomalies[0].kind, AnomalyKind::VersionTie);
 }
 
 #[test]
@@ -343,7 +343,7 @@ fn unavailable_store_earns_no_points() {
     };
     let (progress, points) = check_with(1.0);
     assert_eq!((progress.verdict, points), (Verdict::Invalid, json!(0)));
-    assert_eq!(progress.anomalies[0].kind, "unavailable");
+    assert_eq!(progress.anomalies[0].kind, AnomalyKind::Unavailable);
     assert_eq!(progress.anomalies[0].ops, [4]);
     let (progress, points) = check_with(0.9);
     assert_eq!((progress.verdict, points), (Verdict::Valid, json!(10)));

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use serde_json::Value;
 
 use super::CompletedOp;
-
-/// The anomaly type for a version tie.
-pub(super) const KIND: &str = "version-tie";
 
 /// Returns one anomaly for each version of a key that was observed with two different values.
 pub(super) fn find(ops: &[CompletedOp]) -> Vec<Anomaly> {
@@ -36,7 +33,7 @@ fn op_key(completed: &CompletedOp) -> Option<&str> {
 fn tie_anomaly(((key, version), seen): (&(&str, String), &Vec<&CompletedOp>)) -> Anomaly {
     let values: Vec<String> = seen.iter().take(2).map(|done| describe_op(done)).collect();
     let anomaly = Anomaly::new(
-        "version-tie",
+        AnomalyKind::VersionTie,
         format!(
             "Version conflict on key {key}: two values have version {version}. {}.",
             values.join(", and ")

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::elections::ElectionChecker;
 use super::message::{LogPosition, Request};
 use super::{Action, SafetyResult, SafetyViolation, Witness, majority};
+use checker::report::AnomalyKind;
 
 /// An entry that a leader has announced as committed.
 #[derive(Clone, Copy)]
@@ -118,7 +119,7 @@ impl CommitChecker {
                 action.term,
                 commit.entry
             );
-            return Err(SafetyViolation::new("lost-commit", text)
+            return Err(SafetyViolation::new(AnomalyKind::LostCommit, text)
                 .with_witnesses([commit.witness, candidacy]));
         }
         Ok(())
@@ -164,14 +165,14 @@ impl CommitChecker {
         );
         let violation = match count < needed {
             true => SafetyViolation::new(
-                "minority-commit",
+                AnomalyKind::MinorityCommit,
                 format!(
                     "{text} when that entry was on only {count} of the {needed} required \
                      replicas{names}"
                 ),
             ),
             false => SafetyViolation::new(
-                "old-term-commit",
+                AnomalyKind::OldTermCommit,
                 format!(
                     "{text} by counting replicas{names} before a majority had an entry from term \
                      {}. A later leader could still overwrite the committed entry",
@@ -197,5 +198,5 @@ fn check_matches_commit(
     let text = format!(
         "{name}, the leader of term {term}, {verb} {entry}, but {committed} was already committed"
     );
-    Err(SafetyViolation::new("lost-commit", text).with_witnesses([commit.witness]))
+    Err(SafetyViolation::new(AnomalyKind::LostCommit, text).with_witnesses([commit.witness]))
 }

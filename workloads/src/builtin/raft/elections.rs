@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::report::AnomalyKind;
 use rustc_hash::FxHashMap;
 
 use super::message::LogPosition;
@@ -112,11 +113,12 @@ impl ElectionChecker {
             let (name, term, newer) = (action.node_name(), action.term, earlier.term);
             let text = format!("{name} {verb} term {term}, but had already reached term {newer}");
             let violation = match earlier.kills < node.kills {
-                true => {
-                    SafetyViolation::new("forgotten-term", format!("{text} before it was killed"))
-                }
+                true => SafetyViolation::new(
+                    AnomalyKind::ForgottenTerm,
+                    format!("{text} before it was killed"),
+                ),
                 false => SafetyViolation::new(
-                    "stale-term",
+                    AnomalyKind::StaleTerm,
                     format!("{text} before that request arrived"),
                 ),
             };
@@ -181,7 +183,7 @@ impl ElectionChecker {
             action.term,
             name(other),
         );
-        Err(SafetyViolation::new("double-vote", text).with_witnesses([first.witness]))
+        Err(SafetyViolation::new(AnomalyKind::DoubleVote, text).with_witnesses([first.witness]))
     }
 
     /// Checks that the sender of an `append_entries` request won the election for its term.
@@ -202,6 +204,7 @@ impl ElectionChecker {
             majority(self.nodes.len()),
             action.format_nodes(votes.keys().copied()),
         );
-        Err(SafetyViolation::new("unelected-leader", text).with_witnesses(votes.values().copied()))
+        Err(SafetyViolation::new(AnomalyKind::UnelectedLeader, text)
+            .with_witnesses(votes.values().copied()))
     }
 }

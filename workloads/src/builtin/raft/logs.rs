@@ -3,6 +3,7 @@
 use std::hash::BuildHasher;
 
 use checker::canonical_json;
+use checker::report::AnomalyKind;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::elections::ElectionChecker;
@@ -111,7 +112,8 @@ impl LogChecker {
                     continue;
                 };
             let text = format!("{} sent {entry} {difference}", action.node_name());
-            return Err(SafetyViolation::new("log-mismatch", text).with_witnesses([first.witness]));
+            return Err(SafetyViolation::new(AnomalyKind::LogMismatch, text)
+                .with_witnesses([first.witness]));
         }
         if let Some(last) = request.entries.last() {
             self.nodes[action.node].record_last_entry(action, *last);
@@ -184,7 +186,7 @@ impl LogChecker {
             ),
             None => text,
         };
-        SafetyViolation::new("unmatched-append", text)
+        SafetyViolation::new(AnomalyKind::UnmatchedAppend, text)
             .with_witnesses(conflict.map(|(_, entry)| entry.witness))
     }
 
@@ -212,11 +214,11 @@ impl LogChecker {
         let end = format!("ended at {last}, although {name} had {own}{when}");
         let violation = match candidate == action.node {
             true => SafetyViolation::new(
-                "forgotten-entry",
+                AnomalyKind::ForgottenEntry,
                 format!("{name} started an election in term {term} with a log that {end}"),
             ),
             false => SafetyViolation::new(
-                "outdated-candidate",
+                AnomalyKind::OutdatedCandidate,
                 format!("{name} voted in term {term} for {other}, whose log {end}"),
             ),
         };

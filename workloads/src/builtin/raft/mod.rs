@@ -18,7 +18,7 @@ mod logs;
 mod message;
 mod writes;
 
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use rustc_hash::FxHashMap;
 
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
@@ -71,10 +71,9 @@ struct SafetyViolation(Box<Anomaly>);
 type SafetyResult = Result<(), SafetyViolation>;
 
 impl SafetyViolation {
-    fn new(kind: &str, mut text: String) -> Self {
-        let label = kind[..1].to_uppercase() + &kind[1..].replace('-', " ");
-        text.insert_str(0, &format!("{label}: "));
-        Self(Box::new(Anomaly::new(kind, text + ".")))
+    fn new(kind: AnomalyKind, text: impl std::fmt::Display) -> Self {
+        let summary = format!("{}: {text}.", kind.label());
+        Self(Box::new(Anomaly::new(kind, summary)))
     }
 
     /// Adds the messages in `witnesses` to the anomaly.
@@ -122,8 +121,14 @@ impl RaftMonitor {
 
     /// Returns a message type that the verdict depends on but that no node has sent.
     fn missing_type(&self) -> Option<&'static str> {
+        let commit_kinds = [
+            AnomalyKind::MinorityCommit,
+            AnomalyKind::OldTermCommit,
+            AnomalyKind::AckBeforeCommit,
+            AnomalyKind::LostCommit,
+        ];
         let count = match &self.outcome {
-            Some(Ok(anomaly)) if !anomaly.kind.ends_with("commit") => 2,
+            Some(Ok(anomaly)) if !commit_kinds.contains(&anomaly.kind) => 2,
             _ => MESSAGE_TYPES.len(),
         };
         (0..count)

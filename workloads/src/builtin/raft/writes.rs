@@ -5,7 +5,7 @@
 //! that log. A majority must have accepted one of them before the client gets its response.
 
 use checker::history::Operation;
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use rustc_hash::FxHashMap;
 
 use super::majority;
@@ -58,7 +58,7 @@ impl WriteChecker {
                  the entry (got {followers}, expected at least {needed}). Respond only after the \
                  entry is committed."
             );
-            self.violation = Some(Anomaly::new("ack-before-commit", summary).with_op(op));
+            self.violation = Some(Anomaly::new(AnomalyKind::AckBeforeCommit, summary).with_op(op));
         }
     }
 }

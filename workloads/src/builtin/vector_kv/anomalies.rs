@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checker::history::Operation;
 use checker::models::{MvResponse, VectorClock};
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 
 use super::op_key;
 use super::wire::{Sibling, describe_outcome, describe_outcomes};
@@ -61,7 +61,7 @@ pub(super) fn wrong_status(
         describe_outcome(actual),
         describe_outcomes(possible),
     );
-    Anomaly::new("wrong-status", summary).with_op(op)
+    Anomaly::new(AnomalyKind::WrongStatus, summary).with_op(op)
 }
 
 fn describe_get(op: &Operation) -> String {
@@ -91,7 +91,7 @@ pub(super) fn unresolved_conflict(op: &Operation, list: &[Sibling], resolve: u64
         resolve + 1,
     );
     with_op_index(
-        Anomaly::new("unresolved", summary).with_op(op),
+        Anomaly::new(AnomalyKind::Unresolved, summary).with_op(op),
         Some(resolve),
     )
 }
@@ -118,7 +118,7 @@ pub(super) fn unexpected_sibling(
         describe_get(op)
     );
     with_op_index(
-        Anomaly::new("phantom-sibling", summary).with_op(op),
+        Anomaly::new(AnomalyKind::PhantomSibling, summary).with_op(op),
         same_value.map(|(by, _)| by),
     )
 }
@@ -129,7 +129,7 @@ pub(super) fn duplicate_sibling(op: &Operation, sibling: &Sibling) -> Anomaly {
         "Duplicate sibling: {} {sibling} more than once.",
         describe_get(op)
     );
-    Anomaly::new("duplicate-sibling", summary).with_op(op)
+    Anomaly::new(AnomalyKind::DuplicateSibling, summary).with_op(op)
 }
 
 /// Returns the anomaly for a returned sibling that `clock`, written by operation `by`, dominates.
@@ -146,7 +146,10 @@ pub(super) fn dominated_sibling(
         clock.0,
         by.map_or(String::new(), |by| format!(" (op {})", by + 1)),
     );
-    with_op_index(Anomaly::new("dominated-sibling", summary).with_op(op), by)
+    with_op_index(
+        Anomaly::new(AnomalyKind::DominatedSibling, summary).with_op(op),
+        by,
+    )
 }
 
 /// Returns the anomaly for a stored write that a get neither returned nor superseded.
@@ -166,7 +169,7 @@ pub(super) fn lost_sibling(
         clock.0,
     );
     with_op_index(
-        Anomaly::new("lost-sibling", summary).with_op(op),
+        Anomaly::new(AnomalyKind::LostSibling, summary).with_op(op),
         Some(writer),
     )
 }
@@ -184,9 +187,9 @@ pub(super) fn not_linearizable(
         _ => false,
     });
     let kind = if is_missing_sibling {
-        "lost-sibling"
+        AnomalyKind::LostSibling
     } else {
-        "dominated-sibling"
+        AnomalyKind::DominatedSibling
     };
     let summary = format!(
         "Wrong siblings: {} {}, expected {}. No order of the concurrent operations gives that \

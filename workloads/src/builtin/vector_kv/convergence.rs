@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::{Invocation, Operation};
 use checker::models::{MvResponse, VectorClock, insert_sibling};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 
 use super::keys::is_shared;
 use super::op_key;
@@ -92,7 +92,7 @@ impl SharedKey {
                     writer + 1
                 );
                 return Some(with_op_index(
-                    Anomaly::new("lost-sibling", summary).with_op(op),
+                    Anomaly::new(AnomalyKind::LostSibling, summary).with_op(op),
                     *writer,
                 ));
             }
@@ -102,7 +102,7 @@ impl SharedKey {
                     clock.0,
                     writer + 1
                 );
-                let anomaly = Anomaly::new("dominated-sibling", summary);
+                let anomaly = Anomaly::new(AnomalyKind::DominatedSibling, summary);
                 return Some(with_op_index(anomaly.with_op(op), *writer));
             }
         }
@@ -204,7 +204,9 @@ fn divergence_anomaly(a: &(&Operation, Vec<Sibling>), b: &(&Operation, Vec<Sibli
         describe(a.0, &a.1),
         describe(b.0, &b.1),
     );
-    Anomaly::new("diverged", summary).with_op(a.0).with_op(b.0)
+    Anomaly::new(AnomalyKind::Diverged, summary)
+        .with_op(a.0)
+        .with_op(b.0)
 }
 
 fn with_op_index(mut anomaly: Anomaly, op: u64) -> Anomaly {

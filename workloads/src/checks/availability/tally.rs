@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use checker::history::{OpError, Operation};
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 
 /// Number of failed requests that are tolerated in addition to the threshold, so that a leader
 /// change does not fail a short run.
@@ -91,7 +91,7 @@ impl RequestTally {
             .iter()
             .map(|(count, error)| format!("{count} x {}", describe_error(error)))
             .collect();
-        let mut anomaly = Anomaly::new("unavailable", headline);
+        let mut anomaly = Anomaly::new(AnomalyKind::Unavailable, headline);
         if let Some(first) = &self.first_failure {
             let request = &first.invocation;
             let error = first.completion.error.as_ref();

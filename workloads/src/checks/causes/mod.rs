@@ -20,7 +20,7 @@ mod set;
 mod strategy;
 mod timeline;
 
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{Level, ModelKind};
 
 use crate::client::generator::RunSetup;
@@ -91,16 +91,21 @@ impl CauseAnalyzer {
                 .iter()
                 .filter_map(|op| self.log.find_op(*op))
                 .collect();
-            let explanation = match (anomaly.kind.as_str(), &ops[..]) {
-                ("lost-element", [add, reads @ ..]) if matches!(add.action, Action::Add(..)) => {
+            let explanation = match (anomaly.kind, &ops[..]) {
+                (AnomalyKind::LostElement, [add, reads @ ..])
+                    if matches!(add.action, Action::Add(..)) =>
+                {
                     set::explain(&timeline, &fits, &contents, add, reads)
                 }
-                ("lost-add" | "phantom-add", [read, ..]) if ops.iter().all(|op| op.is_final) => {
+                (AnomalyKind::LostAdd | AnomalyKind::PhantomAdd, [read, ..])
+                    if ops.iter().all(|op| op.is_final) =>
+                {
                     Some(counter::explain(&timeline, &fits, read))
                 }
-                ("lost-add" | "lost-element" | "counter-regress", [first, second]) => {
-                    describe::explain_by_kill(&timeline, first, second)
-                }
+                (
+                    AnomalyKind::LostAdd | AnomalyKind::LostElement | AnomalyKind::CounterRegress,
+                    [first, second],
+                ) => describe::explain_by_kill(&timeline, first, second),
                 _ => None,
             };
             if let Some(explanation) = explanation {

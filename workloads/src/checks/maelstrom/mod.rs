@@ -9,7 +9,7 @@ mod histories;
 mod tests;
 
 use checker::history::History;
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{Guarantee, ModelKind, Settings, Verdict};
 
 use crate::checks::Stats;
@@ -64,28 +64,28 @@ pub(crate) fn history_pass_reason(
 /// Returns the reason that Maelstrom accepts a run in which `check` failed, or `None` if Maelstrom
 /// also rejects it.
 fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<String> {
-    let has_only = |kinds: &[&str]| {
+    let has_only = |kinds: &[AnomalyKind]| {
         let mut anomalies = check.anomalies.iter();
-        anomalies.all(|anomaly| kinds.contains(&anomaly.kind.as_str()))
+        anomalies.all(|anomaly| kinds.contains(&anomaly.kind))
     };
     // Maelstrom's `stats` check requires one success per function. Only `echo` requires a response
     // to every request.
     let may_time_out = workload != "echo" && stats.by_f.values().all(|f| f.ok > 0);
     let malformed_kinds = [
-        "missing-in-reply-to",
-        "bad-in-reply-to",
-        "reply-to-nobody",
-        "malformed-reply",
+        AnomalyKind::MissingInReplyTo,
+        AnomalyKind::BadInReplyTo,
+        AnomalyKind::UnsolicitedReply,
+        AnomalyKind::MalformedReply,
     ];
     let reason = match check.name.as_str() {
         "protocol" if has_only(&malformed_kinds) => "it treats a malformed response as no response",
-        "progress" if may_time_out && has_only(&["no-answer", "stuck"]) => {
+        "progress" if may_time_out && has_only(&[AnomalyKind::NoAnswer, AnomalyKind::Stuck]) => {
             "it requires only one response to each kind of request"
         }
         SIDE_CHANNEL => "it allows nodes to share files",
         super::CAS_CHECK_NAME => "it ignores failed operations",
         "committed-offsets" => "its clients never use committed offsets",
-        ISOLATION if workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
+        ISOLATION if workload == "txn-rw-register" && has_only(&[AnomalyKind::ThinAirRead]) => {
             "it allows a register read to return any value, such as 0 instead of null"
         }
         _ => check.figures.get(PASS_REASON_KEY)?.as_str()?,
@@ -96,7 +96,7 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
 /// Downgrades a message storm to `unknown`. Maelstrom allows storms, but they end a virtual-time
 /// run early.
 fn downgrade_message_storm(check: &mut CheckResult) {
-    let is_storm = |anomaly: &Anomaly| anomaly.kind == "message-storm";
+    let is_storm = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::MessageStorm;
     if !check.anomalies.is_empty() && check.anomalies.iter().all(is_storm) {
         (check.verdict, check.anomalies) = (Verdict::Unknown, Vec::new());
         check.summary += " Maelstrom has no such limit. Use --time real to complete the run.";

@@ -15,7 +15,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::Service;
 use rustc_hash::FxHashMap;
 
@@ -233,7 +233,7 @@ impl SideChannelMonitor {
             ops: vec![request.op, op.invocation.index],
             messages: request.message.into_iter().chain(op.messages()).collect(),
             nodes: vec![from.clone(), to.clone()],
-            ..Anomaly::new(SIDE_CHANNEL, summary)
+            ..Anomaly::new(AnomalyKind::SideChannel, summary)
         }
     }
 }

@@ -3,8 +3,8 @@
 use super::interval_cover::{IntervalCover, PresenceInterval};
 use super::pairs::{Contradiction, ValueOps};
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 
 /// Returns the intervals in which the values are definitely present: from the completion of the put
 /// to the invocation of the take. Each interval is labeled with the index of its value.

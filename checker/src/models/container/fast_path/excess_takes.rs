@@ -11,8 +11,9 @@ use std::hash::Hash;
 use rustc_hash::FxHashMap;
 
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 
 /// Finds a value that was taken more often than it was put. `ops` must be sorted by invocation.
 ///

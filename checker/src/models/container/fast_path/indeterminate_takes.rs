@@ -24,7 +24,7 @@ use super::interface::{ContainerFastPath, ContainerInput, Deadline};
 use super::interval_cover::{IntervalCover, PresenceInterval};
 use super::pairs::{Contradiction, ValueOps};
 use crate::history::NEVER;
-use crate::linearizability::fast_path::AnomalyKind;
+use crate::report::AnomalyKind;
 
 /// Checks a history that has both lost values and indeterminate takes. `takes` must be in
 /// invocation order. Returns `None` if the result is inconclusive.

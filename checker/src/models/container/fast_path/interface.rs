@@ -2,8 +2,8 @@
 
 use super::pairs::{Contradiction, ValueOps};
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 
 /// The input of a container fast path: the values with their puts and takes, and the takes that
 /// found the container empty.

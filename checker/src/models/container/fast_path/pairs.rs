@@ -5,8 +5,8 @@ use std::hash::Hash;
 use rustc_hash::FxHashMap;
 
 use crate::history::{NEVER, TimedOp};
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 
 /// An anomaly kind and the indices of the operations involved.
 pub(super) type Contradiction = (AnomalyKind, Vec<u32>);

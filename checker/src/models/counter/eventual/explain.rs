@@ -3,7 +3,7 @@
 
 use super::{CounterChecker, ObservedRead, SubsetSums, new_violation};
 use crate::formatting::format_list;
-use crate::report::Violation;
+use crate::report::{Anomaly, AnomalyKind};
 
 impl CounterChecker<'_> {
     /// Builds the violation for final reads whose value no subset of the indeterminate adds
@@ -13,7 +13,7 @@ impl CounterChecker<'_> {
         value: i128,
         reads: &[u32],
         sums: &SubsetSums,
-    ) -> Violation {
+    ) -> Anomaly<u32> {
         let sum = self.acknowledged.sum();
         let (least, most) = (sums.min_sum(), sums.max_sum());
         let [low, high] = [least, most].map(|more| sum.saturating_add(more));
@@ -41,9 +41,9 @@ impl CounterChecker<'_> {
             summary += " No subset of the indeterminate adds gives that total.";
         }
         let kind = if value < low {
-            "lost-add"
+            AnomalyKind::LostAdd
         } else {
-            "phantom-add"
+            AnomalyKind::PhantomAdd
         };
         new_violation(kind, summary, reads.iter().copied())
     }
@@ -64,7 +64,7 @@ impl CounterChecker<'_> {
 
     /// Builds the violation for a read that exceeds the highest total possible at its time by
     /// `excess`.
-    pub(super) fn excess_violation(&self, observed: ObservedRead, excess: i128) -> Violation {
+    pub(super) fn excess_violation(&self, observed: ObservedRead, excess: i128) -> Anomaly<u32> {
         let summary = format!(
             "{} read {} on {}, which is {excess} more than the highest total possible at that time \
              (excluding failed adds).",
@@ -72,7 +72,7 @@ impl CounterChecker<'_> {
             observed.value,
             self.node_name(observed.op)
         );
-        new_violation("phantom-add", summary, [observed.op])
+        new_violation(AnomalyKind::PhantomAdd, summary, [observed.op])
     }
 
     /// Formats the nodes that served `reads`, as in "n0, n1 and n2".

@@ -27,7 +27,9 @@ use serde_json::{Map, Number, Value};
 use crate::eventual::{canonical_function, new_violation, parse_integer, unsupported_op};
 use crate::formatting::natural_cmp;
 use crate::history::{EventKind, History, Op, Replicas, Val};
-use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation, not_tested_summary};
+use crate::report::{
+    Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
+};
 use lower_bounds::{LowerBounds, ObservedRead};
 use subset_sums::SubsetSums;
 
@@ -66,8 +68,8 @@ struct CounterChecker<'a> {
     non_integer_count: u64,
     stale_reads: u64,
     max_staleness: i128,
-    out_of_bounds: AnomalyCollector<Violation>,
-    regressions: AnomalyCollector<Violation>,
+    out_of_bounds: AnomalyCollector<Anomaly<u32>>,
+    regressions: AnomalyCollector<Anomaly<u32>>,
 }
 
 /// A sum of deltas that tracks the positive and the negative ones separately.
@@ -279,13 +281,13 @@ impl<'a> CounterChecker<'a> {
                  acknowledged.",
                 read()
             );
-            Some(new_violation("lost-add", summary, [op]))
+            Some(new_violation(AnomalyKind::LostAdd, summary, [op]))
         } else if value > high {
             let summary = format!(
                 "{}, expected at most {high} given the adds that had started by then.",
                 read()
             );
-            Some(new_violation("phantom-add", summary, [op]))
+            Some(new_violation(AnomalyKind::PhantomAdd, summary, [op]))
         } else {
             None
         };
@@ -323,7 +325,7 @@ impl<'a> CounterChecker<'a> {
             );
             let ops = [observed.op, op];
             self.regressions
-                .push_with(|| new_violation("counter-regress", summary, ops));
+                .push_with(|| new_violation(AnomalyKind::CounterRegress, summary, ops));
         } else {
             let summary = format!(
                 "{this} read {value} on {node}, expected at least {floor}. The node had returned \
@@ -332,7 +334,7 @@ impl<'a> CounterChecker<'a> {
             );
             let ops = [observed.op, op];
             self.out_of_bounds
-                .push_with(|| new_violation("lost-add", summary, ops));
+                .push_with(|| new_violation(AnomalyKind::LostAdd, summary, ops));
         }
     }
 
@@ -354,7 +356,7 @@ impl<'a> CounterChecker<'a> {
 
     /// Checks the last final read of each node. Returns the violations and the number of values
     /// that could not be decided.
-    fn check_final_reads(&self) -> (AnomalyCollector<Violation>, u64) {
+    fn check_final_reads(&self) -> (AnomalyCollector<Anomaly<u32>>, u64) {
         let groups = self.final_reads_by_value();
         let sum = self.acknowledged.sum();
         let (mut violations, mut undecided) = (AnomalyCollector::new(), 0);
@@ -377,7 +379,7 @@ impl<'a> CounterChecker<'a> {
 
     /// Returns the totals that indeterminate adds can have contributed, given the reads. Reports
     /// reads that exceed every possible total.
-    fn indeterminate_sums(&self, violations: &mut AnomalyCollector<Violation>) -> SubsetSums {
+    fn indeterminate_sums(&self, violations: &mut AnomalyCollector<Anomaly<u32>>) -> SubsetSums {
         let mut adds = self.indeterminate.iter().peekable();
         let mut sums = SubsetSums::default();
         let only_grows = self.attempted.negative == 0;
@@ -397,13 +399,17 @@ impl<'a> CounterChecker<'a> {
     }
 
     /// Builds the violation for final reads that returned different values.
-    fn divergence_violation(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Violation {
+    fn divergence_violation(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Anomaly<u32> {
         let results = groups.iter();
         let results =
             results.map(|(value, reads)| format!("{value} on {}", self.format_nodes(reads)));
         let results: Vec<String> = results.collect();
         let summary = format!("the final reads returned {}.", results.join(", and "));
-        new_violation("diverged", summary, groups.values().flatten().copied())
+        new_violation(
+            AnomalyKind::Diverged,
+            summary,
+            groups.values().flatten().copied(),
+        )
     }
 
     fn into_report(mut self) -> Report {

@@ -10,7 +10,7 @@ use crate::eventual::views::LocalVisibility;
 use crate::history::Operation;
 use crate::level::Level;
 use crate::models::kind::ModelKind;
-use crate::report::{CheckResult, Verdict};
+use crate::report::{AnomalyKind, CheckResult, Verdict};
 use crate::testing::{TestEvent, TestHistory};
 
 /// Checks a counter history for eventual consistency.
@@ -18,8 +18,8 @@ pub(super) fn check(history: TestHistory) -> CheckResult {
     history.check(ModelKind::Counter, Level::Eventual)
 }
 
-fn anomaly_kinds(result: &CheckResult) -> Vec<&str> {
-    result.anomalies.iter().map(|a| a.kind.as_str()).collect()
+fn anomaly_kinds(result: &CheckResult) -> Vec<AnomalyKind> {
+    result.anomalies.iter().map(|a| a.kind).collect()
 }
 
 /// Returns a history that adds 5 on n0, then 3 and 4 on n1.
@@ -52,7 +52,10 @@ fn sum_of_all_adds_is_valid() {
 #[test]
 fn unreplicated_adds_are_reported_as_lost() {
     let result = check_with_final_reads(three_adds(), &[5, 12]);
-    assert_eq!(anomaly_kinds(&result), ["lost-add", "diverged"]);
+    assert_eq!(
+        anomaly_kinds(&result),
+        [AnomalyKind::LostAdd, AnomalyKind::Diverged]
+    );
     insta::assert_snapshot!(
         result.anomalies[0].summary,
         @"Lost updates: n0's final read (op 7) returned 5, expected 12 (the sum of acknowledged \
@@ -67,7 +70,7 @@ fn unreplicated_adds_are_reported_as_lost() {
 
 #[test]
 fn wrong_total_blames_only_final_reads() {
-    for (value, kind) in [(9, "lost-add"), (16, "phantom-add")] {
+    for (value, kind) in [(9, AnomalyKind::LostAdd), (16, AnomalyKind::PhantomAdd)] {
         let result = check_with_final_reads(three_adds(), &[value, value]);
         assert_eq!(anomaly_kinds(&result)[0], kind);
         assert_eq!(result.anomalies[0].ops, [6, 8], "only the final reads");
@@ -120,7 +123,7 @@ fn read_may_miss_remote_adds_but_not_local_ones() {
     history.ok("n1", "read", (), 6);
     assert_eq!(
         anomaly_kinds(&check_with_final_reads(history, &[12, 12])),
-        ["lost-add"]
+        [AnomalyKind::LostAdd]
     );
 }
 
@@ -132,7 +135,7 @@ fn read_cannot_exceed_invoked_adds() {
     history.ok("n2", "read", (), 3);
     history.complete_ok(add, 2);
     let result = check_with_final_reads(history, &[2, 2]);
-    assert_eq!(anomaly_kinds(&result), ["phantom-add"]);
+    assert_eq!(anomaly_kinds(&result), [AnomalyKind::PhantomAdd]);
     assert_eq!(result.anomalies[0].nodes, ["n2"]);
 }
 
@@ -151,7 +154,7 @@ fn reads_are_monotonic_unless_concurrent() {
     history.ok("n0", "read", (), 12);
     history.ok("n0", "read", (), 8);
     let result = check_with_final_reads(history, &[12, 12]);
-    assert_eq!(anomaly_kinds(&result), ["counter-regress"]);
+    assert_eq!(anomaly_kinds(&result), [AnomalyKind::CounterRegress]);
     assert_eq!(result.anomalies[0].ops, [6, 8]);
 }
 
@@ -294,7 +297,10 @@ fn observed_indeterminate_add_must_persist() {
     };
     assert_eq!(check_with_final(3).verdict, Verdict::Valid);
     let result = check_with_final(2);
-    assert_eq!(anomaly_kinds(&result), ["lost-add", "lost-add"]);
+    assert_eq!(
+        anomaly_kinds(&result),
+        [AnomalyKind::LostAdd, AnomalyKind::LostAdd]
+    );
     insta::assert_snapshot!(
         result.summary,
         @"Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
@@ -331,7 +337,10 @@ fn failed_add_must_not_be_visible() {
     history.ok("n1", "read", (), 4);
     history.complete_fail(add);
     let result = check_with_final_reads(history, &[0, 0]);
-    assert_eq!(anomaly_kinds(&result), ["phantom-add", "counter-regress"]);
+    assert_eq!(
+        anomaly_kinds(&result),
+        [AnomalyKind::PhantomAdd, AnomalyKind::CounterRegress]
+    );
     insta::assert_snapshot!(
         result.anomalies[0].summary,
         @"Unexpected total: op 2 read 4 on n1, which is 4 more than the highest total possible at \

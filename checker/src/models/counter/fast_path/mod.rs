@@ -19,8 +19,9 @@ mod order;
 mod tests;
 
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::counter::spec::CounterOp;
+use crate::report::AnomalyKind;
 
 type Op = TimedOp<CounterOp>;
 

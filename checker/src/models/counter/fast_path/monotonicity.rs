@@ -2,8 +2,9 @@
 //! least the result of the first plus all adds in between.
 
 use super::{Event, Op};
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::models::counter::spec::CounterOp;
+use crate::report::AnomalyKind;
 
 /// Returns a witness for the first read that returns less than an earlier read plus the adds in
 /// between.

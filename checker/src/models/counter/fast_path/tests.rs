@@ -5,8 +5,9 @@ use rand::RngExt;
 use super::check;
 use crate::history::{NEVER, TimedOp};
 use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::counter::spec::{Counter, CounterOp};
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, one_in};
 
 fn op(call: u32, ret: u32, op: CounterOp) -> TimedOp<CounterOp> {

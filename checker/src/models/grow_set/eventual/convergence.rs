@@ -2,7 +2,7 @@
 
 use super::{ElementState, FinalRead, GrowSetChecker, new_violation};
 use crate::formatting::{format_list, format_truncated_list, natural_cmp};
-use crate::report::{AnomalyCollector, Violation};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
 
 /// Maximum number of elements listed in a message.
 const MAX_LISTED_ELEMENTS: usize = 5;
@@ -29,7 +29,7 @@ impl GrowSetChecker<'_> {
 
     /// Finds acknowledged elements that are missing from a node's last final read. Skips elements
     /// already reported as vanished from every node that lacks them.
-    pub(super) fn find_lost_elements(&self) -> AnomalyCollector<Violation> {
+    pub(super) fn find_lost_elements(&self) -> AnomalyCollector<Anomaly<u32>> {
         let reads = self.final_reads();
         let mut violations = AnomalyCollector::new();
         for (number, element) in self.elements.iter().enumerate() {
@@ -59,7 +59,7 @@ impl GrowSetChecker<'_> {
         element: &ElementState,
         containing: &[&FinalRead],
         missing: &[&FinalRead],
-    ) -> Violation {
+    ) -> Anomaly<u32> {
         let node = self.node_name(add);
         let holders = match containing {
             [] => " No final read contains it.".to_owned(),
@@ -78,11 +78,15 @@ impl GrowSetChecker<'_> {
             self.op_label(add),
         );
         let reads = missing.iter().map(|read| read.op);
-        new_violation("lost-element", summary, std::iter::once(add).chain(reads))
+        new_violation(
+            AnomalyKind::LostElement,
+            summary,
+            std::iter::once(add).chain(reads),
+        )
     }
 
     /// Finds elements that a read returned although every add of them failed.
-    pub(super) fn find_visible_failed_adds(&self) -> AnomalyCollector<Violation> {
+    pub(super) fn find_visible_failed_adds(&self) -> AnomalyCollector<Anomaly<u32>> {
         let mut violations = AnomalyCollector::new();
         let all_adds_failed =
             |element: &&ElementState| element.attempts == 0 && !element.is_acknowledged;
@@ -100,7 +104,7 @@ impl GrowSetChecker<'_> {
                         self.node_name(add),
                         self.op_label(add),
                     );
-                    new_violation("phantom-element", summary, [add, read])
+                    new_violation(AnomalyKind::PhantomElement, summary, [add, read])
                 });
             }
         }
@@ -108,7 +112,7 @@ impl GrowSetChecker<'_> {
     }
 
     /// Finds the first pair of nodes whose last final reads differ.
-    pub(super) fn find_divergence(&self) -> AnomalyCollector<Violation> {
+    pub(super) fn find_divergence(&self) -> AnomalyCollector<Anomaly<u32>> {
         let reads = self.final_reads();
         let mut violations = AnomalyCollector::new();
         let all = 0..self.elements.len();
@@ -122,7 +126,7 @@ impl GrowSetChecker<'_> {
         violations
     }
 
-    fn divergence_violation(&self, one: &FinalRead, other: &FinalRead) -> Violation {
+    fn divergence_violation(&self, one: &FinalRead, other: &FinalRead) -> Anomaly<u32> {
         let only = |one: &FinalRead, other: &FinalRead| {
             let elements = self.elements.iter().enumerate();
             let only = elements
@@ -148,6 +152,6 @@ impl GrowSetChecker<'_> {
             self.op_label(other.op),
             differences.join(", and ")
         );
-        new_violation("diverged", summary, [one.op, other.op])
+        new_violation(AnomalyKind::Diverged, summary, [one.op, other.op])
     }
 }

@@ -21,7 +21,9 @@ use rustc_hash::FxHashMap;
 use crate::eventual::{canonical_function, new_violation, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Replicas, Val};
-use crate::report::{AnomalyCollector, Report, UnsupportedOp, Violation, not_tested_summary};
+use crate::report::{
+    Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
+};
 
 /// Maximum number of distinct never-added elements to track, which bounds memory use.
 const MAX_PHANTOMS: usize = 10_000;
@@ -56,9 +58,9 @@ struct GrowSetChecker<'a> {
     nodes: Vec<ReplicaState>,
     reads: u64,
     non_list_reads: u64,
-    phantoms: AnomalyCollector<Violation>,
-    duplicates: AnomalyCollector<Violation>,
-    vanished: AnomalyCollector<Violation>,
+    phantoms: AnomalyCollector<Anomaly<u32>>,
+    duplicates: AnomalyCollector<Anomaly<u32>>,
+    vanished: AnomalyCollector<Anomaly<u32>>,
 }
 
 /// An element that was added or read.
@@ -260,34 +262,34 @@ impl<'a> GrowSetChecker<'a> {
         self.history.values.display(value)
     }
 
-    fn phantom_violation(&self, read: u32, value: Val) -> Violation {
+    fn phantom_violation(&self, read: u32, value: Val) -> Anomaly<u32> {
         let (node, value, label) = (
             self.node_name(read),
             self.format_value(value),
             self.op_label(read),
         );
         let summary = format!("{label} on {node} returned {value}, which had not been added.");
-        new_violation("phantom-element", summary, [read])
+        new_violation(AnomalyKind::PhantomElement, summary, [read])
     }
 
-    fn duplicate_violation(&self, read: u32, value: Val) -> Violation {
+    fn duplicate_violation(&self, read: u32, value: Val) -> Anomaly<u32> {
         let (node, value, label) = (
             self.node_name(read),
             self.format_value(value),
             self.op_label(read),
         );
         let summary = format!("{label} on {node} returned {value} twice.");
-        new_violation("duplicate-element", summary, [read])
+        new_violation(AnomalyKind::DuplicateElement, summary, [read])
     }
 
-    fn vanished_violation(&self, read: u32, value: Val, first: u32) -> Violation {
+    fn vanished_violation(&self, read: u32, value: Val, first: u32) -> Anomaly<u32> {
         let (node, value) = (self.node_name(read), self.format_value(value));
         let (before, label) = (self.op_label(first), self.op_label(read));
         let summary = format!(
             "{label} on {node} did not return {value}, although {before} had returned it on the \
              same node."
         );
-        new_violation("lost-element", summary, [first, read])
+        new_violation(AnomalyKind::LostElement, summary, [first, read])
     }
 
     fn into_report(mut self) -> Report {

@@ -12,15 +12,15 @@ use crate::eventual::views;
 use crate::history::Operation;
 use crate::level::Level;
 use crate::models::kind::ModelKind;
-use crate::report::{CheckResult, Verdict};
+use crate::report::{AnomalyKind, CheckResult, Verdict};
 use crate::testing::{TestEvent, TestHistory};
 
 fn check_history(history: TestHistory) -> CheckResult {
     history.check(ModelKind::GSet, Level::Eventual)
 }
 
-fn anomaly_kinds(result: &CheckResult) -> Vec<&str> {
-    result.anomalies.iter().map(|a| a.kind.as_str()).collect()
+fn anomaly_kinds(result: &CheckResult) -> Vec<AnomalyKind> {
+    result.anomalies.iter().map(|a| a.kind).collect()
 }
 
 /// Returns a history in which n0 acknowledges element 1 and n1 acknowledges element 2.
@@ -50,7 +50,10 @@ fn fully_replicated_set_is_valid() {
 #[test]
 fn element_missing_on_one_node_is_lost() {
     let result = check_with_final_reads(two_adds(), &[&[1], &[1, 2]]);
-    assert_eq!(anomaly_kinds(&result), ["lost-element", "diverged"]);
+    assert_eq!(
+        anomaly_kinds(&result),
+        [AnomalyKind::LostElement, AnomalyKind::Diverged]
+    );
     insta::assert_snapshot!(
         result.anomalies[0].summary,
         @"Lost element: 2 is missing from the final read on n0, although n1 acknowledged it (op \
@@ -93,7 +96,7 @@ fn observed_element_must_not_vanish() {
     history.ok("n1", "read", (), [2]);
     history.ok("n0", "read", (), [1]);
     let result = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
-    assert_eq!(anomaly_kinds(&result), ["lost-element"]);
+    assert_eq!(anomaly_kinds(&result), [AnomalyKind::LostElement]);
     insta::assert_snapshot!(
         result.summary,
         @"Lost element: op 9 on n0 did not return 2, although op 5 had returned it on the same \
@@ -121,7 +124,7 @@ fn unadded_and_failed_elements_are_phantoms() {
     let result = check_with_final_reads(history, &[&[1, 2, 3, 99], &[1, 2, 3, 99]]);
     assert_eq!(
         anomaly_kinds(&result),
-        ["phantom-element", "phantom-element"]
+        [AnomalyKind::PhantomElement, AnomalyKind::PhantomElement]
     );
     insta::assert_snapshot!(
         result.anomalies[0].summary,
@@ -150,14 +153,14 @@ fn element_may_be_visible_once_add_is_invoked() {
     history.ok("n0", "broadcast", 1, 1);
     assert_eq!(
         anomaly_kinds(&check_with_final_reads(history, &[&[1], &[1]])),
-        ["phantom-element"]
+        [AnomalyKind::PhantomElement]
     );
 }
 
 #[test]
 fn detects_duplicate_element_in_read() {
     let result = check_with_final_reads(two_adds(), &[&[1, 2, 1], &[1, 2]]);
-    assert_eq!(anomaly_kinds(&result), ["duplicate-element"]);
+    assert_eq!(anomaly_kinds(&result), [AnomalyKind::DuplicateElement]);
 }
 
 #[test]
@@ -180,7 +183,7 @@ fn nodes_must_agree_on_indeterminate_add() {
             with_unknown(),
             &[&[1, 2, 3], &[1, 2]]
         )),
-        ["diverged"]
+        [AnomalyKind::Diverged]
     );
 }
 

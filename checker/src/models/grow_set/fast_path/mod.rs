@@ -18,8 +18,9 @@ use std::hash::Hash;
 use rustc_hash::FxHashMap;
 
 use crate::history::{NEVER, TimedOp};
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::grow_set::spec::GrowOnlySetOp;
+use crate::report::AnomalyKind;
 use witness::Contradiction;
 
 /// Checks a grow-only set history, which must be sorted by invocation.

@@ -5,8 +5,8 @@ use std::hash::Hash;
 
 use super::{AddIndex, Witness};
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::models::grow_set::spec::GrowOnlySetOp;
+use crate::report::AnomalyKind;
 
 /// The reason why a grow-only set history is not linearizable.
 pub(super) enum Contradiction<V> {

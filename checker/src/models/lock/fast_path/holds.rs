@@ -7,8 +7,8 @@ use rustc_hash::FxHashMap;
 
 use super::{Contradiction, NEVER};
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::models::lock::spec::LockOp;
+use crate::report::AnomalyKind;
 
 /// The interval during which a process holds one permit, with the indices of the acquisition and
 /// the release.

@@ -20,8 +20,9 @@ use std::hash::Hash;
 
 use crate::history::{NEVER, TimedOp};
 use crate::linearizability::fast_path::linearization_points::LinearizationPoints;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::lock::spec::{Lock, LockOp};
+use crate::report::AnomalyKind;
 use holds::{Hold, collect_holds};
 
 /// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if

@@ -6,6 +6,7 @@ use rand::RngExt;
 use super::*;
 use crate::linearizability::Model;
 use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, one_in};
 
 type Op = LockOp<u8>;

@@ -1,6 +1,6 @@
 //! The ways in which operations on a log can contradict each other.
 
-use crate::linearizability::fast_path::AnomalyKind;
+use crate::report::AnomalyKind;
 
 /// The reason why a log history is not linearizable. Operations are identified by index.
 pub(super) enum Contradiction {

@@ -4,9 +4,10 @@ use super::bounds::AppendBounds;
 use super::contradiction::Contradiction;
 use super::offsets::{NONE, OffsetMap};
 use crate::history::TimedOp;
+use crate::linearizability::fast_path::slots;
 use crate::linearizability::fast_path::slots::{SlotAssignment, SlotError};
-use crate::linearizability::fast_path::{AnomalyKind, slots};
 use crate::models::log::spec::LogOp;
+use crate::report::AnomalyKind;
 
 /// Assigns appends with an unknown offset to offsets with an unknown value. The remaining completed
 /// appends go at the end of the log.

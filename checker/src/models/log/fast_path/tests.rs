@@ -3,9 +3,9 @@
 use rand::RngExt;
 
 use super::*;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
 use crate::models::log::spec::Log;
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, is_linearizable, one_in};
 
 type Op = LogOp<u8>;
@@ -124,7 +124,7 @@ fn witness_for_value_at_two_offsets_is_not_linearizable() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("8 was observed at offsets 0 and 1");
     };
-    assert_eq!(witness.kind, AnomalyKind::InconsistentOffsets);
+    assert_eq!(witness.kind, AnomalyKind::ValueAtTwoOffsets);
     assert!(
         !is_linearizable(&Log::default(), &witness.subhistory),
         "{witness:?}"

@@ -6,8 +6,9 @@
 use super::contradiction::Contradiction;
 use super::offsets::OffsetMap;
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::models::log::spec::LogOp;
+use crate::report::AnomalyKind;
 
 impl Contradiction {
     /// Creates the contradiction for an append that must follow the invocation of `late` and
@@ -116,7 +117,7 @@ impl Contradiction {
                 Some((other, by_other)) => Evidence {
                     offsets: vec![(*by_one, 1), (*by_two, 0), (by_other, 0)],
                     ..evidence(
-                        AnomalyKind::InconsistentOffsets,
+                        AnomalyKind::ValueAtTwoOffsets,
                         &[*by_one, *by_two, by_other],
                         &[*append, other],
                     )
@@ -127,7 +128,7 @@ impl Contradiction {
                         (*by_two, u32::from(two > one)),
                     ],
                     ..evidence(
-                        AnomalyKind::InconsistentOffsets,
+                        AnomalyKind::ValueAtTwoOffsets,
                         &[*by_one, *by_two],
                         &[*append],
                     )

@@ -21,8 +21,9 @@ use std::hash::Hash;
 use rustc_hash::FxHashMap;
 
 use crate::history::{NEVER, TimedOp};
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::models::register::spec::{Register, RegisterOp};
+use crate::report::AnomalyKind;
 
 /// The maximum number of writes of the stale value in a witness. Those that completed last are
 /// kept.
@@ -244,7 +245,7 @@ fn stale_read_witness<V: Copy + Eq>(
     );
     subhistory.sort_unstable_by_key(|timed| timed.call);
     Witness {
-        kind: AnomalyKind::OverwrittenRead,
+        kind: AnomalyKind::StaleRead,
         ops: [reader, other].into_iter().chain(writers).collect(),
         subhistory,
     }

@@ -7,8 +7,8 @@ use super::values::{expected_value, read_value, written_value};
 use super::*;
 use crate::history::NEVER;
 use crate::linearizability::Model;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::linearizability::search::verify;
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
 
 const REGISTER: Register<u8> = Register { initial: 0 };

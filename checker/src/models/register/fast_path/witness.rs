@@ -12,8 +12,9 @@ use rustc_hash::FxHashSet;
 use super::values::{ValueClusters, read_value, written_value};
 use super::{Contradiction, NONE};
 use crate::history::{NEVER, TimedOp};
-use crate::linearizability::fast_path::{AnomalyKind, Witness};
+use crate::linearizability::fast_path::Witness;
 use crate::models::register::spec::RegisterOp;
+use crate::report::AnomalyKind;
 
 /// Builds a minimal witness from the operations on the values involved in `contradiction`. Falls
 /// back to the whole history if no subset reproduces a contradiction.

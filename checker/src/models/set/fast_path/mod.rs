@@ -18,8 +18,9 @@ mod whole_set;
 pub(crate) use whole_set::find_violation;
 
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult, Witness};
+use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::set::spec::SetOp;
+use crate::report::AnomalyKind;
 
 /// Checks whether the operations on one element, sorted by invocation, are linearizable. Builds the
 /// linearization only if `with_order` is set.

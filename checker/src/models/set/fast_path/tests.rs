@@ -8,6 +8,7 @@ use crate::history::NEVER;
 use crate::linearizability::Model;
 use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
 use crate::models::set::spec::SetElement;
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, is_linearizable, one_in};
 
 /// Generates a history that usually has at most one add. Results may be missing, and one may be

@@ -7,6 +7,7 @@ use super::*;
 use crate::linearizability::Model;
 use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
 use crate::models::versioned::spec::LwwModel;
+use crate::report::AnomalyKind;
 use crate::testing::oracle::{HistoryShape, SeededRng, choose, one_in};
 
 /// Generates a history over a few versions, which may be written repeatedly. One read may be

@@ -1,8 +1,10 @@
 //! Converts the checker's report into a `CheckDocument`.
 
+use std::fmt::Display;
+
 use checker::history::{History, Op, Val};
 use checker::models::ModelKind;
-use checker::report::{Report, Violation};
+use checker::report::{Anomaly, AnomalyKind, Report, Step};
 use checker::{EventKind, Verdict};
 use results::document::{CheckDocument, WitnessOp, check};
 use results::quote::shell_quote;
@@ -17,20 +19,18 @@ pub(super) fn build_document(
     history: &History,
     report: &Report,
 ) -> CheckDocument {
-    let key = |key, element| object_label(history, key, element);
-    let violations = report.violations.iter();
-    let violations = violations.map(|violation| {
-        let mut entry = convert_violation(history, violation);
-        entry
-            .steps
-            .extend(initial_value_hint(model, history, violation));
-        entry
+    let to_json = |value| (value != Val::NULL).then(|| history.values.to_json(value));
+    let violations = report.violations.iter().map(|anomaly| {
+        let mut anomaly = anomaly.clone();
+        let hint = initial_value_hint(model, history, &anomaly);
+        anomaly.steps.extend(hint.map(Step::from));
+        to_view(history, anomaly)
     });
     let undecided = report
         .undecided
         .iter()
         .map(|undecided| check::UndecidedObject {
-            key: key(undecided.key, undecided.element),
+            key: object_label(to_json(undecided.key), to_json(undecided.element)),
             lacking: undecided.exhausted.reason().to_owned(),
             fits_to_line: undecided.linearizable_to_line,
             last_line: undecided.last_line,
@@ -86,14 +86,20 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
     }
 }
 
-fn convert_violation(history: &History, violation: &Violation) -> check::Violation {
-    let ops = violation.witness.iter();
-    let ops = ops.map(|op| convert_op(history, *op, violation.ops.contains(op)));
-    check::Violation {
-        kind: violation.kind.to_owned(),
-        key: object_label(history, violation.key, violation.element),
-        summary: violation.summary.clone(),
-        steps: violation.steps.clone(),
+fn to_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyView {
+    let ops = anomaly.witness.iter();
+    let ops = ops.map(|op| convert_op(history, *op, anomaly.ops.contains(op)));
+    let line = |op: u32| u64::from(history.ops()[op as usize].call_line);
+    let steps = anomaly.steps.into_iter();
+    let (steps, edges) = steps
+        .map(|step| (step.text, step.edge.map(|edge| edge.map_ops(line))))
+        .unzip();
+    check::AnomalyView {
+        kind: anomaly.kind,
+        key: object_label(anomaly.key, anomaly.element),
+        summary: anomaly.summary,
+        steps,
+        edges,
         ops: ops.collect(),
     }
 }
@@ -103,7 +109,7 @@ fn convert_violation(history: &History, violation: &Violation) -> check::Violati
 fn initial_value_hint(
     model: ModelKind,
     history: &History,
-    violation: &Violation,
+    violation: &Anomaly<u32>,
 ) -> Option<String> {
     let is_register = matches!(
         model,
@@ -114,7 +120,7 @@ fn initial_value_hint(
     let is_earlier_update = |op: &Op| {
         !is_read(op) && op.key == read.key && op.outcome == EventKind::Ok && op.ret < read.call
     };
-    let is_unwritten = is_register && violation.kind == "thin-air-read" && is_read(read);
+    let is_unwritten = is_register && violation.kind == AnomalyKind::ThinAirRead && is_read(read);
     (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
         let value = history.values.to_json(read.response);
         let flag = shell_quote(&value);
@@ -122,11 +128,10 @@ fn initial_value_hint(
     })
 }
 
-/// Returns the label of the object with this key and element, or `None` if both are null.
-fn object_label(history: &History, key: Val, element: Val) -> Option<String> {
+/// Returns the label of the object with this key and element, or `None` if it has neither.
+fn object_label<T: Display>(key: Option<T>, element: Option<T>) -> Option<String> {
     let parts = [("", key), ("element ", element)].into_iter();
-    let parts = parts.filter(|(_, part)| *part != Val::NULL);
-    let labels = parts.map(|(noun, part)| format!("{noun}{}", history.values.to_json(part)));
+    let labels = parts.filter_map(|(noun, part)| Some(format!("{noun}{}", part?)));
     let labels: Vec<String> = labels.collect();
     (!labels.is_empty()).then(|| labels.join(", "))
 }

@@ -17,6 +17,7 @@ pub(super) fn add_level_results(document: &mut CheckDocument, level_report: &Lev
 fn level_row(level: &LevelResult) -> LevelVerdict {
     let violation = level.violation.as_ref();
     let summary = violation.map(|violation| violation.summary.clone());
+    let steps = violation.iter().flat_map(|violation| &violation.steps);
     LevelVerdict {
         level: level.level.as_str().to_owned(),
         verdict: match level.holds {
@@ -27,7 +28,7 @@ fn level_row(level: &LevelResult) -> LevelVerdict {
         why: summary
             .or_else(|| Some(format!("undecided: {}", level.unknown_reason.as_ref()?)))
             .unwrap_or_default(),
-        steps: violation.map_or_else(Vec::new, |violation| violation.steps.clone()),
+        steps: steps.map(|step| step.text.clone()).collect(),
     }
 }
 

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use checker::consistency::build_level_report;
 use checker::history::{History, ParsedHistory, Val, ValueTable};
 use checker::models::{FailedCas, ModelKind, Settings};
-use checker::report::{Report, UnsupportedOp, Violation};
+use checker::report::{Anomaly, Report, UnsupportedOp};
 use checker::{Budget, Guarantee, Verdict};
 use results::Exit;
 use serde_json::json;
@@ -119,7 +119,12 @@ fn check_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exi
             (guarantee.level == checker::Level::Linearizable).then_some((model, &settings));
         write_file(
             file,
-            crate::run::report::render_history_html(&document, &history, linearized),
+            crate::run::report::render_history_html(
+                &document,
+                &report.violations,
+                &history,
+                linearized,
+            ),
         )?;
     }
     match args.format {
@@ -190,7 +195,7 @@ fn load_history(
     args: &CheckArgs,
     model: ModelKind,
     limits: &CheckLimits,
-) -> Result<(History, Option<Truncation>, Option<Violation>), CliError> {
+) -> Result<(History, Option<Truncation>, Option<Anomaly<u32>>), CliError> {
     let online::ReadOutcome {
         read: (mut history, error),
         violation,

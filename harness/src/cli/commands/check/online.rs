@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use checker::history::{History, HistoryReader, ParsedHistory};
 use checker::linearizability::OnlineChecker;
 use checker::models::ModelKind;
-use checker::report::{Report, Violation};
+use checker::report::{Anomaly, Report};
 
 use super::args::CheckArgs;
 use super::{CheckLimits, build_settings, input};
@@ -21,7 +21,7 @@ const MAX_QUEUED_BLOCKS: usize = 64;
 /// The history read up to the first violation or the end of the input, and the violation, if any.
 pub(super) struct ReadOutcome {
     pub(super) read: ParsedHistory,
-    pub(super) violation: Option<Violation>,
+    pub(super) violation: Option<Anomaly<u32>>,
 }
 
 /// Reads and checks the history until the first violation or the end of the input.
@@ -62,7 +62,7 @@ pub(super) fn read_until_violation(
 }
 
 /// Builds the report for a history whose online check stopped at `violation`.
-pub(super) fn violation_report(violation: Violation, history: &History) -> Report {
+pub(super) fn violation_report(violation: Anomaly<u32>, history: &History) -> Report {
     Report {
         noun: "object",
         object_count: 1,
@@ -86,7 +86,7 @@ struct StreamChecker<'a> {
 }
 
 impl StreamChecker<'_> {
-    fn feed(&mut self, block: &[u8]) -> Result<Option<Violation>, CliError> {
+    fn feed(&mut self, block: &[u8]) -> Result<Option<Anomaly<u32>>, CliError> {
         self.reader.feed(block);
         if self.online.is_none()
             && let Some(values) = self.reader.values_mut()
@@ -106,13 +106,13 @@ impl StreamChecker<'_> {
         Ok(found.ok().flatten())
     }
 
-    fn check_remaining(&mut self) -> Option<Violation> {
+    fn check_remaining(&mut self) -> Option<Anomaly<u32>> {
         let (online, history) = (self.online.as_mut()?, self.reader.history()?);
         self.limits
             .with_budget(|budget| online.flush(history, budget))
     }
 
-    fn finish(self, violation: Option<Violation>) -> ReadOutcome {
+    fn finish(self, violation: Option<Anomaly<u32>>) -> ReadOutcome {
         let (history, error) = self.reader.finish();
         // Stopping at a violation can leave a partial last line, so ignore the parse error.
         let error = error.filter(|_| violation.is_none());

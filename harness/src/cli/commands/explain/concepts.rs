@@ -1,21 +1,17 @@
 //! The explanations of consistency levels, models and faults for `splitbrain explain`.
 
 use checker::models::ModelKind;
-use checker::{Guarantee, Isolation, Level};
+use checker::{Guarantee, Level};
 use workloads::options::Fault;
 
 use crate::cli::output::Output;
-
-fn all_levels() -> impl Iterator<Item = Level> {
-    let isolation = Isolation::ALL.iter().copied().map(Level::Isolation);
-    Level::ALL.into_iter().chain(isolation)
-}
 
 /// Returns the names of all levels, models and faults, without aliases.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     let faults = Fault::ALL.iter().map(|fault| fault.as_str());
     let models = ModelKind::ALL.iter().map(|model| model.as_str());
-    all_levels().map(Level::as_str).chain(models).chain(faults)
+    let levels = Level::ALL.into_iter().map(Level::as_str);
+    levels.chain(models).chain(faults)
 }
 
 /// Joins the names of levels with commas.
@@ -31,18 +27,18 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
         let (text, facts) = (output.wrap(text), facts.collect::<String>());
         format!("{title}\n\n{text}\n{facts}Example:\n\n  splitbrain {command}\n")
     };
-    if let Some(level) =
-        Level::from_name(name).or_else(|| Isolation::from_name(name).map(Level::Isolation))
-    {
-        let (kind, model, aliases) = match level {
-            Level::Isolation(level) => ("isolation", "list-append", level.aliases().join(", ")),
-            _ => ("consistency", "kv", String::new()),
+    if let Some(level) = Level::from_name(name) {
+        let (kind, model) = match level.is_isolation() {
+            true => ("isolation", "list-append"),
+            false => ("consistency", "kv"),
         };
-        let weaker = all_levels().filter(|other| *other != level && level.implies(*other));
+        let aliases = level.aliases().join(", ");
+        let levels = Level::ALL.into_iter();
+        let weaker = levels.filter(|other| *other != level && level.implies(*other));
         let name = level.as_str();
         return Some(page(
             format!("{name} ({kind} level)"),
-            level_description(level),
+            level.definition(),
             &[("Also called", aliases), ("Implies", format_levels(weaker))],
             format!("check history.jsonl --model {model} --level {name}"),
         ));
@@ -63,150 +59,6 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
         &[],
         format!("test -w lin-kv --bin ./node.py --nemesis {name}"),
     ))
-}
-
-fn level_description(level: Level) -> &'static str {
-    match level {
-        Level::Linearizable => {
-            "Every operation appears to take effect atomically at some point between its \
-             invocation and its completion, as if there were a single copy of the data. Once a \
-             write completes, every read that starts later returns that value or a newer one \
-             (Herlihy and Wing, 1990)."
-        }
-        Level::Sequential => {
-            "All operations appear to take effect in a single order that preserves the order of \
-             each client's own operations. That order need not match real time, so a read may be \
-             arbitrarily stale (Lamport, 1979)."
-        }
-        Level::Regular => {
-            "A read never returns a value that was overwritten before the read started. While a \
-             write is in progress, reads may return either the old or the new value, and may even \
-             alternate between them (Lamport, 1986)."
-        }
-        Level::CausalConvergence => {
-            "Causal consistency, plus agreement on conflicts: all clients order concurrent writes \
-             in the same way, so clients that have seen the same writes read the same value (CCv \
-             in Bouajjani et al., 2017)."
-        }
-        Level::CausalMemory => {
-            "Causal consistency, plus a stable view for each client: all of a client's reads must \
-             be consistent with a single order of writes. Different clients may order concurrent \
-             writes differently (Ahamad et al., 1995)."
-        }
-        Level::Causal => {
-            "A client that sees a write also sees every write that causally precedes it, including \
-             everything the writer had previously read or written. Concurrent writes may be seen \
-             in any order, and that order may change from one read to the next (CC in Bouajjani et \
-             al., 2017)."
-        }
-        Level::Pram => {
-            "Pipelined RAM, also called FIFO consistency. Writes from any one client are seen by \
-             all clients in the order they were issued. Writes from different clients may be seen \
-             in different orders (Lipton and Sandberg, 1988)."
-        }
-        Level::ReadYourWrites => {
-            "After a client writes a value, its own reads return that value or a newer one. Other \
-             clients may still read older values. This is one of the four session guarantees \
-             (Terry et al., 1994)."
-        }
-        Level::MonotonicReads => {
-            "Once a client has read a value, it never reads an older one. Its reads may be stale, \
-             but they never go backward. This is one of the four session guarantees (Terry et \
-             al., 1994)."
-        }
-        Level::MonotonicWrites => {
-            "A client that sees a write also sees all earlier writes by the same writer. This is \
-             one of the four session guarantees (Terry et al., 1994)."
-        }
-        Level::WritesFollowReads => {
-            "A client that sees a write also sees every write that the writer had previously read. \
-             For example, a reply is never visible without the original post. This is one of the \
-             four session guarantees (Terry et al., 1994)."
-        }
-        Level::Eventual => {
-            "Once writes stop, all replicas converge on the same value. Until then, reads may be \
-             stale and may disagree with each other."
-        }
-        Level::Isolation(level) => isolation_description(level),
-    }
-}
-
-#[expect(clippy::too_many_lines, reason = "one paragraph per level")]
-fn isolation_description(level: Isolation) -> &'static str {
-    match level {
-        Isolation::ReadUncommitted => {
-            "Prohibits dirty writes (G0): if two transactions write the same keys, their writes \
-             are ordered the same way on every key. Transactions may still read uncommitted data \
-             (Adya, 1999)."
-        }
-        Isolation::ReadCommitted => {
-            "A transaction sees another transaction's writes only if they are committed and final. \
-             This prohibits aborted reads (G1a), intermediate reads (G1b) and circular information \
-             flow (G1c). Lost updates and read skew are still allowed (Adya, 1999)."
-        }
-        Isolation::MonotonicAtomicView => {
-            "Read committed, with one more rule: once a transaction has seen one of another \
-             transaction's writes, its later reads also see the rest of them."
-        }
-        Isolation::ReadAtomic => {
-            "A transaction sees either all of another transaction's writes or none of them. This \
-             prohibits fractured reads, but allows lost updates and write skew."
-        }
-        Isolation::CursorStability => {
-            "Read committed without lost updates: when a transaction reads a key and then writes \
-             it, no other transaction writes that key in between (Adya, 1999)."
-        }
-        Isolation::ConsistentView => {
-            "A transaction sees all the effects of every transaction that it depends on. This \
-             prohibits read skew (G-single) and lost updates, but allows write skew (Adya, 1999)."
-        }
-        Isolation::RepeatableRead => {
-            "Transactions that access items by key appear to run one at a time, which prohibits \
-             write skew (G2-item). This level differs from serializability only in allowing \
-             phantoms in predicate reads (Adya, 1999)."
-        }
-        Isolation::SnapshotIsolation => {
-            "Each transaction reads from one consistent snapshot. If two concurrent transactions \
-             write the same key, at most one of them commits. Write skew is allowed."
-        }
-        Isolation::Serializable => {
-            "Transactions appear to run one at a time, in some order. That order need not match \
-             real time, so a transaction may read stale data."
-        }
-        Isolation::StrongSessionReadUncommitted => {
-            "Read uncommitted, plus session order: each transaction must be ordered after all \
-             earlier transactions from the same client."
-        }
-        Isolation::StrongSessionReadCommitted => {
-            "Read committed, plus session order: each transaction must be ordered after all \
-             earlier transactions from the same client."
-        }
-        Isolation::StrongSessionSnapshotIsolation => {
-            "Snapshot isolation, plus session order: a transaction's snapshot includes all earlier \
-             transactions from the same client (Daudjee and Salem, 2006)."
-        }
-        Isolation::StrongSessionSerializable => {
-            "Serializability, plus session order: each transaction must be ordered after all \
-             earlier transactions from the same client (Daudjee and Salem, 2004)."
-        }
-        Isolation::StrongReadUncommitted => {
-            "Read uncommitted, plus real-time order: a transaction must be ordered after every \
-             transaction that completed before it started."
-        }
-        Isolation::StrongReadCommitted => {
-            "Read committed, plus real-time order: a transaction must be ordered after every \
-             transaction that completed before it started."
-        }
-        Isolation::StrongSnapshotIsolation => {
-            "Snapshot isolation, plus real-time order: a transaction's snapshot includes every \
-             transaction that committed before it started (Daudjee and Salem, 2006)."
-        }
-        Isolation::StrictSerializable => {
-            "Transactions appear to run one at a time, each at some point between its invocation \
-             and its completion. This is the strongest isolation level and the transactional \
-             equivalent of linearizability."
-        }
-    }
 }
 
 #[expect(clippy::too_many_lines, reason = "one paragraph per model")]

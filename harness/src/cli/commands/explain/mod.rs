@@ -2,10 +2,10 @@
 
 pub(crate) mod concepts;
 
+use checker::report::{AnomalyKind, display_text};
 use results::Exit;
-use workloads::event::Problem;
 use workloads::options::similar_names;
-use workloads::{anomaly, workload_names};
+use workloads::workload_names;
 
 use crate::cli::output::{Output, Row};
 use crate::cli::{CliError, names, workload};
@@ -36,17 +36,16 @@ pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, Cl
 
 /// Explains an anomaly or a protocol problem.
 fn explain_anomaly(name: &str, output: &Output) -> Option<String> {
-    if let Some(anomaly) = anomaly::all().find(|a| a.name == name) {
-        let (meaning, example) = (output.wrap(anomaly.meaning), anomaly.example.trim_end());
-        return Some(format!("{name}\n\n{meaning}\nExample:\n\n{example}\n"));
+    let kind = AnomalyKind::from_id(name)?;
+    let mut text = format!("{name}\n\n{}", output.wrap(kind.meaning()));
+    if let Some(example) = kind.example() {
+        text += &format!("\nExample:\n\n{}\n", example.trim_end());
     }
-    let mut problems = Problem::ALL.iter().map(|p| p.def());
-    let problem = problems.find(|p| p.name == name)?;
-    let hint = match &*checker::report::display_text(problem.hint) {
-        "" => String::new(),
-        hint => format!("\n{}", output.wrap(&format!("How to fix it: {hint}"))),
-    };
-    Some(format!("{name}\n\n{}{hint}", output.wrap(problem.doc)))
+    if !kind.hint().is_empty() {
+        let hint = format!("How to fix it: {}", display_text(kind.hint()));
+        text += &format!("\n{}", output.wrap(&hint));
+    }
+    Some(text)
 }
 
 /// Returns instructions for running the built-in suite or scenario with this name.
@@ -76,9 +75,6 @@ fn unknown_name_error(name: &str) -> CliError {
 
 /// Returns the name and description of every anomaly and protocol problem.
 pub(crate) fn anomaly_rows() -> Vec<Row> {
-    let anomalies = anomaly::all().map(|a| (a.name.to_owned(), a.meaning.to_owned()));
-    let problems = Problem::ALL.iter().map(|p| p.def());
-    anomalies
-        .chain(problems.map(|p| (p.name.to_owned(), p.doc.to_owned())))
-        .collect()
+    let row = |kind: &AnomalyKind| (kind.to_string(), kind.meaning().to_owned());
+    AnomalyKind::ALL.iter().map(row).collect()
 }

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use checker::report::AnomalyKind;
 use tokio::time::{Instant, sleep_until};
 
 use super::state::Cluster;
@@ -86,7 +87,7 @@ impl Cluster<'_> {
                         describe_exit(status),
                         format_output_tail(&member.output_tail())
                     );
-                    self.record_crash("exited-early", &name, message);
+                    self.record_crash(AnomalyKind::ExitedEarly, &name, message);
                 }
             }
         }

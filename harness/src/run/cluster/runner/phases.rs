@@ -8,6 +8,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use checker::report::AnomalyKind;
 use tokio::time::Instant;
 use workloads::suite::scenario::{Check, TrafficCondition};
 
@@ -57,7 +58,7 @@ impl Cluster<'_> {
                     "There is no directory `{}` for {}: it is looked for below --dir.",
                     process.dir, process.name
                 );
-                self.record_start_failure("no-program", &process.name, message);
+                self.record_start_failure(AnomalyKind::NoProgram, &process.name, message);
                 continue;
             }
             let built = tokio::select! {
@@ -67,7 +68,7 @@ impl Cluster<'_> {
             match built {
                 Ok(()) => {}
                 Err(BuildError::Failed(message)) => {
-                    self.record_start_failure("build-failed", &process.name, message)
+                    self.record_start_failure(AnomalyKind::BuildFailed, &process.name, message)
                 }
                 Err(BuildError::Stopped(reason)) => {
                     self.stop_reason = Some(reason);
@@ -151,7 +152,7 @@ impl Cluster<'_> {
                     "{name} did not end within {timeout_s} s.{}",
                     format_output_tail(&member.output_tail())
                 );
-                self.record_crash("timed-out", &name, message);
+                self.record_crash(AnomalyKind::TimedOut, &name, message);
             }
             self.members[index].kill();
         }
@@ -225,7 +226,7 @@ async fn evaluate_all(
     members: &[MemberSnapshot<'_>],
     traffic: &[&TrafficCondition],
     started_at: Instant,
-) -> (Vec<Result<(), (&'static str, String)>>, bool) {
+) -> (Vec<Result<(), (AnomalyKind, String)>>, bool) {
     let mut outcomes = Vec::new();
     let mut should_retry = false;
     for check in checks {

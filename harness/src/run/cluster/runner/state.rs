@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use checker::report::{Anomaly, display_text};
+use checker::report::{Anomaly, AnomalyKind, display_text};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use workloads::suite::scenario::Scenario;
@@ -40,7 +40,7 @@ pub(in crate::run::cluster) struct Cluster<'a> {
     /// Unexpected exits and timeouts after startup.
     pub(super) crashes: Vec<Anomaly>,
     /// The latest outcome of each check. An error is the kind of anomaly and its message.
-    pub(super) check_outcomes: Vec<Result<(), (&'static str, String)>>,
+    pub(super) check_outcomes: Vec<Result<(), (AnomalyKind, String)>>,
     /// The reason why the run stopped early, if it did.
     pub(super) stop_reason: Option<StopReason>,
     pub(super) _ports: PortReservation,
@@ -48,18 +48,18 @@ pub(in crate::run::cluster) struct Cluster<'a> {
 
 impl Cluster<'_> {
     /// Records that the program `name` failed to build or start.
-    pub(super) fn record_start_failure(&mut self, kind: &str, name: &str, message: String) {
+    pub(super) fn record_start_failure(&mut self, kind: AnomalyKind, name: &str, message: String) {
         let anomaly = self.log_anomaly(kind, name, message);
         self.start_failures.push(anomaly);
     }
 
     /// Records that the program `name` exited unexpectedly or timed out.
-    pub(super) fn record_crash(&mut self, kind: &str, name: &str, message: String) {
+    pub(super) fn record_crash(&mut self, kind: AnomalyKind, name: &str, message: String) {
         let anomaly = self.log_anomaly(kind, name, message);
         self.crashes.push(anomaly);
     }
 
-    fn log_anomaly(&mut self, kind: &str, name: &str, message: String) -> Anomaly {
+    fn log_anomaly(&mut self, kind: AnomalyKind, name: &str, message: String) -> Anomaly {
         self.journal
             .record_node_event(self.started_at.elapsed(), name, &message);
         let mut anomaly = Anomaly::new(kind, message);

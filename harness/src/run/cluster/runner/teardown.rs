@@ -1,6 +1,6 @@
 //! Shuts down a cluster and collects its results.
 
-use checker::report::{CheckResult, display_text};
+use checker::report::{AnomalyKind, CheckResult, display_text};
 
 use super::state::Cluster;
 use crate::driver::real_time::tcp_links::Link;
@@ -63,7 +63,7 @@ impl Cluster<'_> {
         results.extend(client_results.into_iter().map(|check| {
             // A correct store may not have returned any value yet when the run is stopped.
             match check.anomalies.first() {
-                Some(anomaly) if is_stopped && anomaly.kind == "never-acknowledged" => {
+                Some(anomaly) if is_stopped && anomaly.kind == AnomalyKind::NeverAcknowledged => {
                     CheckResult::unknown(&check.name, STOPPED_EARLY)
                 }
                 _ => check,

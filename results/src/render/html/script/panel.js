@@ -15,6 +15,7 @@ function listFindings(run, choose) {
 function drawFinding(run, finding) {
   $("finding").selectedIndex = run.findings.indexOf(finding);
   section("told", html("p", {}, html("b", {}, finding.kind), " ", finding.summary),
+    finding.steps.length > 0 && html("ol", {}, finding.steps.map((step) => html("li", {}, step))),
     finding.meaning && html("details", { class: "soft" }, html("summary", {}, "About this anomaly"), html("p", {}, finding.meaning)));
 }
 

@@ -3,6 +3,7 @@
 
 use checker::Verdict;
 use checker::history::read_diagram;
+use checker::report::AnomalyKind;
 
 use super::{display_width, render_ascii};
 use crate::document::{CheckDocument, WitnessOp, check};
@@ -149,8 +150,9 @@ fn draws_lock_intervals() {
 
 /// Renders the HTML report for 30 violations, each of which involves `ops`.
 fn page(ops: Vec<WitnessOp>, text: &str) -> String {
-    let violation = check::Violation {
-        kind: "no-order".to_owned(),
+    let violation = check::AnomalyView {
+        kind: AnomalyKind::NoOrder,
+        edges: Vec::new(),
         key: Some(text.to_owned()),
         summary: format!("a < b {text}"),
         steps: vec![text.to_owned(); ops.len()],

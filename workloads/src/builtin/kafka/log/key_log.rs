@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::canonical_json;
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind};
 use protocol::number;
 use rustc_hash::FxHashMap;
 
@@ -80,7 +80,7 @@ impl KeyLog {
                  Offsets must increase.",
                 send.node
             );
-            let anomaly = Anomaly::new("nonmonotonic-send", text);
+            let anomaly = Anomaly::new(AnomalyKind::NonmonotonicSend, text);
             anomalies.push(with_witnesses(anomaly, &[&earlier, &send]));
         }
     }
@@ -105,7 +105,7 @@ impl KeyLog {
                  and {} later reported message {message} at the same offset.",
                 entry.witness.node, entry.message, observation.node
             );
-            let anomaly = Anomaly::new("inconsistent-offsets", text);
+            let anomaly = Anomaly::new(AnomalyKind::InconsistentOffsets, text);
             anomalies.push(with_witnesses(anomaly, &[&entry.witness, observation]));
         }
         let recorded = &mut self.sends.entry(message).or_default().offset;
@@ -116,7 +116,7 @@ impl KeyLog {
                  reported it at offset {first} and {} at offset {offset}.",
                 witness.node, observation.node
             );
-            let anomaly = Anomaly::new("duplicate-message", text);
+            let anomaly = Anomaly::new(AnomalyKind::DuplicateMessage, text);
             anomalies.push(with_witnesses(anomaly, &[witness, observation]));
         }
         anomalies.count() == before
@@ -150,7 +150,7 @@ impl KeyLog {
                     self.key
                 );
                 anomalies.push(with_witnesses(
-                    Anomaly::new("phantom-value", text),
+                    Anomaly::new(AnomalyKind::PhantomValue, text),
                     &[&poll],
                 ));
             }
@@ -176,7 +176,7 @@ impl KeyLog {
                  {before} in the same response. Offsets must increase."
             ),
         };
-        with_witnesses(Anomaly::new("nonmonotonic-poll", text), &[poll])
+        with_witnesses(Anomaly::new(AnomalyKind::NonmonotonicPoll, text), &[poll])
     }
 
     /// Records how far a poll in the final phase got.
@@ -205,7 +205,7 @@ impl KeyLog {
                     poll.node
                 );
                 anomalies.push(with_witnesses(
-                    Anomaly::new("aborted-read", text),
+                    Anomaly::new(AnomalyKind::AbortedRead, text),
                     &[send, poll],
                 ));
             }
@@ -218,7 +218,7 @@ impl KeyLog {
                      and never receives that message.",
                     poll.node, entry.message
                 );
-                let anomaly = Anomaly::new("poll-skip", text);
+                let anomaly = Anomaly::new(AnomalyKind::PollSkip, text);
                 anomalies.push(with_witnesses(anomaly, &[&entry.witness, poll]));
             }
         }
@@ -245,12 +245,16 @@ impl KeyLog {
                 self.key, send.node
             );
             if let Some((last, poll)) = self.max_final_offset.as_ref().filter(|it| it.0 > *offset) {
-                let anomaly =
-                    Anomaly::new("lost-message", format!("{text} reached offset {last}."));
+                let anomaly = Anomaly::new(
+                    AnomalyKind::LostMessage,
+                    format!("{text} reached offset {last}."),
+                );
                 anomalies.push(with_witnesses(anomaly, &[send, poll]));
             } else if let Some(poll) = &self.empty_final_poll {
-                let anomaly =
-                    Anomaly::new("unseen-message", format!("{text} requested it repeatedly."));
+                let anomaly = Anomaly::new(
+                    AnomalyKind::UnseenMessage,
+                    format!("{text} requested it repeatedly."),
+                );
                 anomalies.push(with_witnesses(anomaly, &[send, poll]));
             }
         }

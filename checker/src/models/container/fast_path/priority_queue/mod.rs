@@ -21,9 +21,10 @@ use super::pairs::{Contradiction, ValueOps};
 use super::segments::Segments;
 use super::suffix_min::SuffixMinTree;
 use crate::history::{NEVER, TimedOp};
+use crate::linearizability::fast_path::FastPathResult;
 use crate::linearizability::fast_path::linearization_points::LinearizationPoints;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult};
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 
 /// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
 /// `with_order` is set.

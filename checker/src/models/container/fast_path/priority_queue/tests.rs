@@ -6,6 +6,7 @@ use crate::linearizability::fast_path::differential::{
     assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
 };
 use crate::models::container::spec::{Container, Discipline};
+use crate::report::AnomalyKind;
 use crate::testing::oracle::SeededRng;
 
 const DISCIPLINE: Discipline = Discipline::Priority;

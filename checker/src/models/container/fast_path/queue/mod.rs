@@ -23,8 +23,9 @@ use super::interface::{ContainerFastPath, ContainerInput, Deadline};
 use super::pairs::{Contradiction, ValueOps};
 use super::suffix_min::SuffixMinTree;
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult};
+use crate::linearizability::fast_path::FastPathResult;
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 
 /// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
 /// `with_order` is set.

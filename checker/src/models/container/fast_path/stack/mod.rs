@@ -35,8 +35,9 @@ use super::empty_takes;
 use super::interface::{ContainerFastPath, ContainerInput, Deadline};
 use super::pairs::{Contradiction, ValueOps};
 use crate::history::TimedOp;
-use crate::linearizability::fast_path::{AnomalyKind, FastPathResult};
+use crate::linearizability::fast_path::FastPathResult;
 use crate::models::container::spec::ContainerOp;
+use crate::report::AnomalyKind;
 use elimination::Elimination;
 
 /// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if

@@ -5,11 +5,11 @@ use ContainerOp::{Put, Take, TakeUnknown};
 
 use super::*;
 use crate::history::NEVER;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::linearizability::fast_path::differential::{
     assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
 };
 use crate::models::container::spec::{Container, Discipline};
+use crate::report::AnomalyKind;
 use crate::testing::oracle::SeededRng;
 
 const DISCIPLINE: Discipline = Discipline::Lifo;

@@ -1,11 +1,11 @@
 //! Finds a small set of stack values that block each other.
 
 use super::elimination::Elimination;
-use crate::linearizability::fast_path::AnomalyKind;
 use crate::linearizability::fast_path::minimize::minimize;
 use crate::models::container::fast_path::empty_takes;
 use crate::models::container::fast_path::interval_cover::IntervalCover;
 use crate::models::container::fast_path::pairs::{Contradiction, ValueOps};
+use crate::report::AnomalyKind;
 
 /// Shrinks `values`, none of which can be eliminated, to a minimal set that block each other.
 /// Returns the anomaly kind and their operations.

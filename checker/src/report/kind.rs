@@ -1,0 +1,174 @@
+//! [`AnomalyKind`], generated from the catalogue in `anomalies.def`.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// One row of the catalogue.
+struct KindDef {
+    id: &'static str,
+    label: &'static str,
+    meaning: &'static str,
+    example: &'static str,
+    hint: &'static str,
+}
+
+macro_rules! anomaly_kinds {
+    ($($kind:ident = $id:literal {
+        $(label: $label:literal,)?
+        meaning: $meaning:literal,
+        $(example: $example:literal,)?
+        $(hint: $hint:literal,)?
+    })+) => {
+        /// A kind of anomaly. It is displayed and serialized as its id, such as `stale-read`.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum AnomalyKind {
+            $(#[doc = $meaning] $kind,)+
+            /// An id that is not in the catalogue, read from a document that another version wrote.
+            Unknown,
+        }
+
+        impl AnomalyKind {
+            /// All kinds except [`Self::Unknown`], grouped by topic.
+            pub const ALL: &'static [Self] = &[$(Self::$kind,)+];
+        }
+
+        /// The rows of the catalogue, indexed by [`AnomalyKind`].
+        static DEFS: &[KindDef] = &[
+            $(KindDef {
+                id: $id,
+                label: [$($label,)? $id][0],
+                meaning: $meaning,
+                example: concat!($($example)?),
+                hint: concat!($($hint)?),
+            },)+
+            KindDef { id: "unknown", label: "unknown", meaning: "", example: "", hint: "" },
+        ];
+    };
+}
+
+include!("anomalies.def");
+
+impl AnomalyKind {
+    /// Returns the kind with this id.
+    #[must_use]
+    pub fn from_id(id: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.as_str() == id)
+    }
+
+    /// Returns the id, such as `stale-read`.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        self.def().id
+    }
+
+    /// Returns the label that starts a summary, such as `Stale read`, or the id if there is none.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        self.def().label
+    }
+
+    /// Returns an explanation of the anomaly and its usual causes.
+    #[must_use]
+    pub fn meaning(self) -> &'static str {
+        self.def().meaning
+    }
+
+    /// Returns an example of two to five lines. Protocol violations and other problems of a single
+    /// node have none.
+    #[must_use]
+    pub fn example(self) -> Option<&'static str> {
+        Some(self.def().example).filter(|example| !example.is_empty())
+    }
+
+    /// Returns advice on how to fix a node's problem, or an empty string. This is the text that
+    /// journals record. Pass it through [`display_text`](super::display_text) before showing it.
+    #[must_use]
+    pub fn hint(self) -> &'static str {
+        self.def().hint
+    }
+
+    fn def(self) -> &'static KindDef {
+        &DEFS[self as usize]
+    }
+}
+
+impl fmt::Display for AnomalyKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+impl Serialize for AnomalyKind {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
+impl<'de> Deserialize<'de> for AnomalyKind {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let id = String::deserialize(deserializer)?;
+        Ok(Self::from_id(&id).unwrap_or(Self::Unknown))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AnomalyKind;
+    use crate::budget::Budget;
+    use crate::consistency::build_level_report;
+    use crate::history::{History, read_diagram};
+    use crate::models::{ModelKind, Settings};
+
+    #[test]
+    fn ids_are_unique() {
+        for kind in AnomalyKind::ALL {
+            assert_eq!(AnomalyKind::from_id(kind.as_str()), Some(*kind));
+        }
+    }
+
+    #[test]
+    fn examples_fit_a_terminal() {
+        for kind in AnomalyKind::ALL {
+            let Some(example) = kind.example() else {
+                continue;
+            };
+            let fits = |line: &str| line.chars().count() <= 88;
+            assert!((2..=5).contains(&example.lines().count()), "{kind}");
+            assert!(example.lines().all(fits), "{kind}");
+        }
+    }
+
+    /// Returns the kinds that any model or consistency level finds in `history`.
+    fn kinds_found(history: &History) -> Vec<AnomalyKind> {
+        let (settings, budget) = (Settings::default(), Budget::DEFAULT);
+        let check = |model: ModelKind| model.check(&settings, history, &budget).ok();
+        let reports = ModelKind::ALL.iter().copied().filter_map(check);
+        let levels = build_level_report(history, &settings, None, &budget).unwrap_or_default();
+        reports
+            .flat_map(|report| report.violations)
+            .chain(
+                levels
+                    .levels
+                    .into_iter()
+                    .filter_map(|level| level.violation),
+            )
+            .map(|anomaly| anomaly.kind)
+            .collect()
+    }
+
+    #[test]
+    fn every_history_example_triggers_its_anomaly() {
+        let history_kinds = AnomalyKind::ThinAirRead..=AnomalyKind::Disagreement;
+        assert!(!history_kinds.is_empty());
+        for kind in AnomalyKind::ALL
+            .iter()
+            .filter(|kind| history_kinds.contains(kind))
+        {
+            let (history, error) = read_diagram(kind.example().expect("an example"));
+            assert_eq!(error, None, "{kind}");
+            let found = kinds_found(&history);
+            assert!(found.contains(kind), "{kind}: {found:?}");
+        }
+    }
+}
