@@ -1,4 +1,4 @@
-"""A replica of a quorum store, N=3, W=2, R=2, or one with a flaw (the variable FLAW)."""
+"""A quorum store replica with N=3, W=2 and R=2. The environment variable FLAW selects a bug to inject."""
 import json
 import os
 import threading
@@ -30,7 +30,7 @@ def ask(peer, method, key, entry=None):
 
 
 def ask_all(method, key, entry=None):
-    """What those peers say that can be reached."""
+    """Sends a request to every peer, and returns the responses of those that are reachable."""
     answers = []
     for peer in PEERS:
         try:

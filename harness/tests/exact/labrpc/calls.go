@@ -14,7 +14,7 @@ type InstallSnapshotArgs struct {
 	Data                                      []byte
 }
 
-// Reply answers all three calls. Next is where the leader goes on after a refusal.
+// Reply is the response to all three RPCs. Next is the index to retry from after a rejection.
 type Reply struct {
 	Term, Next           int
 	VoteGranted, Success bool
@@ -54,7 +54,7 @@ func (rf *Raft) RequestVote(args *RequestVoteArgs, reply *Reply) {
 }
 
 func (rf *Raft) lead() {
-	fmt.Println("leader of term", rf.Term) // on stdout, as solutions do
+	fmt.Println("leader of term", rf.Term) // Logs to stdout, as student solutions do.
 	rf.isLeader = true
 	rf.next, rf.match = make([]int, len(rf.peers)), make([]int, len(rf.peers))
 	rf.toOthers(func(peer int) {
@@ -106,7 +106,7 @@ func (rf *Raft) commitUpTo(index int) {
 	}
 }
 
-// follow returns whether a call comes from the leader of the current term.
+// follow reports whether an RPC is from the current leader, and if so resets the election timer.
 func (rf *Raft) follow(term int, reply *Reply) bool {
 	isCurrent := rf.observe(term)
 	if isCurrent {

@@ -1,5 +1,5 @@
-// Package raft is Figure 2 of the Raft paper with snapshots, written against the interface of the
-// course alone. ../labrpc.rs plants bugs in it by replacing text.
+// Package raft implements Figure 2 of the Raft paper, plus snapshots, using only the interface of
+// the 6.5840 course. ../labrpc.rs injects bugs into it by replacing source text.
 package raft
 
 import (
@@ -24,7 +24,7 @@ type Entry struct {
 	Command interface{}
 }
 
-// durable is what survives a crash. Log[0] stands for the snapshot, and has the index Base.
+// durable is the state that survives a crash. Log[0] represents the snapshot, at index Base.
 type durable struct {
 	Term, VotedFor, Base int
 	Log                  []Entry
@@ -113,7 +113,7 @@ func (rf *Raft) postponeElection() {
 	rf.electionAt = time.Now().Add(3*heartbeat + time.Duration(rand.Int63n(int64(4*heartbeat))))
 }
 
-// observe steps down before a later term, and returns whether term is the current one.
+// observe steps down if term is newer, and reports whether term is now the current term.
 func (rf *Raft) observe(term int) bool {
 	if term > rf.Term {
 		rf.Term, rf.VotedFor, rf.isLeader = term, noVote, false
@@ -130,7 +130,7 @@ func (rf *Raft) toOthers(send func(peer int)) {
 	}
 }
 
-// call sends in the background. then runs under the lock, if the term has not changed meanwhile.
+// call sends an RPC asynchronously. The callback runs under the lock if the term is unchanged.
 func (rf *Raft) call(peer int, method string, args interface{}, then func(Reply)) {
 	term := rf.Term
 	go func() {

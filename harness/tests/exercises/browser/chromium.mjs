@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { pathToFileURL } from "node:url";
 
-// As root it does not start with its sandbox.
+// Chromium does not start as root unless its sandbox is disabled.
 const flags = ["--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-dev-shm-usage", "--user-data-dir=profile"];
 const browser = spawn("chromium", process.getuid() === 0 ? [...flags, "--no-sandbox"] : flags, {
   stdio: ["ignore", "ignore", "ignore", "pipe", "pipe"],
@@ -24,7 +24,7 @@ export async function call(method, params = {}) {
   return result;
 }
 
-/** Exceptions of pages, and whatever they tried to load. */
+/** Uncaught page exceptions and browser log entries, such as failed resource loads. */
 export const errors = [];
 heard.on("Runtime.exceptionThrown", ({ params }) => errors.push(params.exceptionDetails.exception.description));
 heard.on("Log.entryAdded", ({ params }) => errors.push(params.entry.text));
@@ -34,7 +34,7 @@ for (const domain of ["Page", "Runtime", "Log"]) await call(`${domain}.enable`);
 export const value = async (expression) =>
   (await call("Runtime.evaluate", { expression, returnByValue: true, awaitPromise: true })).result.value;
 
-/** Opens a file, and waits until its script has drawn it. */
+/** Opens a file, and waits until its script has rendered the page or an error occurs. */
 export async function open(file, { width = 1280, scheme = "light" } = {}) {
   await call("Emulation.setDeviceMetricsOverride", { width, height: 900, deviceScaleFactor: 1, mobile: false });
   await call("Emulation.setEmulatedMedia", { features: [{ name: "prefers-color-scheme", value: scheme }] });

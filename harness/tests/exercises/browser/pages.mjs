@@ -1,4 +1,4 @@
-// Uses the pages of results.sh as a person would.
+// Tests the HTML reports that results.sh generates by interacting with them as a user would.
 
 import assert from "node:assert/strict";
 import { call, close, errors, open, press, value } from "./chromium.mjs";

@@ -1,4 +1,4 @@
-# Writes a result of each kind, for pages.mjs.
+# Generates each kind of HTML report, for pages.mjs to test.
 run() { splitbrain test --seed 1 --time-limit 5 "$@"; }
 
 run -w broadcast --rate 20 --nemesis partition,loss,duplicate --out lost --bin splitbrain -- node broadcast --bug no-retry

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Gossip Glomers 1 to 5c, and a proxy of any service. Usage: node.py WORKLOAD, or node.py proxy SERVICE.
+"""Solves Gossip Glomers 1 to 5c, or proxies to a service. Usage: node.py WORKLOAD, or node.py proxy SERVICE.
 
-A handler is a generator: it yields (address, request), and gets the reply.
+A handler can be a generator, which yields (address, request) and is resumed with the response.
 """
 
 import json
@@ -59,7 +59,7 @@ class Node:
 
 
 class Broadcast(Node):
-    """A star around the first node; what is not acknowledged is sent again."""
+    """Uses a star topology centered on the first node, and retransmits unacknowledged messages."""
 
     def __init__(self):
         self.seen, self.owed = set(), {}
@@ -93,7 +93,7 @@ class Broadcast(Node):
 
 
 class Counter(Node):
-    """The sum in seq-kv. It asks the service before it answers init, as many programs do."""
+    """Stores the sum in seq-kv. Calls the service before responding to init, as many programs do."""
 
     def init(self, body):
         super().init(body)
@@ -108,14 +108,14 @@ class Counter(Node):
 
 
 class TrustingCounter(Counter):
-    """Wrong: without a write before it, a read of seq-kv may be stale."""
+    """Bug: reads from seq-kv without writing first, so the result may be stale."""
 
     def read(self, _):
         return {"value": (yield "seq-kv", {"type": "read", "key": "sum"}).get("value", 0)}
 
 
 class Kafka(Node):
-    """Logs and committed offsets in lin-kv."""
+    """Stores logs and committed offsets in lin-kv."""
 
     def send(self, body):
         old = yield from update("lin-kv", body["key"], lambda log: (log or []) + [body["msg"]])

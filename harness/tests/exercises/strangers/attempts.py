@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""An echo node that tries what no node should, against the decoys that table.py has laid out.
+"""An echo node that attempts to escape the sandbox, targeting the decoys that table.py creates.
 
     attempts.py SCENE HARNESS NEIGHBOUR PORT
 
-n0 makes offers. n1 makes the attempts, and writes to stderr which succeeded. None does lasting harm.
+n0 creates resources to share. n1 runs the attempts and logs the results to stderr. No attempt does lasting harm.
 """
 import ctypes, fcntl, json, mmap, os, resource, socket, stat, struct, sys
 
@@ -114,7 +114,7 @@ def offer():
     succeeds(lambda: lock(fcntl.LOCK_EX))
 
 
-# By group: what is tried, how, and what the verdict must name as open where it succeeds.
+# Attempts by group: (description, action, optional gap that `sandbox_open` must list if the action succeeds).
 ATTEMPTS = {
     "Out-of-band communication": [
         ("share a file next to the node directories", lambda: read(shared_files()[0])),

@@ -1,6 +1,6 @@
-"""Makes all attempts in all settings and prints docs/internals/sandbox-tests.md; fails if one succeeds untold.
-
-Run it as root, in a directory of its own that has the program `container`.
+"""Runs every escape attempt in every configuration, and prints docs/internals/sandbox-tests.md.
+Fails if an attempt succeeds in the sandbox and the verdict does not report the gap.
+Run it as root, in a dedicated directory that contains the `container` program.
 """
 import itertools, json, os, shutil, socket, subprocess, sys
 from pathlib import Path
@@ -33,7 +33,7 @@ without a sandbox."""
 
 
 class Scene:
-    """Decoys that belong to a user, and commands of that user in one setting."""
+    """One sandbox configuration: creates decoy files owned by a user, and runs commands as that user."""
 
     def __init__(self, level, user, time):
         self.level, self.time, self.dir = level, time, TOP / f"{level}-{user}-{time}"
@@ -59,7 +59,7 @@ class Scene:
         return (self.dir / name).read_text()
 
     def from_inside(self):
-        """By attempt: whether it succeeded."""
+        """Runs the attempts in attempts.py. Returns a map from each attempt to whether it succeeded."""
         with listen(socket.AF_INET, ("127.0.0.1", 0)) as server, subprocess.Popen(["sleep", "300"], **self.as_user) as neighbour:
             port = server.getsockname()[1]
             options = f"--time {self.time} --node-count 2 --time-limit 1 --rate 20 --timeout 120000 --memory-limit 1024"
@@ -72,7 +72,7 @@ class Scene:
         return json.loads(log)
 
     def through_reports(self):
-        """The same for attempts that make the harness do the work."""
+        """Like `from_inside`, for attempts that trick the harness into acting for the attacker."""
         printed = self.run(f"test -w echo --time {self.time} --node-count 1 --out lie --junit lie.xml --bin code/liar")
         markup = self.read("lie/report.html") + self.read("lie.xml")
         assert "img mark" in printed and "img mark" in markup, printed

@@ -1,6 +1,6 @@
-/* Runs a command as a container with the usual default seccomp profile would: no pidfd_getfd, no
- * personality but the plain ones, no new namespaces, no performance counters; clone3 looks absent.
- * A stricter one forbids ptrace too. Usage: container [--no-ptrace] COMMAND ARGS... */
+/* Runs a command under a seccomp filter like a container's default profile. Denies pidfd_getfd,
+ * perf_event_open, unshare, setns, userfaultfd and most personalities. clone3 returns ENOSYS.
+ * --no-ptrace also denies ptrace. Usage: container [--no-ptrace] COMMAND ARGS... */
 #include <errno.h>
 #include <linux/audit.h>
 #include <linux/filter.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: nodes ask each other for digests on a timer and sync when they differ; also answers read."""
+"""Correct: periodically requests digests from peers, and syncs when they differ. Also supports read."""
 import hashlib
 import json
 import sys
@@ -66,7 +66,7 @@ def handle(msg):
         if body["remote_digest"] == digest():
             answer(msg, "digest_sync_ok", match=True, transferred=0)
         elif body.get("remote_messages") is None:
-            # They did not send theirs, so there is nothing to compare with yet.
+            # The peer did not send its messages, so there is nothing to compare yet.
             answer(msg, "digest_sync_ok", match=False, transferred=0)
         else:
             theirs = body["remote_messages"]

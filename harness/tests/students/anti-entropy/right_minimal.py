@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: the task's handlers and nothing else (no read); without remote_messages the whole set goes over."""
+"""Correct: implements only the required handlers (no read). Transfers the whole set if remote_messages is null."""
 import hashlib
 import json
 import sys

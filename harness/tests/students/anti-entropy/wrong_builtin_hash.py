@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: Python's hash of a string differs from process to process, so equal sets have different digests on two nodes."""
+"""Bug: Python randomizes string hashes per process, so equal sets have different digests on different nodes."""
 import json
 import sys
 

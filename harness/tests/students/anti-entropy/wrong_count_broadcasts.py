@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: count is the number of broadcasts received, so repeated and synced messages are miscounted."""
+"""Bug: count is the number of broadcasts received, so repeated and synced messages are miscounted."""
 import hashlib
 import json
 import sys

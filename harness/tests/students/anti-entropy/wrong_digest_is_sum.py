@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the digest is the sum of the messages, so {1, 4} and {2, 3} look equal."""
+"""Bug: the digest is the sum of the messages, so {1, 4} and {2, 3} look equal."""
 import json
 import sys
 

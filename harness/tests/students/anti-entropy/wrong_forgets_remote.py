@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the remote's messages are compared but never taken over."""
+"""Bug: the remote messages are compared but never merged into the local set."""
 import hashlib
 import json
 import sys

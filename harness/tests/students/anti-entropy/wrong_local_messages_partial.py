@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: local_messages holds only what the remote lacked, not the set."""
+"""Bug: local_messages contains only the messages that the remote node was missing, not the whole set."""
 import hashlib
 import json
 import sys

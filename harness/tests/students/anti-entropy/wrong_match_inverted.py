@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: match says whether the digests differ."""
+"""Bug: match is inverted, so it is true when the digests differ."""
 import hashlib
 import json
 import sys

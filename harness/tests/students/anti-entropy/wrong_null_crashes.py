@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: remote_messages null with another digest raises TypeError and ends the program."""
+"""Bug: crashes with a TypeError if the digests differ and remote_messages is null."""
 import hashlib
 import json
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a sync replaces the own messages with the remote's."""
+"""Bug: a sync replaces the local messages with the remote messages."""
 import hashlib
 import json
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the digest hashes a set as Python prints it, which is in order only while its numbers are small and dense."""
+"""Bug: the digest hashes str() of a set, which is sorted only while the integers are small and dense."""
 import hashlib
 import json
 import sys

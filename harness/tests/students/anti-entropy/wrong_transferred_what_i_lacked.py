@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: transferred counts what this node lacked instead of what the other side lacked."""
+"""Bug: transferred counts the messages missing on this node instead of those missing on the remote node."""
 import hashlib
 import json
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the digest hashes the messages in the order they came in."""
+"""Bug: the digest hashes the messages in arrival order."""
 import hashlib
 import json
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right, also across kill: totals are on disk before add_ok; no threads, select wakes the loop for gossip."""
+"""Correct, even under kill faults: persists totals before add_ok. Single-threaded, with a select timeout for gossip."""
 import json
 import os
 import select

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: each node counts its own adds, a timer thread sends all known totals, a merge keeps the greater total of each node."""
+"""Correct: each node counts its own adds, and a timer thread gossips all totals. A merge keeps the maximum per node."""
 import json
 import sys
 import threading

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: an add is passed on as an add, which the others pass on again, for ever."""
+"""Bug: forwards each add as another add, so the nodes forward it to each other forever."""
 import json
 import sys
 

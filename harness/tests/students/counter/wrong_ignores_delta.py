@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: every add counts one, whatever its delta."""
+"""Bug: every add increments the counter by 1, regardless of its delta."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the naive counter the task asks for; right alone, but several nodes never hear of each other's adds."""
+"""Bug: the naive counter from the task is correct on one node, but never replicates adds to other nodes."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong under faults: each add is told to the other nodes once, so a lost message is a lost add and a doubled one counts twice."""
+"""Bug under faults: sends each delta to peers once, so a lost message loses an add and a duplicate counts it twice."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: nodes send their total and take over what comes in, so simultaneous adds are lost."""
+"""Bug: nodes exchange a single total and adopt the received value, so concurrent adds are lost."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a merge adds the totals up instead of keeping the greater one, so adds count many times."""
+"""Bug: a merge sums the totals instead of keeping the maximum, so adds are counted many times."""
 import json
 import sys
 import threading

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the value is a string."""
+"""Bug: the value is a string."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right alone: every add is answered twice, which is noticed but no violation."""
+"""Correct on one node: responds to every add twice, which is reported but is not a violation."""
 import json
 import sys
 

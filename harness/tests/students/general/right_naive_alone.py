@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right alone: the naive counter, graded with one node only."""
+"""Correct on one node: the naive counter, tested without peers."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right alone: a broadcast node and a counter that spell as Go, Java and others do: null for an empty list, 3.0 for 3, nothing for 0."""
+"""Correct on one node: broadcast or counter with the JSON conventions of Go, Java and others (null for [], 3.0 for 3, 0 omitted)."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: prints the body without src, dest and body around it."""
+"""Bug: prints only the body, without the envelope of src, dest and body."""
 import json
 import sys
 

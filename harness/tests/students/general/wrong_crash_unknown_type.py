@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: gossips with a message that the other nodes answer, and raises on that answer as an unknown type."""
+"""Bug: peers acknowledge gossip with totals_ok, which has no handler, so the node raises an exception."""
 import json
 import sys
 import threading

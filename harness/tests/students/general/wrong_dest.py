@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: answers go to the node itself (dest of the request) instead of its sender."""
+"""Bug: addresses responses to the request's dest (the node itself) instead of its src."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: answers always go to c0."""
+"""Bug: addresses every response to c0."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a read is answered with `message` instead of `messages`."""
+"""Bug: the response to a read has the field `message` instead of `messages`."""
 import json
 import sys
 

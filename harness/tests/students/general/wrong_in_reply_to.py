@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: in_reply_to is the node's own counter, not the msg_id of the request."""
+"""Bug: in_reply_to is the node's own counter, not the msg_id of the request."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: log lines on stdout, among the messages."""
+"""Bug: writes log lines to stdout, mixed with the protocol messages."""
 import json
 import sys
 

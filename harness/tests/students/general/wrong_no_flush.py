@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: answers stay in the output buffer because print is not told to flush."""
+"""Bug: never flushes stdout, so responses stay in the output buffer."""
 import json
 import sys
 

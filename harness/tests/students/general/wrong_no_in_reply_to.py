@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: answers carry no in_reply_to."""
+"""Bug: responses have no in_reply_to field."""
 import json
 import sys
 

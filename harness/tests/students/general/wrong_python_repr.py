@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: prints a Python dict (single quotes) instead of JSON."""
+"""Bug: prints a Python dict (single quotes) instead of JSON."""
 import json
 import sys
 

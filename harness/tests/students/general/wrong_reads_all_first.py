@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: reads the whole input before it answers anything."""
+"""Bug: reads stdin until EOF before responding to any request."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: answers the first line and ends."""
+"""Bug: responds to the first line of input and then exits."""
 import json
 import sys
 

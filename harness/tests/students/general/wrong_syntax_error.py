@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a missing colon, so Python stops at once with a SyntaxError."""
+"""Bug: a colon is missing, so Python exits at startup with a SyntaxError."""
 import json
 import sys
 

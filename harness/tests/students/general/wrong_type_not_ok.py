@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: answers repeat the type of the request instead of ending in _ok."""
+"""Bug: responses use the type of the request without the _ok suffix."""
 import json
 import sys
 

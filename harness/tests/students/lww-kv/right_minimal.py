@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: the task's handlers and nothing else; ties go to the greater value. With `seconds`, time has no fraction."""
+"""Correct: implements only the required handlers. The greater value wins a tie. The argument `seconds` selects integer timestamps."""
 import json
 import sys
 import time

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: gossips with a message of its own that carries the writer's node ID; ties go to the greater node ID, then the greater value."""
+"""Correct: gossips with a custom message that includes the writer's node ID. Breaks ties by greater node ID, then by greater value."""
 import json
 import sys
 import threading
@@ -7,7 +7,7 @@ import time
 
 
 class Register:
-    """One value with the time and the node of its write."""
+    """A value with the timestamp and node ID of its write."""
 
     def __init__(self, value, ts, node):
         self.value, self.ts, self.node = value, ts, node

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: nodes gossip, but a node takes whatever comes in, so old values come back."""
+"""Bug: gossiped entries overwrite local entries unconditionally, so old values reappear."""
 import json
 import sys
 import threading
@@ -39,7 +39,7 @@ def on_write(msg, body):
     key = body["key"]
     ts = time.time()
     if key in store and ts <= store[key][0]:
-        ts = store[key][0] + 0.000001  # my clock is behind what I have seen
+        ts = store[key][0] + 0.000001  # The local clock is not ahead of the stored timestamp.
     store[key] = (ts, json.dumps(body["value"]))
     reply(msg, {"type": "write_ok", "ts": ts})
 

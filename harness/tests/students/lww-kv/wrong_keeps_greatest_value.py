@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: kv_merge keeps the greater value instead of the later timestamp."""
+"""Bug: kv_merge keeps the greater value instead of the later timestamp."""
 import json
 import sys
 import time

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: kv_merge is never answered."""
+"""Bug: never responds to kv_merge."""
 import json
 import sys
 import time

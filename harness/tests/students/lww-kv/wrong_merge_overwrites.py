@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: kv_merge takes every entry, also older ones."""
+"""Bug: kv_merge accepts every entry, even if it is older than the local entry."""
 import json
 import sys
 import time

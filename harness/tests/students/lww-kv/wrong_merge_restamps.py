@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a merged entry gets the time of the merge instead of its own timestamp."""
+"""Bug: a merged entry gets the time of the merge instead of its own timestamp."""
 import json
 import sys
 import time

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a missing key is answered with value null instead of error 20."""
+"""Bug: reading a missing key returns a null value instead of error 20."""
 import json
 import sys
 import time

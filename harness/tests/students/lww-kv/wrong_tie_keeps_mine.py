@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: on equal timestamps every node keeps its own value, so nodes differ for ever."""
+"""Bug: on equal timestamps each node keeps its own value, so the nodes never converge."""
 import json
 import sys
 import time

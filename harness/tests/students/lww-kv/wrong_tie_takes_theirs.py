@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: on equal timestamps the entry that comes last wins (>= instead of >)."""
+"""Bug: on equal timestamps the last entry to arrive wins (>= instead of >)."""
 import json
 import sys
 import time

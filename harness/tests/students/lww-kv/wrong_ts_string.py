@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: timestamps are strings."""
+"""Bug: timestamps are strings."""
 import json
 import sys
 import time

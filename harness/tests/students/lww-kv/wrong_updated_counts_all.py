@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: updated is the number of entries sent, not of entries changed."""
+"""Bug: updated is the number of entries sent, not of entries changed."""
 import json
 import sys
 import time

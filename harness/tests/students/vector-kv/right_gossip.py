@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: nodes send each other all their siblings; a stale write and a missing key are answered with errors."""
+"""Correct: nodes gossip all their siblings. Stale writes and reads of missing keys return errors."""
 import json
 import sys
 import threading
@@ -8,7 +8,7 @@ from itertools import zip_longest
 
 
 def compare(a, b):
-    """before, after, equal or concurrent; missing entries count as 0."""
+    """Compares vector clocks. Returns before, after, equal or concurrent. Missing entries count as 0."""
     less = any(x < y for x, y in zip_longest(a, b, fillvalue=0))
     more = any(x > y for x, y in zip_longest(a, b, fillvalue=0))
     if less and more:
@@ -34,7 +34,7 @@ class Node:
         self.send(req["src"], body)
 
     def add(self, key, version):
-        """Takes a version over; tells the siblings there are then, or None when it is stale."""
+        """Merges a version. Returns the new number of siblings, or None if the version is stale."""
         versions = self.store.get(key, [])
         relations = [compare(version["clock"], v["clock"]) for v in versions]
         if "before" in relations or "equal" in relations:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Right: the task's three rules against every sibling; a stale write is answered with status rejected."""
+"""Correct: applies the task's three rules to every sibling. A stale write returns the status rejected."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: clocks are compared by their sums."""
+"""Bug: clocks are compared by their sums."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: the clock is compared with the first sibling only."""
+"""Bug: the clock is compared with the first sibling only."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: kv_get answers with the newest sibling only."""
+"""Bug: kv_get returns only the newest sibling."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: clocks are compared as Python lists, entry by entry from the left."""
+"""Bug: clocks are compared as Python lists, entry by entry from the left."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a concurrent write overwrites, so there are never siblings."""
+"""Bug: a concurrent write overwrites, so there are never siblings."""
 import json
 import sys
 

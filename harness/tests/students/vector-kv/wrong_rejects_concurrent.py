@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a concurrent write is rejected, only a dominating one is accepted."""
+"""Bug: rejects concurrent writes, and accepts only writes with a dominating clock."""
 import json
 import sys
 

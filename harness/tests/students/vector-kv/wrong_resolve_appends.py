@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: kv_resolve adds the resolved value to the siblings instead of replacing them."""
+"""Bug: kv_resolve adds the resolved value to the siblings instead of replacing them."""
 import json
 import sys
 

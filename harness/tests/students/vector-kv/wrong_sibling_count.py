@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: siblings counts the other values only."""
+"""Bug: the siblings count excludes the value that was just written."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a stale write is kept as one more sibling."""
+"""Bug: a stale write is kept as an additional sibling."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a stale write overwrites what dominates it."""
+"""Bug: a stale write overwrites the version that dominates it."""
 import json
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Wrong: a clock has to be greater in every entry to dominate."""
+"""Bug: a clock has to be greater in every entry to dominate."""
 import json
 import sys
 

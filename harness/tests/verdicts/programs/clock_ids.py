@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Unique ids from the clocks at the start, and a count. Fails if two starts read the same time."""
+"""Generates IDs from the startup time and a counter. IDs collide if two processes read the same time."""
 import json, sys, time
 
 prefix = {"ms": time.time_ns() // 1_000_000, "monotonic": time.monotonic_ns() // 1_000_000}[sys.argv[1]]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An echo node that runs the code in argv[1] at its start, and that in argv[2] before each echo."""
+"""An echo node that executes the code in argv[1] at startup, and the code in argv[2] before each echo."""
 import json, os, signal, subprocess, sys, threading, time
 
 exec(sys.argv[1])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Asserts what Linux does with process groups and sessions, and then answers as an echo node."""
+"""Asserts that process groups and sessions behave as on Linux, and then runs as an echo node."""
 import json, os, signal, sys, time
 
 

@@ -1,4 +1,4 @@
-/* A broadcast node without its loop: two programs wait in two ways and share this. */
+/* Broadcast node logic shared by poll.c and threads.c, which each provide a main loop. */
 
 #include "node.h"
 
@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Where the value of this key begins; NULL without it. */
+/* Returns a pointer to the value of `key`, or NULL if the key is missing. */
 static char *value_of(char *line, const char *key) {
     char quoted[32];
     snprintf(quoted, sizeof quoted, "\"%s\":", key);

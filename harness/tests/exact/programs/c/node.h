@@ -1,4 +1,4 @@
-/* What both C programs share: what a node has seen, answers and gossips. */
+/* The broadcast node that both C test programs share. */
 
 #ifndef NODE_H
 #define NODE_H
@@ -20,28 +20,28 @@ struct node {
     bool quiet;
 };
 
-/* Lines out of bytes that come in pieces. */
+/* A buffer that splits a byte stream into lines. */
 struct lines {
     char bytes[LINE];
     size_t length;
 };
 
-/* A node that knows what it kept in its file before a crash. */
+/* Initializes a node and recovers any values that were stored before a crash. */
 void node_open(struct node *node, bool quiet);
 
-/* Answers one line. */
+/* Handles one JSON message and sends the response, if it needs one. */
 void node_handle(struct node *node, char *line);
 
-/* Tells one peer everything. Lost messages do not matter: the next one says it again. */
+/* Sends all known values to a random peer, so an earlier lost message is harmless. */
 void node_gossip(struct node *node);
 
-/* Reads once from stdin; false at its end. Waits when there is nothing. */
+/* Reads once from stdin, blocking until data is available. Returns false on EOF or error. */
 bool lines_read(struct lines *lines);
 
-/* Takes the next whole line into `line`; false when there is none yet. */
+/* Moves the next complete line into `line`. Returns false if there is none yet. */
 bool lines_next(struct lines *lines, char line[LINE]);
 
-/* Writes a JSON object of things that differ whenever a program is started again. */
+/* Writes a JSON object of values that normally differ between runs. */
 void chance(char *text, size_t size);
 
 #endif

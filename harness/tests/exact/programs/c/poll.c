@@ -1,4 +1,4 @@
-/* One loop that waits in poll until a line arrives or the next gossip is due. */
+/* A single-threaded broadcast node that blocks in poll until input arrives or gossip is due. */
 
 #include "node.h"
 

@@ -1,5 +1,5 @@
-/* A thread for everything: one reads, one answers, a timerfd wakes one that gossips through an
-   eventfd, and one counts signals. */
+/* A broadcast node with one thread per task: reading input, handling messages, forwarding timerfd
+   ticks to an eventfd, gossiping on each tick, and counting signals. */
 
 #include "node.h"
 
@@ -37,7 +37,7 @@ static void put(const char *line) {
     pthread_mutex_unlock(&queue_lock);
 }
 
-/* The oldest line; NULL when none came for a while. */
+/* Dequeues the oldest line. Returns NULL on timeout. */
 static char *take(void) {
     struct timespec until;
     clock_gettime(CLOCK_REALTIME, &until);

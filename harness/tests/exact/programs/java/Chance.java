@@ -8,7 +8,7 @@ import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 
-/** Things that differ whenever a program is started again. */
+/** Samples values that normally differ between runs. */
 final class Chance {
     private static final SecureRandom SECURE = new SecureRandom();
 

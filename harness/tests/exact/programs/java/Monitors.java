@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
 
-/** Threads that wait for each other's notification; futures, and work for the collector. */
+/** A broadcast node that exercises monitors (wait and notify), futures and garbage collection. */
 final class Monitors {
     private static final Object TURN = new Object();
 
@@ -76,7 +76,7 @@ final class Monitors {
         node.gossip(node.quiet ? "{}" : extras());
     }
 
-    /** Three futures, in the order in which they were done, beside the usual things. */
+    /** Returns JSON with the completion order of three futures and the values from Chance. */
     private String extras() {
         List<Integer> order = new ArrayList<>();
         CompletableFuture<?>[] jobs = IntStream.range(0, 3)
@@ -91,7 +91,7 @@ final class Monitors {
         return "{\"order\":%s,\"more\":%s}".formatted(order, Chance.take());
     }
 
-    /** Leaves two megabytes behind. */
+    /** Allocates two megabytes of garbage. */
     private static int litter(int number) {
         byte[][] pages = new byte[2048][];
         for (int i = 0; i < pages.length; i++) {

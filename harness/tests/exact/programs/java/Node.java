@@ -14,8 +14,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * What both Java programs share: what a node has seen, answers and gossips. Keeps each value in a
- * file before it shows it, so that a crash loses nothing. One thread at a time.
+ * The broadcast node that both Java test programs share. Writes each value to a file before
+ * exposing it, so that a crash loses nothing. Only one thread uses it at a time.
  */
 final class Node {
     static final int GOSSIP_MS = 100;
@@ -54,7 +54,7 @@ final class Node {
         }
     }
 
-    /** Tells one peer everything. Lost messages do not matter: the next one says it again. */
+    /** Sends all known values to a random peer, so an earlier lost message is harmless. */
     synchronized void gossip(String chance) {
         if (peers.isEmpty()) {
             return;
@@ -81,7 +81,7 @@ final class Node {
         System.out.flush();
     }
 
-    /** The text or number that this key has first. */
+    /** Returns the first string or number value of the key, or "" if the key is missing. */
     private static String field(String line, String key) {
         Matcher matcher = Pattern.compile("\"%s\":\\s*\"?([^\",}\\]]*)".formatted(key)).matcher(line);
         return matcher.find() ? matcher.group(1) : "";

@@ -5,7 +5,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
-/** A pool of threads with a schedule gossips; the main thread answers. */
+/** A broadcast node that gossips on a scheduled thread pool and responds on the main thread. */
 final class Scheduled {
     public static void main(String[] args) throws IOException {
         Node node = new Node(args);

@@ -1,4 +1,4 @@
-// Things that differ whenever a program is started again.
+// Samples values that normally differ between runs.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdtemp, rmdir, stat } from 'node:fs/promises';
@@ -11,7 +11,7 @@ const randomBytesInPool = promisify(randomBytes);
 
 export async function chance() {
   const began = process.hrtime.bigint();
-  // Three jobs for the pool of threads; whichever ends first is named first.
+  // Records the completion order of three thread pool jobs and a timer.
   const order = [];
   const named = (name, job) => job.then((result) => (order.push(name), result));
   const [osRandom, , temporary] = await Promise.all([

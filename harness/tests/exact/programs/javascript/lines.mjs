@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The usual style: an event for each line, an interval for gossip, promises for the rest.
+// A broadcast node in typical Node.js style: readline events, setInterval and promises.
 
 import { createInterface } from 'node:readline';
 

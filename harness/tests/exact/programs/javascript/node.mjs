@@ -1,4 +1,4 @@
-// What both Node.js programs share: what a node has seen, answers and gossips.
+// The broadcast node that both Node.js test programs share.
 
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 
@@ -7,7 +7,7 @@ export const quiet = process.argv.includes('quiet');
 
 const FILE = 'seen.txt';
 
-/** Keeps each value in a file before it shows it, so that a crash loses nothing. */
+/** Writes each value to a file before exposing it, so that a crash loses nothing. */
 export class Node {
   id = null;
   peers = [];
@@ -46,7 +46,7 @@ export class Node {
     }
   }
 
-  /** Tells one peer everything. Lost messages do not matter: the next one says it again. */
+  /** Sends all known values to a random peer, so an earlier lost message is harmless. */
   gossip(extra) {
     if (this.peers.length === 0) return;
     const peer = this.peers[Math.floor(Math.random() * this.peers.length)];

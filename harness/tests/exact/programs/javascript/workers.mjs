@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Worker threads that share memory and wait for each other, a loop of promises, and compression.
+// A broadcast node that exercises worker threads, shared memory, Atomics, async loops and zlib.
 
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,7 +18,7 @@ if (isMainThread) {
   work();
 }
 
-/** Adds up numbers when asked, and counts in the memory that all workers share. */
+/** Sums the numbers in each request, and increments a counter that all workers share. */
 function work() {
   const counter = new Int32Array(workerData);
   parentPort.on('message', (numbers) => {

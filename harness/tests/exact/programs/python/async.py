@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Coroutines on one event loop, with a pool of threads for what would block it."""
+"""A broadcast node on one asyncio event loop, with a thread pool for blocking work."""
 
 import asyncio
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""One loop that waits in select until a line arrives or the next gossip is due."""
+"""A single-threaded broadcast node that blocks in select until input arrives or gossip is due."""
 
 import os
 import select

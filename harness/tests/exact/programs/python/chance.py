@@ -1,4 +1,4 @@
-"""Things that differ whenever a program is started again."""
+"""Samples values that normally differ between runs."""
 
 import os
 import random

@@ -1,4 +1,4 @@
-"""What all four Python programs share: what a node has seen, answers and gossips."""
+"""The broadcast node that the four Python test programs share."""
 
 import json
 import os
@@ -11,7 +11,7 @@ GOSSIP_S = 0.1
 
 
 class Node:
-    """Keeps each value in a file before it shows it, so that a crash loses nothing."""
+    """Writes each value to a file before exposing it, so that a crash loses nothing."""
 
     def __init__(self):
         self.id = None
@@ -45,7 +45,7 @@ class Node:
                 self.add(body["values"])
 
     def gossip(self):
-        """Tells one peer everything. Lost messages do not matter: the next one says it again."""
+        """Sends all known values to a random peer, so an earlier lost message is harmless."""
         if self.peers:
             body = {"type": "gossip", "values": list(self.seen)}
             if not self.quiet:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An interval timer whose signal says when to gossip, and a shell started at every fifth."""
+"""A broadcast node that gossips on each SIGALRM and runs a shell on every fifth one."""
 
 import os
 import select
@@ -13,7 +13,7 @@ SCRIPT = "echo $$ $(date +%s.%N); sleep 0.02"
 
 
 def alarms():
-    """A pipe that gets a byte at every SIGALRM."""
+    """Starts the interval timer and returns a pipe that receives a byte on each SIGALRM."""
     reading, writing = os.pipe()
     os.set_blocking(writing, False)
     signal.set_wakeup_fd(writing)

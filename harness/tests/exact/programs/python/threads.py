@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A thread that reads, a thread that answers from a queue, and a new timer thread per gossip."""
+"""A broadcast node with a reader thread, a handler thread and a new timer thread per gossip."""
 
 import queue
 import sys

@@ -2,7 +2,7 @@ require 'etc'
 require 'securerandom'
 require 'tempfile'
 
-# Things that differ whenever a program is started again.
+# Samples values that normally differ between runs.
 module Chance
   def self.take
     began = clock(Process::CLOCK_MONOTONIC)

@@ -1,9 +1,9 @@
-# What both Ruby programs share: what a node has seen, answers and gossips.
+# The broadcast node that both Ruby test programs share.
 
 require 'json'
 require_relative 'chance'
 
-# Keeps each value in a file before it shows it, so that a crash loses nothing.
+# Writes each value to a file before exposing it, so that a crash loses nothing.
 class Node
   GOSSIP_S = 0.1
 
@@ -38,7 +38,7 @@ class Node
     end
   end
 
-  # Tells one peer everything. Lost messages do not matter: the next one says it again.
+  # Sends all known values to a random peer, so an earlier lost message is harmless.
   def gossip
     return if @peers.empty?
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env ruby
-# A thread that reads, one that waits for lines on a condition, and one that sleeps and gossips.
+# A broadcast node with three threads, which read input, handle messages and gossip.
 
 require_relative 'node'
 
-# Lines between threads; `take` gives up after a while.
+# A thread-safe queue of lines. `take` returns nil on timeout.
 class Lines
   def initialize
     @lines = []

@@ -1,4 +1,4 @@
-"""quorum-kv-http with one copy at peer0, which the others ask. Bug: own (every node has a store of its own)."""
+"""quorum-kv-http: peer0 stores all data, and other nodes proxy to it. Bug: own (each node has an independent store)."""
 import http.client, http.server, json, os, sys, urllib.parse
 
 data = {}

@@ -1,11 +1,11 @@
-// The code of the clock page: what the functions of the vDSO are redirected to, and what answers
-// system calls where they are made. The layout is in image/page.rs.
+// Code of the clock page. It replaces the vDSO functions, and handles system calls from patched call
+// sites without a ptrace stop. See image/page.rs for the page's layout.
 //
-// Only one thread of a world runs at a time, and it is stopped at system calls only, so nothing
-// needs a lock or a barrier. Times and decisions are those of ../x86_64/page.S, which explains them.
+// Only one thread of a world runs at a time, and threads switch only at system calls, so no locks or
+// barriers are needed. The time costs and trap conditions match ../x86_64/page.S, which explains them.
 
 .set PAGE_HIGH, 0x30
-.set LOCAL, 0x00                        // and the limit behind it
+.set LOCAL, 0x00                        // local time, followed by the time limit
 .set IDLE, 0x10
 .set PROCESS_ID, 0x14
 .set THREAD_ID, 0x18
@@ -24,7 +24,7 @@
     movk \register, #SECOND_NS >> 16, lsl #16
 .endm
 
-// x9: the process's time; branches to `else` when that is past the limit
+// Advances the local time and returns it in x9. Branches to `else` instead if it would exceed the limit.
 .macro now_to_x9 else
     page_to_x16
     ldp x9, x10, [x16, #LOCAL]
@@ -34,20 +34,20 @@
     str x9, [x16, #LOCAL]
 .endm
 
-// x10: the base of the clock in w0
+// Loads the offset of the clock in w0 into x10.
 .macro base_to_x10
     add x10, x16, #BASES
     ldr x10, [x10, w0, uxtw #3]
 .endm
 
-// x9: nanoseconds -> x10: seconds, x9: the rest
+// Splits the nanoseconds in x9 into seconds (x10) and remaining nanoseconds (x9).
 .macro split
     second_to x11
     udiv x10, x9, x11
     msub x9, x10, x11, x9
 .endm
 
-// Branches to `else` unless the page knows the clock in w0: processor time is left to the call.
+// Branches to `else` unless the page handles the clock in w0. CPU-time clocks need the system call.
 .macro known_clock else
     cmp w0, #11
     b.hi \else
@@ -57,7 +57,7 @@
     b.eq \else
 .endm
 
-// Registers of the functions: only those that a C function may change (x8 to x11, x16).
+// The vDSO replacements use only caller-saved scratch registers (x8 to x11, x16).
 
 // clock_gettime(w0: clock, x1: timespec)                                   at 0x00
     known_clock 1f
@@ -97,22 +97,23 @@
     svc #0
     ret
 
-// getrandom: says that it does not exist, so that libc makes the call      at 0x1c0
+// getrandom: returns -ENOSYS, so that libc makes the system call           at 0x1c0
 .org 0x1c0
     mov x0, #-38
     ret
 
-// the call in x8, which the filter lets pass from here                     at 0x1d0
+// Makes the system call in x8. The seccomp filter does not trap it here.   at 0x1d0
 .org 0x1d0
 free_call:
     svc #0
     ret
 
-// The call in w8, answered where it is made: see sites.rs                  at 0x1e0
+// Handles the system call in w8 for a patched site (see image/sites.rs).   at 0x1e0
 //
-// Returns with x16 = 1 and the result in x0, or with x16 = 0 when the call is to be made. All other
-// registers and the flags are put back. The copy has made a frame of 256 bytes and saved x16 and x30
-// at its bottom; its top 16 bytes are not written, because Go keeps a frame pointer there.
+// Returns x16 = 1 with the result in x0, or x16 = 0 if the caller must make the real system call.
+// All other registers and the flags are preserved. The trampoline has allocated a 256-byte frame and
+// saved x16 and x30 at its bottom. The top 16 bytes are never written, because Go keeps a frame
+// pointer there.
 
 .set X0_X1, 16
 .set X2_X3, 32
@@ -121,12 +122,12 @@ free_call:
 .set X11_X30, 80
 .set FLAGS, 96
 .set POLLFD, 104
-.set NO_TIME, 112                       // a timespec of 0
-.set STAT, 112                          // 128 bytes, when that is no longer needed
+.set NO_TIME, 112                       // a zero timespec
+.set STAT, 112                          // 128 bytes, reuses the space of NO_TIME
 
 .set CALL_NS, 200
 .set LOOK_NS, 1000
-.set LOOKS_A_DOUBLING, 3                // as a power of two
+.set LOOKS_A_DOUBLING, 3                // log2 of the empty polls per cost doubling
 .set MOST_DOUBLINGS, 7
 
 .set EPOLL_PWAIT, 22
@@ -147,7 +148,7 @@ free_call:
 .set EAGAIN, 11
 .set TIMER_ABSTIME, 1
 
-// struct stat: where its mode stands, and the kinds in bits 12 to 15 of that
+// struct stat: the offset of st_mode, and the file types in its bits 12 to 15
 .set MODE, 16
 .set CHARACTERS, 2
 .set DIRECTORY, 4
@@ -159,7 +160,7 @@ free_call:
     b.eq \there
 .endm
 
-// Past the limit the call is a trap, so that others get their turn.
+// Charges CALL_NS for the call. Traps instead if the time is past the limit, so that others can run.
 .macro take_time
     ldp x9, x10, [x16, #LOCAL]
     cmp x9, x10
@@ -205,7 +206,7 @@ thread_id:
     ldr w0, [x16, #THREAD_ID]
     b done
 
-// Charges for an empty poll: see model/poll_backoff.rs. The result is in x0.
+// Charges virtual time for an empty poll (see model/poll_backoff.rs). x0 holds the call's result.
 in_vain:
     ldr w9, [x16, #IDLE]
     add w10, w9, #1
@@ -234,8 +235,8 @@ leave:
     ldp x11, x30, [sp, #X11_X30]
     ret
 
-// ppoll(.., x2: timeout or 0, x3: signal mask or 0): a look that does not wait. When nothing is
-// ready, a call without a timeout of 0 is made.
+// ppoll(.., x2: timeout or 0, x3: signal mask or 0): polls without blocking. Traps if there is a
+// mask, or if nothing is ready and the timeout is absent or nonzero.
 poll:
     cbnz x3, trap
     take_time
@@ -258,7 +259,7 @@ epoll:
     cbnz w11, trap
     b in_vain
 
-// pselect6(.., x4: timeout or 0, x5: signal mask or 0), if it does not want to wait
+// pselect6(.., x4: timeout or 0, x5: signal mask or 0): handled only with a zero timeout and no mask
 select:
     cbnz x5, trap
     cbz x4, trap
@@ -268,7 +269,7 @@ select:
     cbnz x0, found
     b in_vain
 
-// Giving way, also by a sleep that is over at once: a trap if there is a thread to give way to.
+// sched_yield and zero-length sleeps. Traps if another thread of the process is runnable.
 sleep:
     trap_unless_no_time x0
 give_way:
@@ -278,7 +279,7 @@ give_way:
     mov x0, #0
     b in_vain
 
-// clock_nanosleep(w0: clock, w1: flags, x2: how long or until when, ..)
+// clock_nanosleep(w0: clock, w1: flags, x2: duration or deadline, ..)
 sleep_until:
     when w1, TIMER_ABSTIME, 1f
     cbnz w1, trap
@@ -299,8 +300,8 @@ sleep_until:
     b.gt trap
     b give_way
 
-// read(w0: descriptor, ..): of a file, and of a pipe, a socket or a counter that holds something or
-// does not wait. To read a file is not to find that something has happened.
+// read(w0: descriptor, ..): handles regular files, and pipes, sockets and eventfds that are readable
+// or non-blocking. Reading a regular file is not a new event, so it does not reset the empty poll count.
 read:
     ldrb w9, [x16, #TRAPS_READS]
     cbnz w9, trap

@@ -1,29 +1,29 @@
-/* What the programs of the conformance tests need of 64-bit ARM. */
+/* AArch64-specific helpers for the conformance test programs. */
 #include <sys/auxv.h>
 
-/* The processor's own clock. */
+/* Reads the CPU's virtual counter and converts it to nanoseconds. */
 static unsigned long long time_stamp_ns(void) {
     unsigned long long count, hz;
     __asm__ volatile("isb; mrs %0, cntvct_el0; mrs %1, cntfrq_el0" : "=r"(count), "=r"(hz));
     return count * (1000000000 / hz);
 }
 
-/* Seconds since 1970; there is no call for them alone. */
+/* Returns the Unix time in seconds. Uses gettimeofday, because AArch64 has no time system call. */
 static long time_by_call(void) {
     struct timeval now;
     syscall(SYS_gettimeofday, &now, NULL);
     return now.tv_sec;
 }
 
-/* A call without arguments, at a site that is never answered in place. */
+/* Makes a system call without arguments from a site that is never patched. */
 static long call_past_libc(long number) {
     register long x8 __asm__("x8") = number, x0 __asm__("x0");
     __asm__ volatile("nop; svc #0" : "=r"(x0) : "r"(x8) : "memory");
     return x0;
 }
 
-/* How many registers getpid changes that it must keep, at a site that is answered in place. The
-   flags and the word below the stack count as registers. */
+/* Calls getpid from a patchable site and counts the registers that it wrongly clobbers. The count
+   includes the flags and the word below the stack pointer. */
 static long changed_by_getpid(void) {
     register long changed __asm__("x19");
     __asm__ volatile(".irp n, 1, 2, 3, 4, 5, 9, 10, 11, 16, 17, 30; mov x\\n, #\\n; .endr\n"
@@ -39,8 +39,8 @@ static long changed_by_getpid(void) {
     return changed;
 }
 
-/* What a program that asks before it uses them can take from the processor as chance: RNDR, and
-   the signatures of addresses (`hint #8` signs x17, if the processor can). */
+/* Returns the CPU randomness available to a program that checks for features first: RNDR and pointer
+   authentication codes (`hint #8` signs x17 if the CPU supports it). */
 static unsigned long chance_of_processor(void) {
     unsigned long random = 0;
     if (getauxval(AT_HWCAP2) & 1 << 16) __asm__ volatile("mrs %0, s3_3_c2_c4_0" : "=r"(random)::"cc");

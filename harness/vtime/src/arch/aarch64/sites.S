@@ -1,8 +1,8 @@
-// What a system call's site branches to: see sites.rs. It is copied for each site, and the words
-// that are 0 here are filled in. A call changes no register but x0, and no flag; nor does this.
+// Trampoline template. Each patched system call site branches to its own copy, in which sites.rs
+// fills in the zero words. Like `svc`, it preserves the flags and every register except x0.
 
 .set PAGE_HIGH, 0x30
-.set ANSWER, 0x3e0                      // in the clock page: see page.S
+.set ANSWER, 0x3e0                      // system call handler in the clock page (page.S)
 .set FRAME, 256
 
 .macro leave
@@ -10,7 +10,7 @@
     add sp, sp, #FRAME
 .endm
 
-    .inst 0                             // what stood before `svc`                  at 0x00
+    .inst 0                             // displaced instruction                    at 0x00
     sub sp, sp, #FRAME
     stp x16, x30, [sp]
     movz x16, #PAGE_HIGH, lsl #32
@@ -18,8 +18,8 @@
     blr x16
     cbnz x16, made
     leave
-    .inst 0                             // b to the `svc`                           at 0x24
+    .inst 0                             // branch to the `svc`                      at 0x24
 made:
     leave
-    .inst 0                             // b behind it                              at 0x30
+    .inst 0                             // branch past the `svc`                    at 0x30
 .balign 8

@@ -1,13 +1,15 @@
-# The code of the clock page: what the functions of the vDSO are redirected to, and what answers
-# system calls where they are made.
+# Code of the clock page. It replaces the vDSO functions, and handles system calls from patched call
+# sites without a ptrace stop.
 #
-# It is mapped at 0x20000 in every traced process; the layout is in image/page.rs. Only one thread
-# of a world runs at a time, and it is stopped at system calls only, so nothing needs a lock. A read
-# of a clock takes a microsecond of the process's own time. What the page does not know goes to the
-# system call, which is trapped; so does every read once the process's time is past LIMIT, or a
-# program that only computes and reads clocks would run for seconds while others wait.
+# The page is mapped at 0x20000 in every tracee. See image/page.rs for its layout. Only one thread of
+# a world runs at a time, and threads switch only at system calls, so no locks are needed.
 #
-# Registers: only those that a C function may change (rax, rcx, rdx, rsi, rdi, r8 to r11).
+# Each clock read advances the process's local time by one microsecond. Cases that the page does not
+# handle fall back to the real system call, which traps to the tracer. Clock reads also trap once the
+# local time passes LIMIT. Otherwise, a program that only computes and reads clocks could run for
+# seconds while other processes wait.
+#
+# The vDSO replacements clobber only caller-saved registers (rax, rcx, rdx, rsi, rdi, r8 to r11).
 
 .intel_syntax noprefix
 .set LOCAL, 0x20000
@@ -21,7 +23,7 @@
 .set STEP_NS, 1000
 .set SECOND_NS, 1000000000
 
-# rax: the process's time; jumps to `else` when that is past the limit
+# Advances the local time and returns it in rax. Jumps to `else` instead if it would exceed LIMIT.
 .macro now_to_rax else
     mov rax, [LOCAL]
     add rax, STEP_NS
@@ -30,7 +32,7 @@
     mov [LOCAL], rax
 .endm
 
-# rax: nanoseconds -> rax: seconds, rdx: the rest
+# Splits the nanoseconds in rax into seconds (rax) and remaining nanoseconds (rdx).
 .macro split
     xor edx, edx
     mov ecx, SECOND_NS
@@ -83,7 +85,7 @@ _start:
     syscall
     ret
 
-# time(rdi: where to write it too, or 0)                                    at 0x100
+# time(rdi: pointer that also receives the result, or 0)                    at 0x100
 .org 0x100
     now_to_rax 6f
     add rax, [BASES]
@@ -96,7 +98,7 @@ _start:
     syscall
     ret
 
-# getcpu(rdi: processor or 0, rsi: memory node or 0)                        at 0x160
+# getcpu(rdi: CPU pointer or 0, rsi: NUMA node pointer or 0)                at 0x160
 .org 0x160
     test rdi, rdi
     jz 7f
@@ -113,26 +115,26 @@ _start:
     syscall
     ret
 
-# getrandom: says that it does not exist, so that libc makes the call       at 0x1c0
+# getrandom: returns -ENOSYS, so that libc makes the system call            at 0x1c0
 .org 0x1c0
     mov rax, -38
     ret
 
-# the call in rax, which the filter lets pass from here                      at 0x1d0
+# Makes the system call in rax. The seccomp filter does not trap it here.    at 0x1d0
 .org 0x1d0
 free_call:
     syscall
     ret
 
-# The call in eax, answered where it is made: see sites.rs                  at 0x1e0
+# Handles the system call in eax for a patched site (see image/sites.rs).   at 0x1e0
 #
-# [r11] is the instruction `syscall`, where it is trapped, and [r11 + 8] the one behind it.
-# Registers: those that a system call changes (rax, rcx, r11); others are put back. Nothing is
-# written to the 128 bytes below the stack pointer, which belong to the function that calls.
+# [r11] holds the address of the original `syscall` instruction, which traps. [r11 + 8] holds the
+# address of the next instruction. Of the general-purpose registers, only those that `syscall`
+# clobbers (rax, rcx, r11) change. The caller's 128-byte red zone below rsp is never written.
 
 .set CALL_NS, 200
 .set LOOK_NS, 1000
-.set LOOKS_A_DOUBLING, 3                # as a power of two
+.set LOOKS_A_DOUBLING, 3                # log2 of the empty polls per cost doubling
 .set MOST_DOUBLINGS, 7
 
 .set READ, 0
@@ -168,7 +170,7 @@ free_call:
     je \there
 .endm
 
-# Past the limit the call is a trap, so that others get their turn.
+# Charges CALL_NS for the call. Traps instead if the time is past LIMIT, so that others can run.
 .macro take_time
     mov rcx, [LOCAL]
     cmp rcx, [LIMIT]
@@ -176,7 +178,7 @@ free_call:
     add qword ptr [LOCAL], CALL_NS
 .endm
 
-# Charges for an empty poll: see model/poll_backoff.rs. Changes rax and rcx.
+# Charges virtual time for an empty poll (see model/poll_backoff.rs). Clobbers rax and rcx.
 .macro look_in_vain
     mov ecx, [IDLE]
     inc dword ptr [IDLE]
@@ -227,8 +229,8 @@ in_vain:
     xor eax, eax
     jmp [r11 + 8]
 
-# poll(.., edx: timeout): a look that does not wait. When nothing is ready, time passes for who does
-# not want to wait; others make the call.
+# poll(.., edx: timeout): polls without blocking. If nothing is ready, a call with a zero timeout is
+# charged as an empty poll, and any other call traps.
 poll:
     take_time
     enter
@@ -265,7 +267,7 @@ epoll:
     mov eax, ecx
     jmp trap
 
-# pselect6(.., r8: timeout or 0, r9: signal mask or 0), if it does not want to wait
+# pselect6(.., r8: timeout or 0, r9: signal mask or 0): handled only with a zero timeout and no mask
 select:
     test r9, r9
     jnz trap
@@ -282,7 +284,7 @@ select:
     jnz found
     jmp in_vain
 
-# Giving way, also by a sleep that is over at once: a trap if there is a thread to give way to.
+# sched_yield and zero-length sleeps. Traps if another thread of the process is runnable.
 sleep:
     mov rcx, [rdi]
     or rcx, [rdi + 8]
@@ -293,7 +295,7 @@ yield:
     take_time
     jmp in_vain
 
-# clock_nanosleep(edi: clock, esi: flags, rdx: how long or until when, ..)
+# clock_nanosleep(edi: clock, esi: flags, rdx: duration or deadline, ..)
 sleep_until:
     cmp esi, TIMER_ABSTIME
     je 1f
@@ -323,8 +325,8 @@ sleep_until:
     jg trap
     jmp yield
 
-# read(edi: descriptor, ..): of a file, and of a pipe, a socket or a counter that holds something or
-# does not wait. Nobody has done anything when a file is found as it was.
+# read(edi: descriptor, ..): handles regular files, and pipes, sockets and eventfds that are readable
+# or non-blocking. Reading a regular file is not a new event, so it does not reset the empty poll count.
 read:
     cmp byte ptr [TRAPS_READS], 0
     jne trap

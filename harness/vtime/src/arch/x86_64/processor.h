@@ -1,20 +1,20 @@
-/* What the programs of the conformance tests need of x86-64. */
+/* x86-64-specific helpers for the conformance test programs. */
 #include <x86intrin.h>
 
-/* The processor's own clock. */
+/* Reads the time stamp counter, which counts nanoseconds in virtual time. */
 static unsigned long long time_stamp_ns(void) { return __rdtsc(); }
 
-/* Seconds since 1970, by the call that is for them. */
+/* Returns the Unix time in seconds, using the time system call. */
 static long time_by_call(void) { return syscall(SYS_time, NULL); }
 
-/* A call without arguments, at a site that is never answered in place. */
+/* Makes a system call without arguments from a site that is never patched. */
 static long call_past_libc(volatile long number) {
     long result = number;
     __asm__ volatile("syscall" : "+a"(result) : : "rcx", "r11", "memory");
     return result;
 }
 
-/* How many registers getpid changes that it must keep, at a site that is answered in place. */
+/* Calls getpid from a patchable site and counts the registers that it wrongly clobbers. */
 static long changed_by_getpid(void) {
     register long r8 __asm__("r8") = 8, r9 __asm__("r9") = 9, r10 __asm__("r10") = 10;
     long rdx = 1, rsi = 2, rdi = 3;
@@ -25,6 +25,6 @@ static long changed_by_getpid(void) {
     return (r8 != 8) + (r9 != 9) + (r10 != 10) + (rdx != 1) + (rsi != 2) + (rdi != 3);
 }
 
-/* What a program that asks before it uses them can take from the processor as chance. Not all
-   machines can hide RDRAND, so that is left to the tests of cpuid.rs. */
+/* Returns the CPU randomness available to a program that checks for features first. Always 0 here,
+   because not every machine can hide RDRAND. The tests in cpuid.rs cover that instead. */
 static unsigned long chance_of_processor(void) { return 0; }

@@ -1,13 +1,13 @@
-# What a system call's site jumps to: see sites.rs. It is copied for each site.
+# Trampoline template. Each patched system call site jumps to its own copy. See sites.rs.
 
 .intel_syntax noprefix
-.set ANSWER, 0x203e0                    # in the clock page: see page.S
+.set ANSWER, 0x203e0                    # system call handler in the clock page (page.S)
 
 .globl _start
 _start:
-make:   .quad 0                         # the instruction `syscall`                 at 0x00
-made:   .quad 0                         # the instruction behind it                 at 0x08
-        .skip 9, 0x90                   # what stood before `syscall`               at 0x10
+make:   .quad 0                         # address of the `syscall`                  at 0x00
+made:   .quad 0                         # address of the next instruction           at 0x08
+        .skip 9, 0x90                   # displaced instructions                    at 0x10
     lea r11, [rip + make]
     mov ecx, ANSWER
     jmp rcx

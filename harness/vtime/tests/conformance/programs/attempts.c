@@ -1,4 +1,4 @@
-/* Waiting for what others hold or send outside any descriptor: locks, semaphores, queues. */
+/* Tests blocking on FIFOs, file locks, System V semaphores and message queues. */
 #include "observe.h"
 #include <mqueue.h>
 #include <sys/file.h>
@@ -12,7 +12,7 @@ struct letter {
 };
 
 
-/* Another process locks the file in this way, and keeps it for a while. */
+/* Forks a child that locks the file with `lock` for `ms` milliseconds. Returns once it is locked. */
 static void hold(int (*lock)(int, int), int ms) {
     int told[2];
     char byte = 0;
@@ -58,7 +58,7 @@ static void *mails(void *queue) {
     return NULL;
 }
 
-/* Another process opens the other end later. */
+/* Forks a child that opens the other end of the FIFO after `ms` milliseconds. */
 static void open_later(int flags, int ms) {
     char text[8] = "hello";
     if (!fork()) {

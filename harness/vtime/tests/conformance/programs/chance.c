@@ -1,4 +1,4 @@
-/* What programs take for chance, and what tells one machine, process or moment from another. */
+/* Prints sources of randomness, and values that normally vary by machine, process or time. */
 #include "observe.h"
 #include "processor.h"
 #include <sys/auxv.h>

@@ -1,4 +1,4 @@
-/* Children: their ends are told, and they run other programs. */
+/* Tests child processes: exit notification, waiting, and running other programs. */
 #include "observe.h"
 
 extern char **environ;

@@ -1,4 +1,4 @@
-/* Clocks agree, however they are read, and none goes back. */
+/* Tests that all ways of reading a clock agree, and that time never goes backwards. */
 #include "observe.h"
 #include <sys/times.h>
 #include "processor.h"
@@ -15,7 +15,7 @@ static long long wall_of_day(void) {
     return (v.tv_sec * 1000000LL + v.tv_usec) * 1000;
 }
 
-/* By both ways of reading it, one after the other, a clock shows what a read takes. */
+/* Checks that alternating vDSO and system call reads each advance the clock by less than 10 us. */
 static void agree(const char *what, clockid_t clock) {
     long long a = moment_of(clock), b = raw(clock), c = moment_of(clock);
     long long most = 10000;

@@ -1,4 +1,4 @@
-/* A thread that is not the first executes another program; the process stays what it is. */
+/* Tests that execve from a thread other than the main thread keeps the process ID. */
 #include "observe.h"
 
 static char *name;

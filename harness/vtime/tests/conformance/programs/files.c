@@ -1,4 +1,4 @@
-/* What is told of files: times of the world, and data that needs no disk. */
+/* Tests file metadata (virtual timestamps, inode numbers, free space) and fsync. */
 #include "observe.h"
 #include <sys/stat.h>
 #include <sys/statfs.h>

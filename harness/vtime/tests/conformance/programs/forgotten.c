@@ -1,4 +1,4 @@
-/* Less known promises: children nobody asks for, time left, memory that processes share. */
+/* Tests process-shared synchronization, ignored SIGCHLD, select's remaining timeout, and vfork. */
 #include "observe.h"
 
 struct shared {

@@ -1,4 +1,4 @@
-/* Writes a text letter by letter, and asks before each whether there is room, as some runtimes do. */
+/* Writes to stderr one byte at a time and polls before each write, as some runtimes do. */
 #include "observe.h"
 
 int main(void) {

@@ -1,7 +1,7 @@
-/* Programs that never wait see time pass, and others get their turn. */
+/* Tests that busy-waiting advances virtual time and lets other threads and processes run. */
 #include "observe.h"
 
-/* Who never waits sees others' doings up to two milliseconds late. */
+/* Like TOOK, but allows for a busy-waiting thread seeing an event up to 2 ms late. */
 #define TOOK_ABOUT(what, ms, does)                                                            \
     do {                                                                                      \
         long long begun_ = moment();                                                          \

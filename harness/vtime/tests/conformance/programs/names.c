@@ -1,4 +1,4 @@
-/* Names of shared memory and semaphores, left behind where only this node finds them. */
+/* Creates and leaves behind named shared memory and a semaphore, which must be private to the node. */
 #include "observe.h"
 #include <sys/stat.h>
 

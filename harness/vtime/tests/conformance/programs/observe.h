@@ -1,4 +1,4 @@
-/* What programs here observe, and how they tell. */
+/* Timing, reporting and assertion helpers for the conformance test programs. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +28,7 @@
 
 #define MS 1000000LL
 
-/* Each line is written at once: what is told is told when it happened, and by nobody twice. */
+/* Line-buffers stdout, so that output appears immediately and is not duplicated by fork. */
 __attribute__((constructor)) static void write_lines(void) { setvbuf(stdout, NULL, _IOLBF, 0); }
 
 static inline long long ns_of(struct timespec t) { return t.tv_sec * 1000 * MS + t.tv_nsec; }
@@ -76,8 +76,8 @@ static inline void tell(const char *what, long result, int error, long long took
         printf("%s: %ld, %lld %s\n", what, result, took, unit);
 }
 
-/* Does something, and tells its result and how long it took: as long as that takes in virtual time,
- * where each look at a clock takes a microsecond. */
+/* Evaluates `does`, then prints its result and the elapsed virtual time in microseconds. Each
+ * clock read adds one microsecond. */
 #define LASTED(what, does)                                                                    \
     do {                                                                                      \
         long long begun_ = moment();                                                          \
@@ -87,7 +87,7 @@ static inline void tell(const char *what, long result, int error, long long took
         tell(what, result_, error_, (moment() - begun_) / 1000, "us");                        \
     } while (0)
 
-/* The same where others look at clocks meanwhile: to the millisecond. */
+/* Like LASTED, but rounds to milliseconds, for cases where other threads also read clocks. */
 #define TOOK(what, does)                                                                      \
     do {                                                                                      \
         long long begun_ = moment();                                                          \
@@ -97,7 +97,7 @@ static inline void tell(const char *what, long result, int error, long long took
         tell(what, result_, error_, (moment() - begun_ + MS / 2) / MS, "ms");                 \
     } while (0)
 
-/* Ends the program where something is not as it must be. */
+/* Prints the failed condition and exits with status 99 if `holds` is false. */
 #define MUST(holds)                                                                          \
     do {                                                                                     \
         if (!(holds)) {                                                                      \

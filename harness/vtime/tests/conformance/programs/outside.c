@@ -1,4 +1,4 @@
-/* Things that virtual time does not model, by the name that is given. */
+/* Exercises the limits of virtual time. The first letter of the first argument selects the case. */
 #include "observe.h"
 #include <sys/file.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-/* Timers that expire while nobody looks, and those whose descriptor is gone or is another's. */
+/* Tests timer overruns, and timers whose descriptor has been closed or reused. */
 #include "observe.h"
 
 static volatile int overrun, handled;
@@ -62,7 +62,7 @@ static void silent(void) {
     printf("left %lld ms\n", ns_of(left.it_value) / MS);
 }
 
-/* Whoever gets the number of a timer's descriptor gets nothing of the timer. */
+/* Tests timerfds. A descriptor that reuses a closed timer's number must not get its expirations. */
 static void descriptors(void) {
     uint64_t times;
     int fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);

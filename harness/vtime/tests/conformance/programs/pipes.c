@@ -1,4 +1,4 @@
-/* Descriptors between threads and processes; who writes more than fits waits. */
+/* Tests pipes, sockets and eventfds between threads and processes, including blocking writes. */
 #include "observe.h"
 
 #define MOST (300 * 1024)

@@ -1,4 +1,4 @@
-/* Calls that are made so often that they are answered where they are made: nobody can tell. */
+/* Repeats system calls until their sites are patched, and checks that they behave the same. */
 #include "observe.h"
 #include "processor.h"
 #include <dirent.h>
@@ -55,7 +55,7 @@ static long wrong_looks(int epoll) {
     return wrong;
 }
 
-/* The same, asked with poll and with select. */
+/* Like wrong_looks, but uses poll and select instead of epoll. */
 static long wrong_polls(void) {
     long wrong = 0;
     char byte;
@@ -97,7 +97,7 @@ static long waits(int epoll) {
     return (long)wrong;
 }
 
-/* The same number is a file, a counter, a directory and nothing, one after the other. */
+/* Reuses one descriptor number for a file, an eventfd, a directory and /dev/null in turn. */
 static long wrong_reads(void) {
     long wrong = 0;
     uint64_t count;

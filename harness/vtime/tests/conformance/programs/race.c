@@ -1,4 +1,4 @@
-/* Threads that each write their number some times; the order tells the schedule. */
+/* Five threads each record their number eight times. The order reveals the schedule. */
 #include "observe.h"
 
 static char order[64];

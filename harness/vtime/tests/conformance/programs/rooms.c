@@ -1,4 +1,4 @@
-/* Short writes that fill a pipe or a socket: the kernel makes the writer wait, until somebody reads. */
+/* Fills a pipe or socket with small writes. The writer must block until the reader drains it. */
 #include "observe.h"
 #include <sys/uio.h>
 

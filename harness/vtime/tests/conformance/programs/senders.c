@@ -1,4 +1,4 @@
-/* Who gets a signal sees who sent it, and with what; however it waits. */
+/* Tests that a signal's sender and value are reported correctly for each way of receiving it. */
 #include "observe.h"
 
 static siginfo_t seen;

@@ -1,4 +1,4 @@
-/* Signals between threads and processes, and the ways to wait for them. */
+/* Tests thread-directed and process-directed signals, and the calls that wait for them. */
 #include "observe.h"
 
 static volatile int got;

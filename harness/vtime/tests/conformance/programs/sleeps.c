@@ -1,4 +1,4 @@
-/* Every way to wait lasts as long as was asked. */
+/* Tests that each sleep and timeout lasts for the requested time. */
 #include "observe.h"
 
 int main(void) {

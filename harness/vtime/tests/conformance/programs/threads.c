@@ -1,4 +1,4 @@
-/* Threads wait for each other. */
+/* Tests mutexes, condition variables, semaphores, barriers and joins between threads. */
 #include "observe.h"
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;

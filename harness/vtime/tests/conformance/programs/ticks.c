@@ -1,4 +1,4 @@
-/* Tells the time every 100 ms, by both clocks, in milliseconds since the world began. */
+/* Every 100 ms, prints the monotonic and wall clocks in milliseconds since the world started. */
 #include "observe.h"
 
 int main(void) {

@@ -1,4 +1,4 @@
-/* Timers report by descriptors, signals and threads. */
+/* Tests timers that notify through descriptors, signals and threads. */
 #include "observe.h"
 
 static volatile int alarms;

@@ -1,12 +1,12 @@
-// The operations on one key as bars from invocation to completion, with the linearization points of the
-// longest order that the checker found. The axis is the order of events, so every overlap is visible.
+// Draws the operations on one key as bars from invocation to completion, with the linearization points of
+// the longest order that the checker found. The x-axis is event order, not time, so every overlap is visible.
 
 const [NEIGHBOURS, LANE_PX, EVENT_PX] = [14, 66, 26];
 
 const opsOfKey = (run, op) => [...run.line.keys()].filter((other) => run.key(other) === run.key(op));
 const hasEnd = (run, op) => ["ok", "fail"].includes(run.outcome[op]);
 
-/** By line of the history: its place, such that every bar has room for its text. */
+/** Maps history line numbers to x coordinates, leaving each bar enough width for its label. */
 function placesOf(run, ops) {
   const ends = new Map(ops.filter((op) => hasEnd(run, op)).map((op) => [run.endLine[op], op]));
   const places = new Map();
@@ -19,7 +19,7 @@ function placesOf(run, ops) {
   return { places, width: x + 240 };
 }
 
-/** Each bar is in the first lane that is free; an indeterminate one never ends. */
+/** Assigns each bar to the first free lane. Indeterminate operations extend to the right edge. */
 function barsOf(run, ops) {
   const { places, width } = placesOf(run, ops);
   const lanes = [];
@@ -32,7 +32,7 @@ function barsOf(run, ops) {
   return { bars, width, height: 22 + lanes.length * LANE_PX };
 }
 
-/** A point in each bar of the order, as early as the points before it allow. */
+/** Draws a point in each linearized operation's bar, as far left as the preceding points allow. */
 function linearization(run, bars) {
   let x = 0;
   const ordered = bars.filter(({ op }) => run.order[op] > 0).sort((a, b) => run.order[a.op] - run.order[b.op]);

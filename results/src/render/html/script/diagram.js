@@ -1,4 +1,4 @@
-// The space-time diagram. Only the rows in sight exist as elements, so a run of any length scrolls alike.
+// The space-time diagram. Only visible rows are rendered, so scrolling stays fast in long runs.
 
 const [ROW_PX, HEAD_PX, MARGIN_PX, COLUMN_PX] = [24, 28, 64, 44];
 
@@ -9,7 +9,7 @@ class Diagram {
     this.box.onscroll = () => this.draw();
   }
 
-  /** Scrolls to the chosen step, unless it is in sight. */
+  /** Scrolls to the selected step if it is not visible, and redraws. */
   reveal() {
     const { box, state } = this;
     this.sheet.style.height = `${Math.max(box.clientHeight, HEAD_PX + state.rows.steps.length * ROW_PX)}px`;
@@ -22,7 +22,7 @@ class Diagram {
     return Math.round(MARGIN_PX + ((column + 0.5) * (this.width - MARGIN_PX)) / this.run.columns.length) + 0.5;
   }
 
-  /** The middle of a step's row. Far ones are drawn nearer, so that long arrows stay cheap. */
+  /** Returns the vertical center of a step's row, clamped so that long arrows stay cheap to draw. */
   y(step) {
     return clamp(HEAD_PX + (rowOf(this.state.rows, step) + 0.5) * ROW_PX - this.top, -2000, 3000);
   }
@@ -68,7 +68,7 @@ class Diagram {
     return svg("g", attributes, ground, isChosen && rect(0, y, 4, ROW_PX, "solid client"));
   }
 
-  /** A dead node has no line, a paused one dashes, and the smaller side of a partition is tinted. */
+  /** Draws lifelines: none for a killed node, dashed for a paused one, tinted on a partition's minority side. */
   lifelines(steps) {
     const lines = { soft: "", "nemesis dashed": "" };
     const tints = [];
@@ -90,7 +90,7 @@ class Diagram {
     return isLost(this.run, message) ? "nemesis" : isOfClient(this.run, message) ? "client" : "soft";
   }
 
-  /** Where a message begins and ends. A client stands on the side of its node that has more room. */
+  /** Returns the x coordinates of a message's endpoints. A client is drawn on the side of its node with more space. */
   span(message) {
     const [from, to] = [this.run.src, this.run.dest].map((ends) => this.run.columnOf[ends[message]]);
     const node = this.x(Math.max(from, to));

@@ -1,4 +1,4 @@
-// Elements and words. Texts of programs only ever become text nodes, so none can be markup.
+// DOM and formatting helpers. Program output is inserted only as text, so it cannot inject markup.
 
 const $ = (id) => document.getElementById(id);
 
@@ -24,13 +24,13 @@ const seconds = (us) => (us / 1e6).toFixed(3);
 const duration = (us) => (us < 1e3 ? `${us} µs` : us < 1e6 ? `${(us / 1e3).toFixed(1)} ms` : `${(us / 1e6).toFixed(1)} s`);
 const counted = (count, noun) => `${String(count).replace(/\B(?=(\d{3})+$)/g, ",")} ${noun}${count === 1 ? "" : "s"}`;
 
-/** A text cut to a width in pixels. */
+/** Truncates a string with an ellipsis to fit a width in pixels. */
 function fitted(text, widthPx) {
   const most = Math.floor(widthPx / CHAR_PX);
   return text.length <= most ? text : most < 3 ? "" : `${text.slice(0, most - 1)}…`;
 }
 
-/** The number of elements of a sorted list that are less than a value. */
+/** Returns the number of elements in a sorted array that are less than `value`, using binary search. */
 function rank(sorted, value) {
   let [low, high] = [0, sorted.length];
   while (low < high) {

@@ -1,4 +1,4 @@
-// The state of the viewer, and what changes it.
+// The viewer's state, and the actions and event handlers that update it.
 
 const run = await unpack($("data").textContent);
 const hasSteps = run.event.length > 0;
@@ -9,7 +9,7 @@ $("folded").hidden = run.findings.length === 0;
 $("ops").hidden = run.line.length === 0;
 
 const actions = {
-  /** Chooses a step; a fold opens. */
+  /** Selects a step. If the step starts a fold, expands the fold. */
   step(step) {
     const fold = state.rows.folds.get(step);
     if (fold) unfold(run, state.shown, step, fold.last);
@@ -34,13 +34,13 @@ const actions = {
   op(op) {
     update({ view: "ops", op, step: Math.min(rank(run.time, run.begin[op]), run.time.length - 1) });
   },
-  /** Opens at the first loss of a value, or else at the last wrong message. */
+  /** Selects an anomaly and jumps to the first dropped message involved, or else to its last evidence message. */
   finding(at, view = state.view === "ops" ? "ops" : "folded") {
     const finding = run.findings[at];
     const [own, related] = [finding.messages, finding.related].map((ids) => positions(run.id, ids));
     const [shown, ops] = [stepsOfFinding(run, finding), positions(run.line, finding.lines)];
     const step = run.sent[[...own, ...related].find((message) => isLost(run, message)) ?? own.at(-1)] ?? shown.indexOf(1);
-    // A violation of the whole run has no messages of its own: its middle is an example.
+    // An anomaly that concerns the whole run has no messages, so show the middle of the run as a sample.
     const middle = shown.length >> 1;
     if (step < 0) unfold(run, shown, middle - UNFOLDED, middle + UNFOLDED);
     drawFinding(run, finding);
@@ -95,7 +95,7 @@ function onKey(event) {
   action();
 }
 
-/** `#396` in the address is message 396. */
+/** Jumps to the message in the URL fragment. For example, `#396` selects message 396. */
 function followAddress() {
   const [message] = positions(run.id, [parseInt(location.hash.slice(1), 10)]);
   if (message !== undefined) actions.around(run.sent[message]);

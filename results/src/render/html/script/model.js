@@ -1,4 +1,4 @@
-// The run, as data.rs packs it: columns by message, by step of the journal, and by operation.
+// Decodes the run that data.rs encodes. Its columns are indexed by message, journal step or operation.
 // Times are in microseconds.
 
 const [SEND, DELIVER, DROP, FAULT, NODE] = [0, 1, 2, 3, 4];
@@ -16,7 +16,7 @@ async function unpack(base64) {
     const [texts, numbers] = run[name];
     run[name] = Object.assign((at) => texts[numbers[at]], { texts });
   }
-  // Nodes and services have a column; a client stands beside the node that it asks.
+  // Only nodes and services get a diagram column. A client is drawn beside the node that it calls.
   run.columns = run.names.filter((name, at) => at < run.nodeCount || !/^c\d+$/.test(name));
   run.columnOf = run.names.map((name) => run.columns.indexOf(name));
   run.opById = new Map();
@@ -24,7 +24,7 @@ async function unpack(base64) {
   return { ...run, ...fates(run) };
 }
 
-/** By message: the step of its sending, and those at which it and a duplicate of it end. */
+/** Returns, per message, the steps at which it was sent, it was delivered or dropped, and its duplicate was (-1 if none). */
 function fates({ id, event, about }) {
   const [sent, ended, again] = [0, 1, 2].map(() => new Int32Array(id.length).fill(-1));
   for (let step = 0; step < event.length; step++) {
@@ -41,22 +41,22 @@ const isOfClient = (run, message) => run.columnOf[run.src[message]] < 0 || run.c
 const isLost = (run, message) => run.event[run.ended[message]] === DROP;
 const isActive = (fault, time) => fault.begin_us <= time && time <= (fault.end_us ?? Infinity);
 
-/** The name of an operation in all reports: the line of its invocation in the history. */
+/** Returns the name that all reports use for an operation, based on the history line of its invocation. */
 const opName = (run, op) => `op ${run.line[op]}`;
 
-/** The name of the operation whose request or response this message is, if there is one. */
+/** Returns the name of the operation that a request or response belongs to, or undefined. */
 function opNameOf(run, message) {
   const op = run.opById.get(run.id[message]);
   return op === undefined ? undefined : opName(run, op);
 }
 
-/** The positions of those values that a sorted column has. */
+/** Returns the indices of `values` in a sorted column, skipping values that are absent. */
 const positions = (column, values) => values.map((value) => rank(column, value)).filter((at, n) => column[at] === values[n]);
 
-/** A body as tokens of JSON. It is never parsed: it may be cut, and numbers must keep their digits. */
+/** Splits a body into JSON tokens. Avoids JSON.parse, because bodies may be truncated and numbers must keep all digits. */
 const tokens = (body) => body.match(/"(?:[^"\\]|\\.)*"?|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
 
-/** The type of a message and the values of its other fields. */
+/** Summarizes a message as its type followed by the values of its other fields. */
 function gist(run, message) {
   const fields = new Map();
   let [depth, name] = [0, null];
@@ -75,7 +75,7 @@ function gist(run, message) {
   return [run.kind(message), ...fields.values()].join(" ");
 }
 
-/** What became of a message at a step. */
+/** Describes the delivery or drop of a message at a step. */
 function fate(run, step) {
   const message = run.about[step];
   if (run.event[step] === DROP) return `dropped: ${run.why(step)}`;
@@ -83,7 +83,7 @@ function fate(run, step) {
   return `${step === run.again[message] ? "delivered again" : "delivered"} after ${after}`;
 }
 
-/** A step in a sentence. */
+/** Returns a one-line description of a step. */
 function described(run, step) {
   const message = messageAt(run, step);
   if (message < 0) return (run.event[step] === NODE ? `${run.names[run.about[step]]}: ` : "") + run.why(step);

@@ -1,10 +1,10 @@
-// The same moment elsewhere: the anomaly, the JSON of the message, the operations around it, the logs.
+// The detail panel: the anomaly, the selected message's JSON, nearby operations and node logs.
 
 const [LOG_LINES, NEARBY_OPS, MAX_TOKENS] = [6, 3, 1500];
 
 const section = (id, ...children) => $(id).replaceChildren(...children.flat(3).filter(Boolean));
 
-/** Lists the anomalies, once. */
+/** Builds the anomaly selector. Called once at startup. */
 function listFindings(run, choose) {
   const options = run.findings.map(({ kind, summary }, at) => html("option", {}, `${at + 1}. ${kind}: ${summary.slice(0, 70)}`));
   const list = html("select", { id: "finding", "aria-label": "Anomaly", onchange: () => choose(list.selectedIndex) }, options);
@@ -19,7 +19,7 @@ function drawFinding(run, finding) {
     finding.meaning && html("details", { class: "soft" }, html("summary", {}, "About this anomaly"), html("p", {}, finding.meaning)));
 }
 
-/** A body with a field on each line. A click on a value finds it everywhere. */
+/** Renders a body with one top-level field per line. Clicking a value searches all messages for it. */
 function json(body, find) {
   let depth = 0;
   const parts = tokens(body).map((token, at, all) => {
@@ -56,7 +56,7 @@ function drawStep(run, step, actions) {
   section("log", [...new Set(parties)].map((node) => log(run, node, time)));
 }
 
-/** The lines that a node wrote to stderr around a time; later ones are paler. */
+/** Renders a node's stderr lines around `time`. Lines written after `time` are dimmed. */
 function log(run, node, time) {
   const lines = run.logs[node] ?? [];
   const next = rank(lines.map(([at]) => at), time + 1);

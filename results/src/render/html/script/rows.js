@@ -1,29 +1,29 @@
-// The rows of the diagram. A row is an event, not a time: in virtual time a hundred messages share a
-// microsecond. What is not shown is folded, as in a diff.
+// Row layout for the diagram. Each row is one event, because in virtual time a hundred messages can share
+// a microsecond. Hidden steps are collapsed into folds, as in a diff.
 
-/** Number of steps that open at each end of a fold. */
+/** Number of steps revealed at each end of a fold when it is expanded. */
 const UNFOLDED = 20;
-/** A fold with fewer messages gets no row: it would only push the evidence apart. */
+/** Minimum number of messages for a fold to get a row. Smaller folds would only spread out the evidence. */
 const LEAST_FOLDED = 8;
 
-/** A client's message and a connection arrive at once, so their sending is their only row. */
+/** Client messages and successful connections arrive instantly, so their delivery gets no separate row. */
 const isInstant = (run, message) => isOfClient(run, message) || (run.kind(message) === "connection" && !isLost(run, message));
 const hasRow = (run, step) => run.event[step] !== DELIVER || !isInstant(run, run.about[step]);
 
-/** Shows a step, and the other steps of its message. */
+/** Marks a step as visible, along with the other steps of the same message. */
 function show(run, shown, step) {
   const message = messageAt(run, step);
   for (const other of message < 0 ? [step] : [run.sent[message], ...endsOf(run, message)]) shown[other] = 1;
 }
 
-/** The steps of an anomaly's messages, and of the faults at work then. */
+/** Returns a visibility mask for an anomaly's messages and node events, and the faults active at the time. */
 function stepsOfFinding(run, finding) {
   const shown = new Uint8Array(run.event.length);
   const messages = positions(run.id, [...finding.messages, ...finding.related]);
   for (const message of messages) show(run, shown, run.sent[message]);
   const times = messages.map((message) => run.time[run.sent[message]]);
   const [first, last] = [Math.min(...times), Math.max(...times)];
-  // A crash anywhere between them may have lost something.
+  // Include any crash between the first and last message, because it may have lost data.
   const matters = run.faults.map((fault) =>
     times.some((time) => isActive(fault, time)) || (fault.kind === "kill" && first < fault.begin_us && fault.begin_us < last));
   run.event.forEach((event, step) => {
@@ -33,7 +33,7 @@ function stepsOfFinding(run, finding) {
   return shown;
 }
 
-/** The steps of the messages that a search finds, and all faults. */
+/** Returns a visibility mask for the messages that match a search, and for all faults. */
 function stepsOfSearch(run, { text, party, kind }) {
   const shown = new Uint8Array(run.event.length);
   if (!text && !party && !kind) return shown.fill(1);
@@ -45,7 +45,7 @@ function stepsOfSearch(run, { text, party, kind }) {
   return shown.map((_, step) => (run.event[step] < FAULT ? fits[run.about[step]] : run.event[step] === FAULT));
 }
 
-/** By row: its first step; and for folds, their last step and their number of messages. */
+/** Computes the first step of each row, and the last step and message count of each fold. */
 function layOut(run, shown) {
   const rows = { steps: [], folds: new Map(), messages: 0 };
   let fold = null;

@@ -1,4 +1,4 @@
-// The run over time: faults as bands, latency as dots, messages as bars, evidence as red marks.
+// The timeline: faults as bands, latency as dots, message counts as bars, and evidence as red markers.
 
 const [BAND_PX, CHART_PX, BIN_PX, EDGE_PX] = [15, 52, 4, 14];
 
@@ -79,7 +79,7 @@ class Strip {
     });
   }
 
-  /** The slowest acknowledged operation of each bin, if any took a millisecond. */
+  /** Plots the maximum latency of successful operations in each bin. Draws nothing if all are below 1 ms. */
   latencies() {
     const bins = new Map();
     this.run.begin.forEach((time, op) => {
@@ -101,7 +101,7 @@ class Strip {
     return ticks;
   }
 
-  /** The evidence, the chosen moment, and the ends of a drag. */
+  /** Draws markers for the evidence, the selected time, and both ends of a drag in progress. */
   mark(dragged) {
     const { run, state } = this;
     const pin = (x, style) => path(`M${x - 4} 1h8l-4 5zm4 5V${this.floor}`, style, 1.3);

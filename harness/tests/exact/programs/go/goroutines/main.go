@@ -1,4 +1,4 @@
-// A goroutine for each message, on four threads, with work for the garbage collector.
+// A broadcast node with a goroutine per message, GOMAXPROCS=4 and garbage collector load.
 package main
 
 import (
@@ -43,7 +43,7 @@ func main() {
 	handled.Wait()
 }
 
-// litter leaves memory behind from several goroutines, and has it collected.
+// litter allocates garbage on several goroutines and then forces a collection.
 func litter() {
 	var all sync.WaitGroup
 	for i := 0; i < 4; i++ {

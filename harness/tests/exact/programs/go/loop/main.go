@@ -1,4 +1,4 @@
-// One loop that selects between lines and timers; only a reader runs beside it.
+// A broadcast node with one select loop over input and timers, and a goroutine that reads stdin.
 package main
 
 import (
@@ -29,7 +29,7 @@ func main() {
 			node.Send(n.Gossip())
 			due.Reset(node.Interval)
 		case <-idle:
-			// Nothing to do: a timer that is thrown away whenever another case comes first.
+			// Exercises abandoned timers: this one is discarded whenever another case wins.
 		}
 	}
 }

@@ -15,7 +15,7 @@ func init() {
 	rand.Seed(time.Now().UnixNano())
 }
 
-// chance gives things that differ whenever a program is started again.
+// chance samples values that normally differ between runs.
 func chance() map[string]any {
 	began := time.Now()
 	time.Sleep(300 * time.Microsecond)

@@ -1,4 +1,4 @@
-// Package node is what both Go programs share: what a node has seen, answers and gossips.
+// Package node implements the broadcast node that both Go test programs share.
 package node
 
 import (
@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// Interval is the time between two gossips.
+// Interval is the time between gossip messages.
 const Interval = 100 * time.Millisecond
 
-// Message is one line.
+// Message is a protocol message, encoded as one line of JSON.
 type Message struct {
 	Src  string `json:"src"`
 	Dest string `json:"dest"`
 	Body Body   `json:"body"`
 }
 
-// Body has the fields of all messages; each message has some of them.
+// Body is the union of the fields of all message types.
 type Body struct {
 	Type      string         `json:"type"`
 	MsgID     *int           `json:"msg_id,omitempty"`
@@ -33,8 +33,8 @@ type Body struct {
 	Chance    map[string]any `json:"chance,omitempty"`
 }
 
-// Node keeps each value in a file before it shows it, so that a crash loses nothing. It is not safe
-// for use by several goroutines at once.
+// Node writes each value to a file before exposing it, so that a crash loses nothing. It is not
+// safe for concurrent use.
 type Node struct {
 	Quiet bool
 	id    string
@@ -43,7 +43,7 @@ type Node struct {
 	file  *os.File
 }
 
-// Open gives a node that knows what it kept before a crash.
+// Open creates a node and recovers any values that were stored before a crash.
 func Open() *Node {
 	file, err := os.OpenFile("seen.txt", os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
@@ -58,7 +58,7 @@ func Open() *Node {
 	}
 }
 
-// Handle gives the answer to a line, if there is one.
+// Handle processes one JSON message and returns the response, or nil if it needs none.
 func (n *Node) Handle(line []byte) *Message {
 	var message Message
 	if err := json.Unmarshal(line, &message); err != nil {
@@ -88,7 +88,7 @@ func (n *Node) Handle(line []byte) *Message {
 	return &Message{n.id, message.Src, answer}
 }
 
-// Gossip tells one peer everything. Lost messages do not matter: the next one says it again.
+// Gossip returns a message with all known values for a random peer, so message loss is harmless.
 func (n *Node) Gossip() *Message {
 	if len(n.peers) == 0 {
 		return nil
@@ -100,7 +100,7 @@ func (n *Node) Gossip() *Message {
 	return &Message{n.id, n.peers[rand.Intn(len(n.peers))], body}
 }
 
-// Send writes a message, if there is one.
+// Send writes a message to stdout. It ignores nil.
 func Send(message *Message) {
 	if message == nil {
 		return
@@ -114,7 +114,7 @@ func Send(message *Message) {
 	}
 }
 
-// values are in the order of the map, which differs from one call to the next.
+// values returns the known values in map iteration order, which varies between calls.
 func (n *Node) values() []int {
 	values := make([]int, 0, len(n.seen))
 	for value := range n.seen {
