@@ -19,9 +19,10 @@ pub struct Budget<'a> {
     pub(crate) steps: Option<&'a StepCounter<'a>>,
 }
 
-/// A trial may use at most 1 / `TRIAL_STEP_DIVISOR` of the remaining steps.
+/// One call of `Budget::run_trial` may use at most 1 / `TRIAL_STEP_DIVISOR` of the remaining steps.
 const TRIAL_STEP_DIVISOR: u64 = 64;
-/// Maximum memory for a trial. Most trials need almost none, and the rest are not worth finishing.
+/// Maximum memory for one call of `Budget::run_trial`. Most trials need almost none, and the rest
+/// are not worth finishing.
 const MAX_TRIAL_MEMORY_BYTES: usize = 64 << 20;
 
 /// A counter of remaining steps. Steps spent here are also deducted from the parent counter.
@@ -80,7 +81,7 @@ impl<'a> Budget<'a> {
     /// Returns the exhausted resource, if any.
     #[must_use]
     pub fn spend(&self, steps: u64, bytes: usize) -> Option<Exhausted> {
-        // A nested limit charges its parent only for the steps that it could grant itself.
+        // Each counter passes on to its parent only the steps that it could deduct itself.
         let all = std::iter::successors(self.steps, |steps| steps.parent);
         let taken = all.fold(steps, |steps, limited| limited.take(steps));
         if taken < steps {
@@ -100,8 +101,9 @@ impl<'a> Budget<'a> {
         remaining.min().unwrap_or(u64::MAX)
     }
 
-    /// Runs `work` with a small fraction of the remaining budget, so that one of many trials cannot
-    /// starve the others.
+    /// Runs `work` as a trial: one of many attempts, such as the checks during witness
+    /// minimization. It gets a small fraction of the remaining budget, so that it cannot starve the
+    /// others.
     pub(crate) fn run_trial<T>(&self, work: impl FnOnce(&Budget<'_>) -> T) -> T {
         let budget = Budget {
             memory_bytes: self.memory_bytes.min(MAX_TRIAL_MEMORY_BYTES),

@@ -1,4 +1,5 @@
-//! Benchmarks the overhead of a link by comparing direct and proxied HTTP requests in one process.
+//! Benchmarks the overhead of a `Link` (the fault-injecting TCP proxy) by comparing direct and
+//! proxied HTTP requests in one process.
 //!
 //! Run with `cargo bench -p splitbrain --bench links`.
 

@@ -46,7 +46,7 @@ fn main() {
     println!("| program | style | 3 nodes | aim | 5 nodes | aim |\n|---|---|--:|--:|--:|--:|");
     for program in PROGRAMS.iter().filter(is_selected) {
         match program.prepare(scratch.path(), true) {
-            Ok(ready) => bench_one_minute(program, &ready, scratch.path()),
+            Ok(executable) => bench_one_minute(program, &executable, scratch.path()),
             Err(reason) => println!("| {} | {reason} | | | | |", program.name()),
         }
     }
@@ -55,10 +55,10 @@ fn main() {
         .filter(|p| p.language == "Python")
         .filter(is_selected)
     {
-        let Ok(ready) = program.prepare(scratch.path(), true) else {
+        let Ok(executable) = program.prepare(scratch.path(), true) else {
             break;
         };
-        let seconds = median_run_time_s(&ready, 5, FULL_TEST_FLAGS, scratch.path());
+        let seconds = median_run_time_s(&executable, 5, FULL_TEST_FLAGS, scratch.path());
         println!(
             "\nbroadcast, 20 virtual seconds, 5 nodes of `{}`, 100 operations/s, partitions: \
              {seconds:.2} s (aim 2.00)",
@@ -78,10 +78,10 @@ fn target_s(language: &str) -> f64 {
     }
 }
 
-fn bench_one_minute(program: &Program, ready: &Executable, scratch: &Path) {
+fn bench_one_minute(program: &Program, executable: &Executable, scratch: &Path) {
     let goal_s = target_s(program.language);
     let [three, five] =
-        [3, 5].map(|nodes| median_run_time_s(ready, nodes, ONE_MINUTE_FLAGS, scratch));
+        [3, 5].map(|nodes| median_run_time_s(executable, nodes, ONE_MINUTE_FLAGS, scratch));
     println!(
         "| `{}` | {}: {} | {three:.2} | {goal_s:.2} | {five:.2} | {:.2} |",
         program.name(),
@@ -91,15 +91,15 @@ fn bench_one_minute(program: &Program, ready: &Executable, scratch: &Path) {
     );
 }
 
-fn median_run_time_s(ready: &Executable, nodes: u32, flags: &[&str], scratch: &Path) -> f64 {
+fn median_run_time_s(executable: &Executable, nodes: u32, flags: &[&str], scratch: &Path) -> f64 {
     let mut seconds: Vec<f64> = (0..RUNS)
-        .map(|_| measure_run_s(ready, nodes, flags, scratch))
+        .map(|_| measure_run_s(executable, nodes, flags, scratch))
         .collect();
     seconds.sort_by(f64::total_cmp);
     seconds[RUNS / 2]
 }
 
-fn measure_run_s(ready: &Executable, nodes: u32, flags: &[&str], scratch: &Path) -> f64 {
+fn measure_run_s(executable: &Executable, nodes: u32, flags: &[&str], scratch: &Path) -> f64 {
     let start = Instant::now();
     let output = splitbrain()
         .current_dir(scratch)
@@ -113,9 +113,9 @@ fn measure_run_s(ready: &Executable, nodes: u32, flags: &[&str], scratch: &Path)
         .args(["--node-count", &nodes.to_string()])
         .args(flags)
         .arg("--bin")
-        .arg(&ready.bin)
+        .arg(&executable.bin)
         .arg("--")
-        .args(&ready.args)
+        .args(&executable.args)
         .capture();
     let seconds = start.elapsed().as_secs_f64();
     assert_eq!(output.json()["verdict"], "valid", "{output}");

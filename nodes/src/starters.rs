@@ -17,7 +17,7 @@ pub struct Language {
     pub name: &'static str,
     /// Alternative names accepted on the command line.
     pub aliases: &'static [&'static str],
-    /// The path for `--bin`.
+    /// The path of the node's executable, as passed to `--bin`.
     pub bin: &'static str,
     /// The build command, for compiled languages.
     pub build: Option<&'static str>,

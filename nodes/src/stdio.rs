@@ -17,7 +17,8 @@ use crate::runtime::storage;
 
 /// The name of the node's storage file, relative to its working directory.
 const STORAGE_FILE: &str = "node-storage.jsonl";
-/// The amount of buffered stdout above which the outputs are flushed early.
+/// The number of buffered stdout bytes above which the outputs are flushed without waiting for the
+/// end of the event loop iteration.
 const MAX_BUFFERED_BYTES: usize = 64 * 1024;
 
 /// An error that stops a node process before the end of its input.
@@ -46,13 +47,13 @@ pub fn run_stdio(
     poll_input: impl Fn(Duration) -> io::Result<bool>,
 ) -> Result<(), StdioError> {
     let (storage, file) = storage::open(Path::new(STORAGE_FILE))?;
-    let setup = InstanceConfig {
+    let config = InstanceConfig {
         seed: random_seed(),
         wall_offset_ns: 0,
         storage: &storage,
     };
     let mut process = Process {
-        instance: build(name, bug, setup)?,
+        instance: build(name, bug, config)?,
         started: Instant::now(),
         buffered: Outputs::default(),
         file,
@@ -84,7 +85,7 @@ impl Process {
             if self.next_timeout().map_or(Ok(true), &poll_input)? {
                 (lines, is_open) = read_lines(input, &mut partial)?;
             }
-            let now_ns = self.now_ns();
+            let now_ns = self.sync_clocks();
             for line in lines.split(|b| *b == b'\n').filter(|l| !l.is_empty()) {
                 let outputs = self.instance.on_line(now_ns, line);
                 self.buffer_outputs(outputs)?;
@@ -149,8 +150,9 @@ impl Process {
         Some(Duration::from_nanos(deadline_ns.saturating_sub(now_ns)))
     }
 
-    /// Returns the time since the process started, and resynchronizes the node's wall clock.
-    fn now_ns(&mut self) -> u64 {
+    /// Resynchronizes the node's wall clock with the system clock, and returns the nanoseconds
+    /// since the process started.
+    fn sync_clocks(&mut self) -> u64 {
         let now_ns = self.started.elapsed().as_nanos() as u64;
         self.instance
             .set_wall_offset_ns(wall_ns() as i64 - now_ns as i64);

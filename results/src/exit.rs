@@ -9,7 +9,7 @@ use strum::VariantArray;
 pub enum Exit {
     /// Every check passed.
     Valid = 0,
-    /// At least one check found a violation. Takes precedence over all variants below.
+    /// At least one check found a violation. Takes precedence over the codes declared after it.
     Invalid = 1,
     /// The command line is invalid.
     Usage = 2,

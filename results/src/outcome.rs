@@ -8,7 +8,7 @@ use crate::run_dir::{RunDirError, VERDICT_FILE, read_json};
 
 /// The name of the file that holds a suite's grade.
 pub const GRADE_FILE: &str = "grade.json";
-/// The name of the file that holds the grades of a class.
+/// The name of the file that holds the grades of all submissions from `grade --all`.
 pub const CLASS_FILE: &str = "class.json";
 /// The name of the subdirectory of a class result that contains one directory per submission.
 pub const SUBMISSIONS_DIR: &str = "submissions";

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 /// Escapes control characters and truncates `text` to at most `max` characters by replacing its
 /// middle with an ellipsis.
 #[must_use]
-pub fn truncate_middle(text: &str, max: usize) -> String {
+pub fn escape_and_truncate_middle(text: &str, max: usize) -> String {
     let text = escape_control(text);
     let count = text.chars().count();
     if count <= max {
@@ -25,7 +25,7 @@ pub fn truncate_middle(text: &str, max: usize) -> String {
 /// Escapes control characters and truncates `text` to `max` characters by replacing its end with an
 /// ellipsis. Use this for messages, which state the cause first.
 #[must_use]
-pub fn truncate_end(text: &str, max: usize) -> String {
+pub fn escape_and_truncate_end(text: &str, max: usize) -> String {
     let text = escape_control(text);
     match text.chars().count() <= max {
         true => text.into_owned(),
@@ -37,17 +37,17 @@ pub fn truncate_end(text: &str, max: usize) -> String {
     }
 }
 
-/// Like [`truncate_middle`], but for bytes. Invalid UTF-8 becomes `\u{fffd}`.
+/// Like [`escape_and_truncate_middle`], but for bytes. Invalid UTF-8 becomes `\u{fffd}`.
 #[must_use]
-pub fn truncate_middle_bytes(bytes: &[u8], max: usize) -> String {
+pub fn escape_and_truncate_bytes(bytes: &[u8], max: usize) -> String {
     // Decode only the two ends of a large input. A character takes at most four bytes.
     let keep = max.saturating_mul(4);
     if bytes.len() <= keep.saturating_mul(2) {
-        return truncate_middle(&String::from_utf8_lossy(bytes), max);
+        return escape_and_truncate_middle(&String::from_utf8_lossy(bytes), max);
     }
     let head = String::from_utf8_lossy(&bytes[..keep]);
     let tail = String::from_utf8_lossy(&bytes[bytes.len() - keep..]);
-    truncate_middle(&format!("{head}{tail}"), max)
+    escape_and_truncate_middle(&format!("{head}{tail}"), max)
 }
 
 /// Escapes control and invisible characters, so that `text` cannot break a table or move the
@@ -96,7 +96,7 @@ pub fn strip_ansi(text: &str) -> String {
 }
 
 /// Returns whether a line of stderr only logs a sent or received message, as Maelstrom's libraries
-/// do. Errors and the indented lines of stack traces never count.
+/// do. Returns `false` for error messages and for the indented lines of stack traces.
 pub(crate) fn is_message_log(line: &str) -> bool {
     const VERBS: [&str; 6] = ["receiv", "recv", "sent", "send", "<", ">"];
     const ERRORS: [&str; 5] = ["error", "exception", "panic", "fail", "unknown"];
@@ -128,16 +128,16 @@ mod tests {
 
     #[test]
     fn short_text_is_unchanged() {
-        assert_eq!(truncate_middle("hello", 5), "hello");
-        assert_eq!(truncate_middle("", 0), "");
+        assert_eq!(escape_and_truncate_middle("hello", 5), "hello");
+        assert_eq!(escape_and_truncate_middle("", 0), "");
     }
 
     #[test]
     fn long_text_is_truncated_in_the_middle() {
-        assert_eq!(truncate_middle("abcdefghij", 7), "abcd…ij");
-        assert_eq!(truncate_middle("日本語日本語", 4), "日本…語");
-        assert_eq!(truncate_middle("abc", 1), "…");
-        assert_eq!(truncate_middle("abc", 0), "");
+        assert_eq!(escape_and_truncate_middle("abcdefghij", 7), "abcd…ij");
+        assert_eq!(escape_and_truncate_middle("日本語日本語", 4), "日本…語");
+        assert_eq!(escape_and_truncate_middle("abc", 1), "…");
+        assert_eq!(escape_and_truncate_middle("abc", 0), "");
     }
 
     #[test]
@@ -184,8 +184,8 @@ mod tests {
 
     #[test]
     fn truncates_invalid_utf8_and_large_input() {
-        assert_eq!(truncate_middle_bytes(b"a\xffb", 10), "a\u{fffd}b");
+        assert_eq!(escape_and_truncate_bytes(b"a\xffb", 10), "a\u{fffd}b");
         let long = vec![b'x'; 5_000_000];
-        assert_eq!(truncate_middle_bytes(&long, 20).chars().count(), 20);
+        assert_eq!(escape_and_truncate_bytes(&long, 20).chars().count(), 20);
     }
 }

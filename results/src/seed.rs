@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 /// them.
 const MIN_HEX_SEED: u64 = 1_000_000;
 
-/// Number of leading digits of a git hash that make up the seed.
+/// Number of leading hex digits that make up the seed when `--seed` is a git commit hash.
 const HASH_DIGITS: usize = 16;
 
 static CLI_ARG: OnceLock<String> = OnceLock::new();

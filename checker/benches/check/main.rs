@@ -3,7 +3,8 @@
 //! Each history is written to a file. A child process reads the file and checks it three times on
 //! one thread. The best result of up to seven child processes is reported.
 //!
-//! `cargo bench -p splitbrain-checker` runs the main tables. Append `-- cas` to select the rows whose names
+//! `cargo bench -p splitbrain-checker` runs the main tables. Append `-- cas` to select the rows
+//! whose names
 //! contain `cas`, or `-- growth` to measure scaling with the number of processes and the timeout
 //! rate.
 
@@ -221,7 +222,7 @@ fn bench_reader() {
              if the busiest thread and the one that waits for it never had to wait for a processor",
             per_s(measurement.read_wall_ms),
             per_s(measurement.read_ms),
-            per_s(measurement.read_path_ms),
+            per_s(measurement.read_critical_path_ms),
         );
     }
 }

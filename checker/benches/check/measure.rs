@@ -16,7 +16,7 @@ pub(crate) struct Measurement {
     pub(crate) read_wall_ms: f64,
     /// The critical path of reading: the CPU time of the main thread plus that of the busiest
     /// worker thread.
-    pub(crate) read_path_ms: f64,
+    pub(crate) read_critical_path_ms: f64,
     /// The shortest check time of all rounds. Wall-clock time is used below 20 ms, where CPU time
     /// is too coarse.
     pub(crate) check_ms: f64,
@@ -31,7 +31,7 @@ impl Measurement {
             self.verdict,
             self.read_ms,
             self.read_wall_ms,
-            self.read_path_ms,
+            self.read_critical_path_ms,
             self.check_ms,
             self.peak_mb
         )
@@ -48,7 +48,7 @@ impl Measurement {
             verdict: verdict.to_owned(),
             read_ms,
             read_wall_ms,
-            read_path_ms,
+            read_critical_path_ms: read_path_ms,
             check_ms,
             peak_mb,
         })
@@ -63,7 +63,7 @@ impl Measurement {
             verdict: self.verdict,
             read_ms: self.read_ms.min(other.read_ms),
             read_wall_ms: self.read_wall_ms.min(other.read_wall_ms),
-            read_path_ms: self.read_path_ms.min(other.read_path_ms),
+            read_critical_path_ms: self.read_critical_path_ms.min(other.read_critical_path_ms),
             check_ms: self.check_ms.min(other.check_ms),
             peak_mb: self.peak_mb.min(other.peak_mb),
         }
@@ -112,7 +112,7 @@ pub(crate) fn measure_check(
     let after = thread_cpu_times_ms();
     let spent = |at: usize| after[at] - before.get(at).unwrap_or(&0.0);
     measurement.read_ms = (0..after.len()).map(spent).sum();
-    measurement.read_path_ms = spent(0) + (1..after.len()).map(spent).fold(0.0, f64::max);
+    measurement.read_critical_path_ms = spent(0) + (1..after.len()).map(spent).fold(0.0, f64::max);
 
     let kind: ModelKind = model.parse().expect("the model name is known");
     let settings = Settings {

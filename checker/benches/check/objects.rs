@@ -31,7 +31,7 @@ pub(crate) enum ObjectKind {
 }
 
 impl ObjectKind {
-    /// Picks a random function and key.
+    /// Picks a random function name and key. The key is 0 unless the object has several registers.
     pub(crate) fn sample_call(self, rng: &mut impl Rng) -> (&'static str, u32) {
         let either = |rng: &mut _, one, other| {
             let is_one = RngExt::random_bool(rng, 0.5);
@@ -64,6 +64,8 @@ pub(crate) struct ObjectState {
     registers: Vec<Value>,
     sum: i64,
     items: VecDeque<i64>,
+    /// For each element of the set, whether it is absent because it was removed or its `add` was
+    /// lost.
     removed: Vec<bool>,
 }
 

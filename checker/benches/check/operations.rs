@@ -34,7 +34,7 @@ pub(crate) enum Outcome {
 }
 
 /// A generated operation. `call`, `effect` and `ret` are the times of its invocation, linearization
-/// point and completion.
+/// point and completion, in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Op {
     pub(crate) process: usize,

@@ -216,8 +216,8 @@ impl DependencyGraph {
         }
     }
 
-    /// Returns the node's rank in session order. Within a session, a determinate node has a unique
-    /// rank and precedes all nodes of higher rank.
+    /// Returns a number that sorts the node within its session. A determinate node has a unique
+    /// rank in its session, and precedes all nodes of higher rank in session order.
     pub(super) fn rank(&self, at: u32) -> u32 {
         2 * self.session_position(at) + u32::from(self.node(at).is_indeterminate)
     }
@@ -235,6 +235,7 @@ fn dense_ranks(numbers: impl Iterator<Item = u32>) -> FxHashMap<u32, u32> {
     sorted.into_iter().zip(0..).collect()
 }
 
+/// Maps `(key, value)` to the index of the operation that wrote the value.
 type Writers<V> = FxHashMap<(u32, V), u32>;
 
 fn index_writers<V: Copy + Eq + Hash>(

@@ -28,7 +28,8 @@ pub(super) enum Convergence<V> {
 
 /// Compares the sessions' last reads of each quiescent key.
 pub(super) fn check<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph) -> Convergence<V> {
-    // The position at which each key's last write returned. An indeterminate write never returns.
+    // The latest return position among the writes to each key. It is `NEVER` if one of them is
+    // indeterminate.
     let mut last_write_ret: Vec<Option<u32>> = vec![None; graph.key_count as usize];
     for node in graph.nodes.iter().filter(|node| node.is_write) {
         let ret = ops[node.op as usize].timed.ret;

@@ -82,15 +82,15 @@ pub fn build_level_report(
 
 fn level_results(
     history: &History,
-    numbers: &[u32],
+    op_indices: &[u32],
     ops: &[SessionOp<Val>],
     report: &ConsistencyReport<Val>,
 ) -> Vec<LevelResult> {
-    let level = |(level, standing): (Level, &LevelStatus<Val>)| {
-        let (holds, violation, unknown) = match standing {
+    let level = |(level, status): (Level, &LevelStatus<Val>)| {
+        let (holds, violation, unknown) = match status {
             LevelStatus::Holds => (Some(true), None, None),
             LevelStatus::Violated(witness) => {
-                let violation = build_violation(history, numbers, ops, witness);
+                let violation = build_violation(history, op_indices, ops, witness);
                 (Some(false), Some(violation), None)
             }
             LevelStatus::Unknown(reason) => (None, None, Some(describe_unknown(level, *reason))),
@@ -107,7 +107,7 @@ fn level_results(
 
 fn build_violation(
     history: &History,
-    numbers: &[u32],
+    op_indices: &[u32],
     ops: &[SessionOp<Val>],
     witness: &Witness<Val>,
 ) -> Anomaly<u32> {
@@ -115,11 +115,11 @@ fn build_violation(
     let mut keys = witness
         .ops
         .iter()
-        .map(|op| history.ops[numbers[*op as usize] as usize].key);
+        .map(|op| history.ops[op_indices[*op as usize] as usize].key);
     let key = keys.next().filter(|first| keys.all(|key| key == *first));
-    let name = |op: u32| history.op_label(numbers[op as usize]);
+    let name = |op: u32| history.op_label(op_indices[op as usize]);
     let clause = |op: u32| {
-        let (number, timed) = (numbers[op as usize], &ops[op as usize].timed);
+        let (number, timed) = (op_indices[op as usize], &ops[op as usize].timed);
         describe_access(history, number, timed, key.is_none())
     };
     let (last, earlier) = witness.steps.split_last().unzip();
@@ -128,17 +128,17 @@ fn build_violation(
         text: capitalize(&step.message(name, clause)),
         edge: step
             .edge()
-            .map(|edge| edge.map_ops(|op| numbers[op as usize])),
+            .map(|edge| edge.map_ops(|op| op_indices[op as usize])),
     });
     // `ops` is sorted by invocation.
     let at = |call: u32| ops.binary_search_by_key(&call, |op| op.timed.call).ok();
-    let history_index = |op: &SessionOp<Val>| Some(numbers[at(op.timed.call)?]);
+    let history_index = |op: &SessionOp<Val>| Some(op_indices[at(op.timed.call)?]);
     let sorted = |mut ops: Vec<u32>| {
         ops.sort_unstable();
         ops.dedup();
         ops
     };
-    let involved = witness.ops.iter().map(|op| numbers[*op as usize]);
+    let involved = witness.ops.iter().map(|op| op_indices[*op as usize]);
     let involved = sorted(involved.collect());
     let witness_ops = witness.subhistory.iter().filter_map(history_index);
     Anomaly {
@@ -165,12 +165,12 @@ fn describe_unknown(level: Level, reason: UnknownReason) -> String {
 
 fn describe_duplicate_write(
     history: &History,
-    numbers: &[u32],
+    op_indices: &[u32],
     repeated: &DuplicateWriteError<Val>,
 ) -> String {
     let ops = repeated.ops.iter().flatten();
     let ops: Vec<String> = ops
-        .map(|op| history.op_label(numbers[*op as usize]))
+        .map(|op| history.op_label(op_indices[*op as usize]))
         .collect();
     let problem = match ops.len() {
         1 => "is the initial value and was also written",

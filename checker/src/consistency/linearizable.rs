@@ -64,11 +64,11 @@ fn to_register_op<V: Copy + Eq>(timed: &TimedOp<Access<V>>) -> Option<TimedOp<Re
     Some(TimedOp { call, ret, op })
 }
 
-/// Converts a witness from the register fast path. `numbers` maps its operation indices to indices
-/// in `ops`.
+/// Converts a witness from the register fast path. `op_indices` maps its operation indices to
+/// indices in `ops`.
 fn convert_witness<V: Copy + Eq>(
     ops: &[SessionOp<V>],
-    numbers: &[u32],
+    op_indices: &[u32],
     witness: &fast_path::Witness<RegisterOp<V>>,
 ) -> Witness<V> {
     let mut indices: Vec<u32> = Vec::new();
@@ -78,7 +78,7 @@ fn convert_witness<V: Copy + Eq>(
             let known = &ops[**op as usize].timed;
             known.call == timed.call && known.ret == timed.ret
         };
-        let Some(&number) = numbers.iter().find(is_match) else {
+        let Some(&number) = op_indices.iter().find(is_match) else {
             continue;
         };
         indices.push(number);
@@ -91,30 +91,30 @@ fn convert_witness<V: Copy + Eq>(
     Witness {
         anomaly: witness.kind,
         steps: build_steps(&indices, &witness_ops),
-        ops: witness.ops.iter().map(|op| numbers[*op as usize]).collect(),
+        ops: witness.ops.iter().map(|op| op_indices[*op as usize]).collect(),
         subhistory: witness_ops,
     }
 }
 
 /// Returns the reads-from and real-time steps of a witness, omitting real-time steps that follow by
 /// transitivity.
-fn build_steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<WitnessStep> {
+fn build_steps<V: Copy + Eq>(op_indices: &[u32], ops: &[SessionOp<V>]) -> Vec<WitnessStep> {
     let mut steps = Vec::new();
-    for (read, op) in numbers.iter().zip(ops) {
+    for (read, op) in op_indices.iter().zip(ops) {
         let Some(value) = op.timed.op.read_value() else {
             continue;
         };
         let wrote = |op: &SessionOp<V>| op.timed.op.written_value() == Some(value);
         steps.push(match ops.iter().position(wrote) {
             Some(at) => WitnessStep::ReadsFrom {
-                write: numbers[at],
+                write: op_indices[at],
                 read: *read,
             },
             None => WitnessStep::InitialRead { read: *read },
         });
     }
-    for (a, first) in numbers.iter().zip(ops) {
-        for (b, then) in numbers.iter().zip(ops) {
+    for (a, first) in op_indices.iter().zip(ops) {
+        for (b, then) in op_indices.iter().zip(ops) {
             let is_between =
                 |c: &SessionOp<V>| first.timed.precedes(&c.timed) && c.timed.precedes(&then.timed);
             if first.timed.precedes(&then.timed) && !ops.iter().any(is_between) {

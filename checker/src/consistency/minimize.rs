@@ -40,7 +40,8 @@ fn has_no_order<V: Copy + Eq + Hash>(
     budget: &Budget<'_>,
 ) -> bool {
     let kept: Vec<SessionOp<V>> = kept.iter().map(|op| ops[*op as usize]).collect();
-    // Removing a write can orphan its reads. That is not a violation in the original history.
+    // Removing a write can leave reads of a value that nobody wrote. That violation is not in the
+    // original history, so it does not count.
     let Ok(Ok(graph)) = DependencyGraph::new(initial, &kept) else {
         return false;
     };

@@ -26,11 +26,11 @@ pub(super) struct DerivedEdge {
 /// The justification for a derived edge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum EdgeReason {
-    /// A write-write dependency. The given read comes after the source write but observed the
-    /// target write.
+    /// A write-write dependency between the writes `from` and `to`. Holds the node of a read that
+    /// comes after `from` but observed `to`.
     WriteDependency(u32),
-    /// A read-write dependency. The source read observed the given write, which comes before the
-    /// target write.
+    /// A read-write dependency from the read `from` to the write `to`. Holds the node of the write
+    /// that `from` observed, which comes before `to`.
     AntiDependency(u32),
     /// A tentative ordering chosen by the search.
     Assumed,
@@ -85,8 +85,8 @@ impl<'a> PartialOrder<'a> {
         self.reader_session.is_none_or(is_own)
     }
 
-    /// Returns the direct predecessors of a node, each with the cost of explaining its edge.
-    /// Includes only derived edges from before `round`.
+    /// Returns the direct predecessors of a node as `(node, cost)`, where `cost` estimates the
+    /// length of the edge's explanation. Includes only derived edges from before `round`.
     fn predecessors(&self, at: u32, round: u32) -> impl Iterator<Item = (u32, u32)> {
         let node = self.graph.node(at);
         let from = (self.includes_read(at) && node.source < INITIAL).then_some((node.source, 1));

@@ -2,7 +2,7 @@
 
 use crate::consistency::{Access, SessionOp};
 use crate::history::{History, TimedOp, Val};
-use crate::linearizability::by_key::{KeyIndex, parse_parts};
+use crate::linearizability::by_key::{OpsByKey, parse_parts};
 use crate::linearizability::object::Object;
 use crate::models::{FailedCas, RegisterOp, Registers};
 use crate::report::UnsupportedOp;
@@ -24,7 +24,7 @@ pub(super) fn parse_accesses(history: &History) -> Result<RegisterAccesses, Unsu
     let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
     let mut all: Vec<(u32, SessionOp<Val>)> = Vec::with_capacity(history.ops.len());
     let mut has_failed_cas = false;
-    let by_key = KeyIndex::new(history);
+    let by_key = OpsByKey::new(history);
     for (key, key_ops) in (0..).zip(by_key.groups()) {
         let Some(part) = parse_parts(&registers, history, key_ops)?.all.pop() else {
             continue;
@@ -84,14 +84,14 @@ fn to_aborted_access(op: &RegisterOp<Val>) -> Access<Val> {
 }
 
 /// Describes an access, as in `op 7 read 5 on n1`. With `with_key`, the result is
-/// `op 7 read 5 (key "x") on n1`.
+/// `op 7 read 5 (key "x") on n1`. `op_index` is the index of the operation in `history`.
 pub(super) fn describe_access(
     history: &History,
-    number: u32,
+    op_index: u32,
     timed: &TimedOp<Access<Val>>,
     with_key: bool,
 ) -> String {
-    let recorded = &history.ops[number as usize];
+    let recorded = &history.ops[op_index as usize];
     let show = |value| history.values.display(value);
     let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
     let action = match timed.op {
@@ -108,8 +108,8 @@ pub(super) fn describe_access(
     };
     match recorded.key {
         key if with_key && key != Val::NULL => {
-            history.describe(number, &format!("{action} (key {})", show(key)))
+            history.describe(op_index, &format!("{action} (key {})", show(key)))
         }
-        _ => history.describe(number, &action),
+        _ => history.describe(op_index, &action),
     }
 }

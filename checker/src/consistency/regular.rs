@@ -81,8 +81,8 @@ fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<Wit
 /// The completed writes of each key, sorted by return position.
 pub(super) struct CompletedWrites {
     key_starts: Vec<u32>,
-    /// For each write, its return position and the last-invoked write among those that had returned
-    /// by then.
+    /// For each write, its return position and the node of the last-invoked write to the same key
+    /// among those that had returned by then.
     writes: Vec<(u32, u32)>,
 }
 

@@ -148,7 +148,7 @@ struct NewEdges {
     unordered: Vec<DerivedEdge>,
 }
 
-/// Runs one derivation round. Returns `NoOrder` if `order` has a cycle.
+/// Runs one derivation round. Returns `None` if `order` has a cycle.
 fn derive_edges(
     graph: &DependencyGraph,
     order: &PartialOrder<'_>,

@@ -53,8 +53,8 @@ struct Violations {
 /// Budget steps charged per checked operation.
 const OP_COST: u64 = 24;
 
-/// Checks the guarantees for all sessions. Writes follow reads is expensive, so it is checked only
-/// for the nodes marked in `suspects`.
+/// Checks the guarantees for all sessions. The writes-follow-reads check is expensive, so it covers
+/// only the nodes marked in `suspects`.
 pub(super) fn check(
     graph: &DependencyGraph,
     suspects: &[bool],
@@ -106,7 +106,8 @@ struct AccessIndex {
     next_write: Vec<u32>,
     /// For each key, the first write of each session.
     first_writes: Vec<Vec<u32>>,
-    /// The accesses for each `(key, session)` pair. Empty unless there are suspect reads.
+    /// The nodes of each `(key, session)` pair, in session order. Empty unless the causal check has
+    /// marked some reads as suspects.
     accesses: FxHashMap<(u32, u32), Vec<u32>>,
 }
 
@@ -141,16 +142,17 @@ impl AccessIndex {
     }
 }
 
-/// The rank of a write in its session, and the read that observed it.
+/// A pair of the rank of a write in its session (see `DependencyGraph::rank`) and the node of the
+/// read that observed it.
 type Observation = (u32, u32);
 
 /// The writes that one session has observed or made so far.
 #[derive(Default)]
 struct SessionView {
     /// For each writer session, the latest observed write to any key.
-    seen: BTreeMap<u32, Observation>,
+    latest_by_session: BTreeMap<u32, Observation>,
     /// For each key and writer session, the latest observed write.
-    versions: FxHashMap<(u32, u32), Observation>,
+    latest_by_key_and_session: FxHashMap<(u32, u32), Observation>,
     /// The last read of each key.
     last_read: FxHashMap<u32, u32>,
     /// The last read that observed each write.
@@ -176,8 +178,8 @@ impl SessionView {
         }
         self.reads.insert(node.source, at);
         let (rank, session) = (graph.rank(node.source), graph.node(node.source).session);
-        keep_latest(self.seen.entry(session).or_default(), (rank, at));
-        let version = self.versions.entry((node.key, session)).or_default();
+        keep_latest(self.latest_by_session.entry(session).or_default(), (rank, at));
+        let version = self.latest_by_key_and_session.entry((node.key, session)).or_default();
         keep_latest(version, (rank, at));
     }
 
@@ -227,15 +229,15 @@ impl SessionView {
         let own = *self.last_write.get(&graph.node(at).key)?;
         let mut steps = StepBuilder::new(graph);
         if source == INITIAL {
-            return Some(steps.session(own, at).stale_read(at, own));
+            return Some(steps.session_order(own, at).stale_read(at, own));
         }
         let writer = graph.node(source);
         let is_own = writer.session == graph.node(at).session && !writer.is_indeterminate;
         if is_own && graph.rank(source) < graph.rank(own) {
             return Some(
                 steps
-                    .session(source, own)
-                    .session(own, at)
+                    .session_order(source, own)
+                    .session_order(own, at)
                     .stale_read(at, own),
             );
         }
@@ -249,10 +251,10 @@ impl SessionView {
         let seen = graph.node(prior).source;
         Some(
             steps
-                .session(source, seen)
-                .read(prior)
-                .session(prior, own)
-                .session(own, at)
+                .session_order(source, seen)
+                .reads_from(prior)
+                .session_order(prior, own)
+                .session_order(own, at)
                 .stale_read(at, own),
         )
     }
@@ -266,30 +268,30 @@ impl SessionView {
             let is_regression = graph.node(last).source != INITIAL;
             return is_regression.then(|| {
                 steps
-                    .read(last)
-                    .session(last, at)
+                    .reads_from(last)
+                    .session_order(last, at)
                     .stale_read(at, graph.node(last).source)
             });
         }
         let writer = graph.node(node.source);
-        if let Some((rank, read)) = self.versions.get(&(node.key, writer.session))
+        if let Some((rank, read)) = self.latest_by_key_and_session.get(&(node.key, writer.session))
             && !writer.is_indeterminate
             && *rank > graph.rank(node.source)
         {
             let seen = graph.node(*read).source;
             let steps = steps
-                .session(node.source, seen)
-                .read(*read)
-                .session(*read, at);
+                .session_order(node.source, seen)
+                .reads_from(*read)
+                .session_order(*read, at);
             return Some(steps.stale_read(at, seen));
         }
         let first = *self.reads.get(&node.source)?;
         (graph.node(last).source != node.source).then(|| {
             let steps = steps
-                .read(first)
-                .session(first, last)
-                .read(last)
-                .session(last, at);
+                .reads_from(first)
+                .session_order(first, last)
+                .reads_from(last)
+                .session_order(last, at);
             steps.stale_read(at, graph.node(last).source)
         })
     }
@@ -309,33 +311,33 @@ impl SessionView {
             let firsts = &index.first_writes[node.key as usize];
             let session = |write: &u32| graph.node(*write).session;
             let find_session = |wanted: &u32| firsts.binary_search_by_key(wanted, session).ok();
-            let mut missed = self.seen.iter().filter_map(|(session, (rank, read))| {
+            let mut missed = self.latest_by_session.iter().filter_map(|(session, (rank, read))| {
                 let first = firsts[find_session(session)?];
                 (graph.rank(first) < *rank).then_some((first, *read))
             });
             let (first, read) = missed.next()?;
-            let steps = steps.session(first, graph.node(read).source).read(read);
-            return Some(steps.session(read, at).stale_read(at, first));
+            let steps = steps.session_order(first, graph.node(read).source).reads_from(read);
+            return Some(steps.session_order(read, at).stale_read(at, first));
         }
         let writer = graph.node(node.source);
         if writer.is_indeterminate {
             return None;
         }
         let next = index.next_write[node.source as usize];
-        let seen = self.seen.get(&writer.session).copied().unwrap_or_default();
+        let seen = self.latest_by_session.get(&writer.session).copied().unwrap_or_default();
         let (newer, read) = if next != NONE && graph.rank(next) <= seen.0 {
             (next, seen.1)
         } else {
-            let (rank, read) = *self.versions.get(&(node.key, writer.session))?;
+            let (rank, read) = *self.latest_by_key_and_session.get(&(node.key, writer.session))?;
             if rank <= graph.rank(node.source) {
                 return None;
             }
             (graph.node(read).source, read)
         };
         let steps = steps
-            .session(node.source, newer)
-            .session(newer, graph.node(read).source);
-        Some(steps.read(read).session(read, at).stale_read(at, newer))
+            .session_order(node.source, newer)
+            .session_order(newer, graph.node(read).source);
+        Some(steps.reads_from(read).session_order(read, at).stale_read(at, newer))
     }
 
     /// Records a violation if the session observed a write, but this read misses a version that the
@@ -352,14 +354,14 @@ impl SessionView {
             return;
         }
         let key = graph.node(at).key;
-        for (session, (until, observer)) in &self.seen {
+        for (session, (until, observer)) in &self.latest_by_session {
             let Some(accesses) = index.accesses.get(&(key, *session)) else {
                 continue;
             };
             let accesses = accesses.iter().take_while(|a| graph.rank(**a) <= *until);
             let last_write = accesses.clone().filter(|a| graph.node(**a).is_write).last();
             let seen = self
-                .versions
+                .latest_by_key_and_session
                 .get(&(key, *session))
                 .copied()
                 .unwrap_or_default();
@@ -386,9 +388,9 @@ impl SessionView {
 
 /// Returns the steps of a writes-follow-reads violation by the read `at`, if there is one.
 ///
-/// `observer` is an earlier read in the same session. It observed a write whose session had first
-/// performed the read `cause`. `write` holds that session's write to this key after `cause`, if
-/// any, and the read that made it visible.
+/// `observer` is an earlier read in the session of `at`. It observed a write by a session that had
+/// first performed the read `cause`. `write`, if any, is a pair of nodes: a write to the key of
+/// `at` that the writer's session made after `cause`, and the read that made it visible.
 fn explain_missed_cause(
     graph: &DependencyGraph,
     at: u32,
@@ -407,18 +409,18 @@ fn explain_missed_cause(
         });
     let mut steps = StepBuilder::new(graph);
     if is_older {
-        let steps = steps.session(source, seen).read(cause);
+        let steps = steps.session_order(source, seen).reads_from(cause);
         let steps = steps
-            .session(cause, graph.node(observer).source)
-            .read(observer);
-        return Some(steps.session(observer, at).stale_read(at, seen));
+            .session_order(cause, graph.node(observer).source)
+            .reads_from(observer);
+        return Some(steps.session_order(observer, at).stale_read(at, seen));
     }
     let (newer, observer) = write.filter(|_| source == seen || source == INITIAL)?;
-    let steps = steps.read(cause).session(cause, newer);
+    let steps = steps.reads_from(cause).session_order(cause, newer);
     let steps = steps
-        .session(newer, graph.node(observer).source)
-        .read(observer);
-    Some(steps.session(observer, at).stale_read(at, newer))
+        .session_order(newer, graph.node(observer).source)
+        .reads_from(observer);
+    Some(steps.session_order(observer, at).stale_read(at, newer))
 }
 
 fn keep_latest(latest: &mut Observation, candidate: Observation) {
@@ -439,7 +441,7 @@ impl<'a> StepBuilder<'a> {
         Self { graph, steps }
     }
 
-    fn session(&mut self, first: u32, then: u32) -> &mut Self {
+    fn session_order(&mut self, first: u32, then: u32) -> &mut Self {
         if first != then && first < INITIAL && then < INITIAL {
             let [first, then] = [first, then].map(|node| self.graph.node(node).op);
             self.steps.push(WitnessStep::SessionOrder { first, then });
@@ -447,13 +449,13 @@ impl<'a> StepBuilder<'a> {
         self
     }
 
-    fn read(&mut self, at: u32) -> &mut Self {
+    fn reads_from(&mut self, at: u32) -> &mut Self {
         self.steps.extend(reads_from_step(self.graph, at));
         self
     }
 
     fn stale_read(&mut self, at: u32, newer: u32) -> Vec<WitnessStep> {
-        self.read(at);
+        self.reads_from(at);
         let read = self.graph.node(at).op;
         self.steps.push(match newer {
             INITIAL => WitnessStep::InitialRead { read },

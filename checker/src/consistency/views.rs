@@ -25,7 +25,8 @@ use crate::report::AnomalyKind;
 /// Returns the violation in the first session that has no valid view.
 ///
 /// Checks PRAM if `contested` is `None`, and causal memory otherwise. For causal memory, the causal
-/// order must be acyclic, and `contested` marks the only reads that can cause a violation.
+/// order must be acyclic, and `contested` is `CausalAnalysis::contested`: for each node, whether it
+/// is a read that can cause a violation.
 ///
 /// # Errors
 ///
@@ -51,7 +52,7 @@ pub(super) fn check(
             session,
             contested,
             first_successor: &mut first,
-            forced: Vec::new(),
+            derived_edges: Vec::new(),
             budget,
         };
         match view.build() {
@@ -122,7 +123,7 @@ impl WriteIndex {
 #[derive(Clone, Copy)]
 enum ViewError {
     /// A write precedes a read that returned the initial value.
-    StaleInitial { read: u32, write: u32 },
+    StaleInitialRead { read: u32, write: u32 },
     /// The required order has a cycle.
     Cycle,
     /// The budget ran out.
@@ -138,7 +139,7 @@ struct View<'a> {
     /// For each node, the 1-based index of the session's first operation that it must precede, or
     /// `NONE`.
     first_successor: &'a mut [u32],
-    forced: Vec<DerivedEdge>,
+    derived_edges: Vec<DerivedEdge>,
     budget: &'a Budget<'a>,
 }
 
@@ -165,7 +166,8 @@ impl View<'_> {
         self.check_acyclic()
     }
 
-    /// Orders `node` and all its predecessors before the session's `i`-th operation.
+    /// Orders `node` and all its predecessors before the session's `i`-th operation, counting from
+    /// 1.
     fn order_before(&mut self, node: u32, i: u32) -> Result<(), ViewError> {
         let mut stack = vec![node];
         while let Some(mut at) = stack.pop() {
@@ -201,7 +203,7 @@ impl View<'_> {
         let mut is_changed = false;
         for read in start..end {
             let node = self.graph.node(read);
-            let has_no_derived_edges = self.forced.is_empty();
+            let has_no_derived_edges = self.derived_edges.is_empty();
             if !node.is_read() || has_no_derived_edges && !self.is_contested(read) {
                 continue;
             }
@@ -211,7 +213,7 @@ impl View<'_> {
                     continue;
                 };
                 if node.source == INITIAL {
-                    return Err(ViewError::StaleInitial { read, write });
+                    return Err(ViewError::StaleInitialRead { read, write });
                 }
                 let first = self.first_successor[node.source as usize];
                 if self.first_successor[write as usize] > first {
@@ -232,10 +234,10 @@ impl View<'_> {
     }
 
     fn add_write_dependency(&mut self, write: u32, read: u32) {
-        self.forced.push(DerivedEdge {
+        self.derived_edges.push(DerivedEdge {
             to: self.graph.node(read).source,
             from: write,
-            round: self.forced.len() as u32 + 1,
+            round: self.derived_edges.len() as u32 + 1,
             reason: EdgeReason::WriteDependency(read),
         });
     }
@@ -243,8 +245,8 @@ impl View<'_> {
     /// Checks the saturated order for cycles. All nodes on a cycle have the same `first_successor`.
     fn check_acyclic(&mut self) -> Result<(), ViewError> {
         let (start, end) = self.graph.session_range(self.session);
-        let has_no_derived_edges = self.forced.is_empty();
-        let edge_count = self.forced.len();
+        let has_no_derived_edges = self.derived_edges.is_empty();
+        let edge_count = self.derived_edges.len();
         for read in start..end {
             let node = self.graph.node(read);
             if !node.is_read()
@@ -254,8 +256,8 @@ impl View<'_> {
                 continue;
             }
             let first = self.first_successor[node.source as usize];
-            // Without derived edges, every node that entered the view together with this write
-            // already precedes it.
+            // Without derived edges, every node that has the same `first_successor` as the observed
+            // write already precedes that write.
             let first_observer = self.graph.node(start + first - 1);
             if has_no_derived_edges
                 && first_observer.source == node.source
@@ -275,8 +277,8 @@ impl View<'_> {
             }
         }
         let reader = self.contested.is_none().then_some(self.session);
-        let has_cycle = self.forced.len() > edge_count
-            && PartialOrder::new(self.graph, reader, self.forced.clone(), self.budget)
+        let has_cycle = self.derived_edges.len() > edge_count
+            && PartialOrder::new(self.graph, reader, self.derived_edges.clone(), self.budget)
                 .has_cycle(self.first_successor);
         if has_cycle {
             Err(ViewError::Cycle)
@@ -287,13 +289,13 @@ impl View<'_> {
 
     fn explain(self, failure: ViewError) -> Option<(AnomalyKind, Vec<WitnessStep>)> {
         let reader = self.contested.is_none().then_some(self.session);
-        let order = PartialOrder::new(self.graph, reader, self.forced, self.budget);
+        let order = PartialOrder::new(self.graph, reader, self.derived_edges, self.budget);
         match failure {
             ViewError::Exhausted(_) => None,
             ViewError::Cycle => order
                 .find_cycle()
                 .map(|steps| (AnomalyKind::OrderCycle, steps)),
-            ViewError::StaleInitial { read, write } => {
+            ViewError::StaleInitialRead { read, write } => {
                 let path = order.shortest_path(write, read, NONE).unwrap_or_default();
                 let mut steps = order.explain(&path);
                 steps.extend(reads_from_step(self.graph, read));

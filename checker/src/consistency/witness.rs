@@ -198,9 +198,9 @@ impl WitnessStep {
         Some(Edge { from, relation, to })
     }
 
-    /// Returns the operations in the step, each with a flag that is set if the value it read is
-    /// relevant.
-    fn ops(&self) -> [Option<(u32, bool)>; 3] {
+    /// Returns the operations in the step as `(index in the history, uses_read)`. `uses_read` is
+    /// `true` if the step depends on the value that the operation read.
+    fn involved_ops(&self) -> [Option<(u32, bool)>; 3] {
         let one = |a| [Some(a), None, None];
         let two = |a, b| [Some(a), Some(b), None];
         match *self {
@@ -235,7 +235,7 @@ pub(super) fn build_witness<V: Copy + Eq>(
     let mut seen = rustc_hash::FxHashSet::default();
     steps.retain(|step| seen.insert(*step));
     let mut involved: Vec<(u32, bool)> = Vec::new();
-    for (op, reads) in steps.iter().flat_map(WitnessStep::ops).flatten() {
+    for (op, reads) in steps.iter().flat_map(WitnessStep::involved_ops).flatten() {
         match involved.iter_mut().find(|(known, _)| *known == op) {
             Some((_, known)) => *known |= reads,
             None => involved.push((op, reads)),
@@ -298,7 +298,8 @@ pub(super) fn unwritten_read_witness<V: Copy + Eq>(
 }
 
 /// Makes a witness self-contained by adding the write of each value that was read, and one reader
-/// of each indeterminate write.
+/// of each indeterminate write. The entries of `involved` have the form that
+/// `WitnessStep::involved_ops` returns.
 fn add_dependencies<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     graph: &DependencyGraph,

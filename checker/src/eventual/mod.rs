@@ -17,7 +17,7 @@ pub(super) mod views;
 use serde_json::Value;
 
 use crate::history::{History, Op, Val, json_integer};
-use crate::linearizability::by_key::{KeyIndex, KeyOps};
+use crate::linearizability::by_key::{OpsByKey, KeyOps};
 use crate::report::{Anomaly, AnomalyKind, Report, UnsupportedOp};
 
 /// Runs a single-object check on the operations of each key, and merges the reports. With several
@@ -27,7 +27,7 @@ pub(super) fn check_each_key(
     check_object: impl Fn(&History) -> Result<Report, UnsupportedOp>,
 ) -> Result<Report, UnsupportedOp> {
     let (mut merged, mut part) = (Report::default(), None);
-    for key_ops in KeyIndex::new(history).groups() {
+    for key_ops in OpsByKey::new(history).groups() {
         let KeyOps::Indices(numbers) = key_ops else {
             let mut report = check_object(history)?;
             let key = history.ops.first().map_or(Val::NULL, |op| op.key);

@@ -13,7 +13,8 @@ pub(crate) struct ReplicaHistory<'a> {
     pub(crate) updates: Vec<u32>,
     /// The successful reads, in invocation order.
     pub(crate) reads: Vec<u32>,
-    /// The last final read of each node that has one.
+    /// The last final read of each node that has one. A final read is made at the end of the test,
+    /// when the replicas must have converged.
     pub(crate) final_reads: Vec<u32>,
 }
 
@@ -70,8 +71,9 @@ impl<'a> ReplicaHistory<'a> {
         earlier.rfind(|read| self.precedes_locally(*read, op))
     }
 
-    /// Builds a report from `violations`, and adds a `diverged` violation if `state` differs
-    /// between the final reads.
+    /// Builds a report from `violations`, and adds a `diverged` violation if two final reads
+    /// observed different states. `state` maps the index of a read to the state that it observed.
+    /// `noun` names the data type in messages.
     pub(crate) fn build_report<S: PartialEq>(
         &self,
         noun: &'static str,

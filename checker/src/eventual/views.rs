@@ -11,7 +11,7 @@
 use crate::budget::Budget;
 use crate::formatting::format_list;
 use crate::history::{History, NEVER, Op, Replicas, assign_positions};
-use crate::linearizability::by_key::{KeyIndex, parse_parts};
+use crate::linearizability::by_key::{OpsByKey, parse_parts};
 use crate::linearizability::engine::find_violation;
 use crate::linearizability::is_linearizable::is_linearizable;
 use crate::linearizability::object::{Object, ObjectOp};
@@ -48,7 +48,7 @@ pub(crate) fn check_node_views<O: Object>(
     };
     let (mut anomalies, mut undecided) = (AnomalyCollector::new(), Vec::new());
     let (mut objects, mut checked) = (0, 0);
-    for key_ops in KeyIndex::new(history).groups() {
+    for key_ops in OpsByKey::new(history).groups() {
         for part in parse_parts(object, history, key_ops)?.all {
             objects += 1;
             checked += part.ops.len();

@@ -15,7 +15,7 @@ use crate::report::{Report, UnsupportedOp, Verdict};
 use crate::txn;
 
 impl ModelKind {
-    /// Constructs the object for this model and passes it to `visitor`.
+    /// Constructs the `Object` implementation for this model and passes it to `visitor`.
     fn visit<F: ModelVisitor>(self, settings: &Settings, visitor: F) -> F::Output {
         let registers = Registers::new(settings.initial, settings.failed_cas);
         match self {
@@ -62,13 +62,13 @@ impl ModelKind {
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Report, UnsupportedOp> {
-        let orders = settings.with_linearizations;
+        let with_linearizations = settings.with_linearizations;
         match self {
-            Self::Set | Self::OrSet => check_set(history, budget, orders),
+            Self::Set | Self::OrSet => check_set(history, budget, with_linearizations),
             Self::Log => {
-                check_linearizability(&Logs::from_history(history), history, budget, orders)
+                check_linearizability(&Logs::from_history(history), history, budget, with_linearizations)
             }
-            _ => self.visit(settings, LinearizabilityCheck(history, budget, orders)),
+            _ => self.visit(settings, LinearizabilityCheck(history, budget, with_linearizations)),
         }
     }
 }
@@ -117,25 +117,26 @@ impl ModelVisitor for LinearizabilityCheck<'_> {
 fn check_set(
     history: &History,
     budget: &Budget<'_>,
-    orders: bool,
+    with_linearizations: bool,
 ) -> Result<Report, UnsupportedOp> {
     let has = |name: &str| history.functions.iter().any(|function| **function == *name);
     if !has("read") {
-        return check_linearizability(&Sets::default(), history, budget, orders);
+        return check_linearizability(&Sets::default(), history, budget, with_linearizations);
     }
     if !["insert", "remove", "delete", "contains"]
         .into_iter()
         .any(has)
     {
-        let report = check_linearizability(&GrowOnlySets::default(), history, budget, orders)?;
-        // The grow-only set model ignores whether an add reported a change.
-        let is_complete = history
+        let report = check_linearizability(&GrowOnlySets::default(), history, budget, with_linearizations)?;
+        // The grow-only set model ignores whether an add reported that it changed the set. If any
+        // add did report that, only an invalid verdict is conclusive.
+        let has_no_changed_flags = history
             .ops
             .iter()
             .all(|op| parse_changed_flag(op).is_none());
-        if is_complete || report.verdict() == Verdict::Invalid {
+        if has_no_changed_flags || report.verdict() == Verdict::Invalid {
             return Ok(report);
         }
     }
-    check_linearizability(&WholeSets::default(), history, budget, orders)
+    check_linearizability(&WholeSets::default(), history, budget, with_linearizations)
 }

@@ -221,7 +221,7 @@ proptest! {
         steps in prop::collection::vec((0..2usize, 0..4u8, 0..2i64), 0..14),
     ) {
         let mut history = TestHistory::new();
-        // The tagged adds and the tombstones of each node.
+        // For each node, its adds and its tombstones, each as a set of `(value, tag)`.
         let mut states: [[BTreeSet<(i64, usize)>; 2]; 2] = Default::default();
         let end = [(0, 3, 0), (1, 3, 0), (0, 2, 0), (1, 2, 0)];
         for (tag, (node, step, value)) in steps.iter().copied().chain(end).enumerate() {

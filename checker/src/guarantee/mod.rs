@@ -49,7 +49,7 @@ impl Guarantee {
     #[must_use]
     pub fn supported_levels(model: ModelKind) -> &'static [Level] {
         match model {
-            model if model.has_levels() => &Level::CONSISTENCY,
+            model if model.is_plain_register() => &Level::CONSISTENCY,
             model if model.is_transactional() => &TRANSACTION_LEVELS,
             ModelKind::GSet
             | ModelKind::Counter
@@ -139,7 +139,7 @@ impl Guarantee {
             (ModelKind::MvRegister | ModelKind::LwwRegister, _) => {
                 check_each_key(history, registers)?
             }
-            (model, Level::Eventual) if model.has_levels() && has_final_reads() => {
+            (model, Level::Eventual) if model.is_plain_register() && has_final_reads() => {
                 check_each_key(history, registers)?
             }
             (model, level) => {

@@ -42,9 +42,9 @@ impl<O: Object> Object for SearchOnly<O> {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ObjectOp<O>>,
+        sink: &mut OpSink<'_, ObjectOp<O>>,
     ) -> Result<(), String> {
-        self.0.parse(history, recorded, intake)
+        self.0.parse(history, recorded, sink)
     }
 
     fn describe_op(&self, op: &ObjectOp<O>, values: &ValueTable) -> String {
@@ -186,7 +186,7 @@ fn assert_witness_is_minimal<O: Object>(
 ) {
     // Counter and log witnesses must include all earlier updates.
     let needs_all = ["counter", "log"].contains(&object.type_name());
-    // A witness for an unknown initial state needs more operations.
+    // Skip witnesses that hold for any initial state, because they need extra operations.
     let last = violation.steps.last();
     if needs_all || last.is_some_and(|step| step.text.contains("for any state of")) {
         return;
@@ -196,8 +196,8 @@ fn assert_witness_is_minimal<O: Object>(
         ..Budget::DEFAULT
     };
     for op in &violation.witness {
-        // Skip writes whose value another witness operation mentions, since that one depends on
-        // them.
+        // Skip a write if another witness operation mentions its value, because that operation
+        // depends on the write.
         let others = violation.witness.iter().filter(|other| *other != op);
         let mut others = others.map(|other| &history.ops[*other as usize]);
         let recorded = &history.ops[*op as usize];

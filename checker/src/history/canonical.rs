@@ -42,12 +42,12 @@ fn write_value(text: &mut String, value: &Value) {
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
             fields.sort_unstable_by_key(|(name, _)| *name);
             write_list(text, "{}", fields.into_iter(), |text, (name, value)| {
-                write_plain(text, &Value::from(name.as_str()));
+                write_scalar(text, &Value::from(name.as_str()));
                 text.push(':');
                 write_value(text, value);
             });
         }
-        Value::Null | Value::Bool(_) | Value::String(_) => write_plain(text, value),
+        Value::Null | Value::Bool(_) | Value::String(_) => write_scalar(text, value),
     }
 }
 
@@ -68,7 +68,7 @@ fn write_list<T>(
     text.push_str(close);
 }
 
-fn write_plain(text: &mut String, value: &Value) {
+fn write_scalar(text: &mut String, value: &Value) {
     // Writing into a string cannot fail.
     let _ = write!(text, "{value}");
 }

@@ -84,7 +84,8 @@ impl FaultIntervals {
         spans.position(|span| *span.fault == *fault && span.end == NEVER)
     }
 
-    /// Returns the half-open position ranges during which any fault was active, sorted and merged.
+    /// Returns the ranges of event positions during which any fault was active, sorted and merged.
+    /// Each range is a half-open `(start, end)`, and `end` is `NEVER` if the fault never stopped.
     #[must_use]
     pub fn merged_spans(&self) -> Vec<(u32, u32)> {
         let mut merged: Vec<(u32, u32)> = Vec::new();

@@ -52,11 +52,12 @@ const MAX_LINEAR_SCAN: usize = 4;
 pub struct HistoryBuilder {
     pub(super) history: History,
     processes: FxHashMap<Val, u32>,
-    /// The pending operation of each process.
+    /// For each process, the index of its pending operation in `history.ops`, if any.
     pending: Vec<Option<u32>>,
     functions: FxHashMap<Box<str>, u16>,
     /// The parsed name of each function, by function index.
     common_functions: Vec<CommonFunction>,
+    /// The position of the next event, which is the number of events added so far.
     pub(super) position: u32,
 }
 

@@ -14,6 +14,7 @@ pub(crate) struct KeyIndex {
     counts: Vec<u32>,
     /// The key ID of each operation. Empty while there is only one key.
     op_key_ids: Vec<u32>,
+    /// The key and key ID of the previous operation, which saves a hash lookup if the key repeats.
     last: Option<(Val, u32)>,
     /// The cached grouping, set by `finish`.
     groups: Option<KeyGroups>,
@@ -71,13 +72,13 @@ impl KeyIndex {
     pub(crate) fn groups(&self) -> Option<Cow<'_, KeyGroups>> {
         match &self.groups {
             Some(groups) => Some(Cow::Borrowed(groups)),
-            None if self.counts.len() > 1 => Some(Cow::Owned(self.sort())),
+            None if self.counts.len() > 1 => Some(Cow::Owned(self.build_groups())),
             None => None,
         }
     }
 
     /// Groups the operations with a counting sort.
-    fn sort(&self) -> KeyGroups {
+    fn build_groups(&self) -> KeyGroups {
         let mut sum = 0;
         let starts = self.counts.iter().map(|count| {
             sum += count;

@@ -38,8 +38,9 @@ impl HistoryBuilder {
         )
     }
 
-    /// Skips the positions of events on other objects, so that line numbers in reports match the
-    /// run's full history.
+    /// Advances the position to `index`, the index of the next event in the run's full history.
+    /// This skips events that went to other builders, so that line numbers in reports match
+    /// `history.jsonl`.
     fn skip_to(&mut self, index: u64) {
         self.position = self.position.max(index.try_into().unwrap_or(u32::MAX));
     }

@@ -62,8 +62,8 @@ pub struct History {
     pub processes: Vec<Val>,
     /// The intervals in which faults were active.
     pub faults: FaultIntervals,
-    /// The origin of each operation. Trailing default origins may be omitted, so this can be
-    /// shorter than `ops`.
+    /// For each operation, the node that it was sent to and whether it is a final read. Trailing
+    /// entries that have the default value may be omitted, so this can be shorter than `ops`.
     pub(crate) origins: Vec<Origin>,
 }
 

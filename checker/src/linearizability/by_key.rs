@@ -15,7 +15,7 @@ use crate::report::UnsupportedOp;
 
 /// The indices of a history's operations, grouped by key. Keys are in order of first appearance,
 /// and operations are in invocation order.
-pub(crate) struct KeyIndex<'a> {
+pub(crate) struct OpsByKey<'a> {
     /// Number of operations.
     count: u32,
     /// The operation indices sorted by key, or `None` if there is at most one key.
@@ -31,7 +31,7 @@ pub(crate) enum KeyOps<'a> {
     Indices(&'a [u32]),
 }
 
-impl<'a> KeyIndex<'a> {
+impl<'a> OpsByKey<'a> {
     /// Indexes a history by key. Takes `O(n)` time for a growing history. A finished history
     /// already has a sorted index, which is borrowed.
     pub(crate) fn new(history: &'a History) -> Self {
@@ -61,8 +61,8 @@ impl<'a> KeyIndex<'a> {
 /// batching lets the CPU overlap their cache misses.
 const PREFETCH_BATCH_SIZE: usize = 128;
 
-/// Parses the operations of one key into independently checkable parts, in order of first
-/// appearance.
+/// Parses the operations of one key into parts, in order of first appearance. A part is a
+/// subhistory that can be checked independently, such as the operations on one element of a set.
 ///
 /// # Errors
 ///
@@ -103,11 +103,11 @@ pub(crate) fn parse_parts<O: Object>(
 pub(crate) fn parse_into<O: Object>(
     object: &O,
     history: &History,
-    number: u32,
+    op_index: u32,
     recorded: &Op,
     parts: &mut Subhistories<ObjectOp<O>>,
 ) -> Result<(), UnsupportedOp> {
-    let result = object.parse(history, recorded, &mut parts.sink(number, recorded));
+    let result = object.parse(history, recorded, &mut parts.sink(op_index, recorded));
     result.map_err(|message| UnsupportedOp {
         line: recorded.call_line,
         message: match &*history.functions[usize::from(recorded.function)] {
@@ -150,7 +150,7 @@ mod tests {
         };
         let groups = |keys: &[i64]| -> Vec<Vec<u32>> {
             let history = sequential_history(keys.iter().map(|key| (*key, "read")));
-            let by_key = KeyIndex::new(&history);
+            let by_key = OpsByKey::new(&history);
             by_key.groups().into_iter().map(numbers).collect()
         };
         assert_eq!(groups(&[7, 7, 7]), [[0, 1, 2]]);
@@ -165,7 +165,7 @@ mod tests {
     fn parses_ops_across_batches() {
         let history = sequential_history((0..1_000).map(|n| (n % 3, "read")));
         let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
-        for key_ops in KeyIndex::new(&history).groups() {
+        for key_ops in OpsByKey::new(&history).groups() {
             let KeyOps::Indices(numbers) = key_ops else {
                 panic!("there are three keys");
             };

@@ -8,7 +8,7 @@ impl Coverage {
     /// Computes the per-object statistics in `O(n)` time. `ops` must be sorted by invocation.
     pub(super) fn from_ops<M: Model>(model: &M, ops: &[TimedOp<M::Op>]) -> Self {
         let mut coverage = Self::default();
-        let (mut last_ret, mut first_change) = (0, u32::MAX);
+        let (mut last_ret, mut first_update_ret) = (0, u32::MAX);
         let next_calls = ops.iter().skip(1).map(|next| next.call).chain([u32::MAX]);
         for (timed, next_call) in ops.iter().zip(next_calls) {
             let overlaps = last_ret > timed.call || next_call < timed.ret;
@@ -16,8 +16,8 @@ impl Coverage {
             last_ret = last_ret.max(timed.ret);
             // Branchless, because the mix of reads and updates is unpredictable.
             let observes = model.role(&timed.op) == Role::Observer;
-            coverage.exposed_reads += usize::from(observes & (first_change < timed.call));
-            first_change = first_change.min(if observes { u32::MAX } else { timed.ret });
+            coverage.exposed_reads += usize::from(observes & (first_update_ret < timed.call));
+            first_update_ret = first_update_ret.min(if observes { u32::MAX } else { timed.ret });
         }
         coverage
     }

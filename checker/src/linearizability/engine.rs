@@ -13,7 +13,7 @@ use super::subhistory::Subhistory;
 use super::window;
 use crate::budget::Budget;
 use crate::history::{History, Val};
-use crate::linearizability::by_key::{KeyIndex, parse_parts};
+use crate::linearizability::by_key::{OpsByKey, parse_parts};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::search::{SearchProgress, SearchResult, search};
 use crate::report::{Anomaly, Coverage, Report, UndecidedObject, UnsupportedOp};
@@ -25,7 +25,7 @@ const MAX_EXPLAIN_STEPS: u64 = 50_000_000;
 const MIN_EXPLAIN_STEPS: u64 = MAX_EXPLAIN_STEPS / 10;
 
 /// Checks that every object in a history is linearizable. Objects are checked in parallel. If
-/// `with_orders` is set, the report includes a linearization of each valid object.
+/// `with_linearizations` is set, the report includes a linearization of each valid object.
 ///
 /// Uses the object's fast path if one applies, and a search bounded by `budget` otherwise. An
 /// object that exhausts its budget is reported as undecided, without affecting the verdicts of the
@@ -38,9 +38,9 @@ pub fn check_linearizability<O: Object>(
     object: &O,
     history: &History,
     budget: &Budget<'_>,
-    with_orders: bool,
+    with_linearizations: bool,
 ) -> Result<Report, UnsupportedOp> {
-    let by_key = KeyIndex::new(history);
+    let by_key = OpsByKey::new(history);
     let keys = by_key.groups();
     // Split the steps evenly, so that thread scheduling cannot change which objects are decided.
     let steps_per_key = budget.remaining_steps() / (keys.len() as u64).max(1);
@@ -55,12 +55,12 @@ pub fn check_linearizability<O: Object>(
         };
         let check_part = |at: usize| {
             let part = &parts[at];
-            let run = |budget: &Budget<'_>| decide(object, part, budget, with_orders);
+            let run = |budget: &Budget<'_>| decide(object, part, budget, with_linearizations);
             let (method, decision) = budget.with_step_limit(steps_per_part, run);
             let outcome = match decision {
                 Decision::Linearizable(order) => {
                     let numbers = order.iter().map(|op| part.op_indices[*op as usize]);
-                    PartOutcome::Linearizable(with_orders.then(|| (part.key, numbers.collect())))
+                    PartOutcome::Linearizable(with_linearizations.then(|| (part.key, numbers.collect())))
                 }
                 Decision::Contradiction(contradiction) => {
                     let parts = Arc::clone(&parts);
@@ -97,7 +97,8 @@ fn par_map<T: Send>(count: usize, f: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
     (0..count).into_par_iter().map(f).collect()
 }
 
-/// The result for one object, and the method that found it.
+/// The result for one independently checked part of a history, and the name of the method that
+/// decided it.
 struct PartResult<'a> {
     method: &'static str,
     checked_ops: usize,
@@ -106,6 +107,8 @@ struct PartResult<'a> {
 }
 
 enum PartOutcome<'a> {
+    /// Holds the key and its linearization as indices into the history, if linearizations were
+    /// requested.
     Linearizable(Option<(Val, Vec<u32>)>),
     NotLinearizable(ExplainFn<'a>),
     Undecided(UndecidedObject),
@@ -192,16 +195,16 @@ enum Contradiction<O> {
     Stuck(u32),
 }
 
-/// Decides whether a part is linearizable by trying the fast path, the prechecks and the search, in
-/// that order. Also returns the name of the method that was used.
+/// Decides whether the subhistory `part` is linearizable by trying the fast path, the prechecks and
+/// the search, in that order. Also returns the name of the method that was used.
 fn decide<O: Object>(
     object: &O,
     part: &Subhistory<ObjectOp<O>>,
     budget: &Budget<'_>,
-    with_orders: bool,
+    with_linearizations: bool,
 ) -> (&'static str, Decision<ObjectOp<O>>) {
     let contradiction = |witness| Decision::Contradiction(Contradiction::Witness(witness));
-    if let Some(result) = object.fast_path(&part.ops, with_orders) {
+    if let Some(result) = object.fast_path(&part.ops, with_linearizations) {
         let decision = match result {
             FastPathResult::Linearizable(order) => Decision::Linearizable(order),
             FastPathResult::NotLinearizable(witness) => contradiction(witness),
@@ -211,7 +214,7 @@ fn decide<O: Object>(
     if let Some((condition, witness)) = run_prechecks(object, &part.ops) {
         return (condition, contradiction(witness));
     }
-    let decision = match search(object.model(), &part.ops, budget, with_orders) {
+    let decision = match search(object.model(), &part.ops, budget, with_linearizations) {
         SearchResult::Linearizable(order) => Decision::Linearizable(order),
         SearchResult::NotLinearizable { op: stuck } => {
             Decision::Contradiction(Contradiction::Stuck(stuck))
@@ -221,7 +224,8 @@ fn decide<O: Object>(
     ("search", decision)
 }
 
-/// Builds a violation whose witness is as small as the budget allows.
+/// Builds the anomaly that reports `contradiction`, with a witness that is as small as the budget
+/// allows.
 fn explain<O: Object>(
     object: &O,
     history: &History,

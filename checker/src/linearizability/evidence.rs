@@ -26,7 +26,7 @@ pub(super) struct EvidenceBuilder<'a, O: Object> {
 }
 
 impl<'a, O: Object> EvidenceBuilder<'a, O> {
-    /// Creates a builder for one part of `history`.
+    /// Creates a builder for `part`, the subhistory of one object in `history`.
     pub(super) fn new(
         object: &'a O,
         history: &'a History,
@@ -73,7 +73,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         .with_object(self.part.key, self.part.element, self.history)
     }
 
-    /// Returns a subset of the recorded operations that is not linearizable on its own.
+    /// Returns operations that are not linearizable on their own, as indices into `self.part.ops`.
     fn witness_ops(
         &self,
         witness: &Witness<ObjectOp<O>>,
@@ -82,12 +82,12 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
     ) -> Vec<u32> {
         let ops = &self.part.ops;
         let whole = Window {
-            ops: (0..ops.len() as u32).collect(),
-            witness: ops.clone(),
+            op_indices: (0..ops.len() as u32).collect(),
+            timed_ops: ops.clone(),
             start_states: Vec::new(),
         };
         let check_window = |window: &ObjectWindow<O>| {
-            budget.run_trial(|budget| is_linearizable(self.object, &window.witness, budget))
+            budget.run_trial(|budget| is_linearizable(self.object, &window.timed_ops, budget))
         };
         let mut calls: Vec<u32> = witness.subhistory.iter().map(|timed| timed.call).collect();
         calls.sort_unstable();
@@ -96,23 +96,24 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         // values left out. If the recorded versions of those operations are linearizable, minimize
         // the whole history instead.
         if check_window(&subset) == Some(true) {
-            return delta_debug(whole.ops.clone(), budget, |kept| {
+            return delta_debug(whole.op_indices.clone(), budget, |kept| {
                 check_window(&whole.filter(|at| kept.binary_search(&(at as u32)).is_ok()))
                     == Some(false)
             });
         }
-        if subset.ops.len() < ops.len() {
-            return subset.ops;
+        if subset.op_indices.len() < ops.len() {
+            return subset.op_indices;
         }
         // Some fast paths return the whole history as their witness, so shrink it.
         remove_unrelated(self.object, &whole, involved, budget, |window| {
             check_window(window) == Some(false)
         })
-        .ops
+        .op_indices
     }
 
-    /// Detects a read of a value that only failed operations wrote. Returns the read's index in the
-    /// part, and the history index and parsed form of the first such write.
+    /// Detects a read of a value that only failed operations wrote. Returns the index of the read
+    /// in `self.part.ops`, the index of the first such write in the history, and that write as a
+    /// model operation.
     fn find_failed_writer(
         &self,
         witness: &Witness<ObjectOp<O>>,
@@ -171,7 +172,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
     pub(super) fn explain_stuck_op(&self, stuck: u32, window: &ObjectWindow<O>) -> Anomaly<u32> {
         let mut steps = Vec::new();
         let noun = self.object.type_name();
-        let count = window.ops.len();
+        let count = window.op_indices.len();
         if count > 1 {
             steps.push(format!(
                 "No valid ordering of these {count} operations is consistent with real time."
@@ -181,10 +182,10 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
             let initial = self.object.model().initial();
             let state = self.object.describe_state(&initial, &self.history.values);
             steps.extend(state.map(|held| format!("Initially, the {noun} {held}.")));
-        } else if let Some(first) = window.ops.first() {
+        } else if let Some(first) = window.op_indices.first() {
             steps.push(format!(
                 "This holds regardless of the {noun}'s state before {}.",
-                self.explainer.op_name(*first)
+                self.explainer.op_label(*first)
             ));
         }
         let summary = format!(
@@ -194,7 +195,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         Anomaly {
             steps: steps.into_iter().map(Step::from).collect(),
             ops: self.history_indices(&[stuck]),
-            witness: self.history_indices(&window.ops),
+            witness: self.history_indices(&window.op_indices),
             ..Anomaly::new(AnomalyKind::NoOrder, summary)
         }
         .with_object(self.part.key, self.part.element, self.history)
@@ -208,8 +209,8 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
             exhausted: stopped.exhausted,
             linearizable_to_line: self.line_before(stopped.position),
             last_line: self.line_before(NEVER),
-            explored_events: stopped.explored,
-            total_events: stopped.events,
+            explored_events: stopped.explored_events,
+            total_events: stopped.total_events,
             hotspot: stopped.hotspot,
             verified_conditions: self.object.precheck_guarantees(),
         }
@@ -227,7 +228,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         lines.flatten().max().unwrap_or(0)
     }
 
-    /// Maps indices in the part to indices in the history.
+    /// Converts indices into `self.part.ops` to indices into the history.
     fn history_indices(&self, ops: &[u32]) -> Vec<u32> {
         let numbers = ops.iter().map(|op| self.part.op_indices[*op as usize]);
         let mut numbers: Vec<u32> = numbers.collect();

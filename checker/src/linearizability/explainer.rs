@@ -18,7 +18,7 @@ pub struct Explainer<'a, O> {
 }
 
 impl<'a, O> Explainer<'a, O> {
-    /// Creates an explainer for one part of `history`.
+    /// Creates an explainer for `part`, the subhistory of one object in `history`.
     pub(super) fn new(
         history: &'a History,
         part: &'a Subhistory<O>,
@@ -62,7 +62,7 @@ impl<'a, O> Explainer<'a, O> {
 
     /// Returns the name by which messages refer to an operation, such as `op 7`.
     #[must_use]
-    pub fn op_name(&self, op: u32) -> String {
+    pub fn op_label(&self, op: u32) -> String {
         self.history.op_label(self.part.op_indices[op as usize])
     }
 
@@ -131,7 +131,7 @@ impl<'a, O> Explainer<'a, O> {
     /// States the real-time order of two operations, such as `Op 5 completed before op 7 started.`
     #[must_use]
     pub fn describe_order(&self, first: u32, second: u32) -> Step<u32> {
-        let (earlier, later) = (capitalize(&self.op_name(first)), self.op_name(second));
+        let (earlier, later) = (capitalize(&self.op_label(first)), self.op_label(second));
         let text = format!("{earlier} completed before {later} started.");
         self.real_time_step(first, second, text)
     }
@@ -140,7 +140,7 @@ impl<'a, O> Explainer<'a, O> {
     /// before op 7 started.`
     #[must_use]
     pub fn describe_with_order(&self, first: u32, second: u32) -> Step<u32> {
-        let (earlier, later) = (self.describe_capitalized(first), self.op_name(second));
+        let (earlier, later) = (self.describe_capitalized(first), self.op_label(second));
         let text = format!("{earlier} and completed before {later} started.");
         self.real_time_step(first, second, text)
     }

@@ -37,23 +37,23 @@ pub(super) fn minimize<O: Object>(
         budget.run_trial(|budget| is_non_linearizable(object.model(), window, budget))
     };
     let window = remove_unrelated(object, window, &[stuck], budget, fails);
-    if window.ops.len() > MAX_OPS {
+    if window.op_indices.len() > MAX_OPS {
         return window;
     }
     // The window may already fail the prechecks, because it can read values written before it
     // starts.
-    let passes_prechecks = run_prechecks(object, &window.witness).is_none();
-    let only = |kept: &[u32]| window.filter(|at| kept.contains(&window.ops[at]));
-    let kept = delta_debug(window.ops.clone(), budget, |kept| {
+    let passes_prechecks = run_prechecks(object, &window.timed_ops).is_none();
+    let only = |kept: &[u32]| window.filter(|at| kept.contains(&window.op_indices[at]));
+    let kept = delta_debug(window.op_indices.clone(), budget, |kept| {
         if !kept.contains(&stuck)
-            || passes_prechecks && run_prechecks(object, &only(kept).witness).is_some()
+            || passes_prechecks && run_prechecks(object, &only(kept).timed_ops).is_some()
         {
             return false;
         }
         let mut with_removed = window.filter(|at| {
-            kept.contains(&window.ops[at]) || !is_read_only(object, &window.witness[at].op)
+            kept.contains(&window.op_indices[at]) || !is_read_only(object, &window.timed_ops[at].op)
         });
-        for (op, timed) in with_removed.ops.iter().zip(&mut with_removed.witness) {
+        for (op, timed) in with_removed.op_indices.iter().zip(&mut with_removed.timed_ops) {
             if !kept.contains(op) {
                 timed.ret = NEVER;
             }
@@ -72,9 +72,9 @@ pub(super) fn remove_unrelated<O: Object>(
     budget: &Budget<'_>,
     fails: impl Fn(&ObjectWindow<O>) -> bool,
 ) -> ObjectWindow<O> {
-    let value = |at: usize| object.independent_value(&window.witness[at].op);
-    let is_involved = |at: &usize| involved.contains(&window.ops[*at]);
-    let all = 0..window.ops.len();
+    let value = |at: usize| object.independent_value(&window.timed_ops[at].op);
+    let is_involved = |at: &usize| involved.contains(&window.op_indices[*at]);
+    let all = 0..window.op_indices.len();
     let involved_values: FxHashSet<Val> =
         all.clone().filter(is_involved).filter_map(value).collect();
     let mut groups: FxHashMap<Result<Val, usize>, u32> = FxHashMap::default();
@@ -82,7 +82,7 @@ pub(super) fn remove_unrelated<O: Object>(
         .map(|at| {
             let group = match value(at) {
                 Some(value) if !involved_values.contains(&value) => Ok(value),
-                _ if is_read_only(object, &window.witness[at].op) && !is_involved(&at) => Err(at),
+                _ if is_read_only(object, &window.timed_ops[at].op) && !is_involved(&at) => Err(at),
                 _ => return None,
             };
             let next = groups.len() as u32;

@@ -27,7 +27,7 @@ pub trait Object: Sync {
     /// Returns the sequential specification.
     fn model(&self) -> &Self::Model;
 
-    /// Parses a recorded operation and adds the resulting model operations to `intake`. Most
+    /// Parses a recorded operation and adds the resulting model operations to `sink`. Most
     /// operations yield exactly one. An operation that carries no information yields none, and a
     /// drain yields several.
     ///
@@ -38,7 +38,7 @@ pub trait Object: Sync {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ObjectOp<Self>>,
+        sink: &mut OpSink<'_, ObjectOp<Self>>,
     ) -> Result<(), String>;
 
     /// Decides linearizability exactly without a search, or returns `None` if no fast path applies.

@@ -123,7 +123,7 @@ struct StreamChecker<O: Object> {
     min_growth: usize,
     subhistories: Subhistories<ObjectOp<O>>,
     progress: Vec<Progress<O>>,
-    /// Pending operations that may still complete.
+    /// The history indices of the pending operations that may still complete.
     pending: BTreeSet<u32>,
     pending_by_key: FxHashMap<Val, u32>,
     /// Number of operations consumed from the history.
@@ -132,7 +132,7 @@ struct StreamChecker<O: Object> {
     position: u32,
 }
 
-/// The invocation of an operation, or its completion.
+/// The invocation or completion of the operation with the given index in the history.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum OpEvent {
     Invoke(u32),
@@ -149,8 +149,8 @@ impl<O: Object> IncrementalCheck for StreamChecker<O> {
         for (position, event) in self.take_new_events(history)? {
             self.position = position;
             match event {
-                OpEvent::Invoke(number) => self.on_invoke(history, number)?,
-                OpEvent::Complete(number) => self.on_complete(history, number)?,
+                OpEvent::Invoke(op_index) => self.on_invoke(history, op_index)?,
+                OpEvent::Complete(op_index) => self.on_complete(history, op_index)?,
             }
             let is_completion = matches!(event, OpEvent::Complete(_));
             if is_completion && found.is_none() {
@@ -194,8 +194,9 @@ impl<O: Object> StreamChecker<O> {
         }
     }
 
-    /// Returns the events since the last call, in history order. A pending operation that has
-    /// become indeterminate has no completion event, so it is added to its object immediately.
+    /// Returns the events since the last call as `(position, event)`, in history order. A pending
+    /// operation that has become indeterminate has no completion event, so it is added to its
+    /// object immediately.
     fn take_new_events(&mut self, history: &History) -> Result<Vec<(u32, OpEvent)>, UnsupportedOp> {
         let mut new_events = Vec::new();
         let mut indeterminate = Vec::new();
@@ -223,32 +224,32 @@ impl<O: Object> StreamChecker<O> {
         Ok(new_events)
     }
 
-    fn on_invoke(&mut self, history: &History, number: u32) -> Result<(), UnsupportedOp> {
-        let recorded = &history.ops[number as usize];
+    fn on_invoke(&mut self, history: &History, op_index: u32) -> Result<(), UnsupportedOp> {
+        let recorded = &history.ops[op_index as usize];
         if is_info(recorded) {
             return parse_into(
                 &self.object,
                 history,
-                number,
+                op_index,
                 recorded,
                 &mut self.subhistories,
             );
         }
-        self.pending.insert(number);
+        self.pending.insert(op_index);
         *self.pending_by_key.entry(recorded.key).or_default() += 1;
         Ok(())
     }
 
-    fn on_complete(&mut self, history: &History, number: u32) -> Result<(), UnsupportedOp> {
-        let recorded = &history.ops[number as usize];
-        self.pending.remove(&number);
+    fn on_complete(&mut self, history: &History, op_index: u32) -> Result<(), UnsupportedOp> {
+        let recorded = &history.ops[op_index as usize];
+        self.pending.remove(&op_index);
         if let Some(count) = self.pending_by_key.get_mut(&recorded.key) {
             *count -= 1;
         }
         parse_into(
             &self.object,
             history,
-            number,
+            op_index,
             recorded,
             &mut self.subhistories,
         )
@@ -265,7 +266,8 @@ impl<O: Object> StreamChecker<O> {
             });
     }
 
-    /// Attempts a cut and runs a check, where due, for each object that the last operation touched.
+    /// For each object that the last operation touched, attempts a cut and runs a check if the
+    /// object has retained enough operations for them.
     fn check_touched(&mut self, history: &History, budget: &Budget<'_>) -> Option<Anomaly<u32>> {
         self.track_new_objects();
         let mut found = None;

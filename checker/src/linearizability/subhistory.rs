@@ -63,14 +63,14 @@ impl<O> Subhistories<O> {
     }
 
     /// Returns a sink for the model operations parsed from `recorded`, whose index in the history
-    /// is `number`.
-    pub(crate) fn sink<'a>(&'a mut self, number: u32, recorded: &'a Op) -> OpSink<'a, O> {
+    /// is `op_index`.
+    pub(crate) fn sink<'a>(&'a mut self, op_index: u32, recorded: &'a Op) -> OpSink<'a, O> {
         if let Some(touched) = &mut self.touched {
             touched.clear();
         }
         OpSink {
             subhistories: self,
-            op_index: number,
+            op_index,
             recorded,
         }
     }
@@ -118,7 +118,8 @@ impl<O> OpSink<'_, O> {
         self.push_for_element(Val::NULL, op);
     }
 
-    /// Adds an operation that may have taken effect on an independently checked element.
+    /// Adds an operation that took effect or may have taken effect to the subhistory of `element`,
+    /// a set element that is checked independently.
     #[inline(always)]
     pub fn push_for_element(&mut self, element: Val, op: O) {
         let (number, recorded) = (self.op_index, self.recorded);
@@ -136,7 +137,8 @@ impl<O> OpSink<'_, O> {
         self.push_failed_for_element(Val::NULL, op);
     }
 
-    /// Adds an operation that certainly had no effect on an independently checked element.
+    /// Adds an operation that certainly had no effect to the subhistory of `element`, a set element
+    /// that is checked independently.
     #[cold]
     pub fn push_failed_for_element(&mut self, element: Val, op: O) {
         let number = self.op_index;

@@ -7,9 +7,9 @@
 //! - Operations before the start of the window are replaced by the set of states they could
 //!   produce.
 //!
-//! [`minimize`](super::minimize) then shrinks the window further. It needs this first cut because
-//! each of its trials runs a search, and most of a long history cannot be removed one piece at a
-//! time.
+//! [`minimize`](super::minimize) then shrinks the window further. It cannot start from the full
+//! history, because each of its trials runs a search, and most of a long history cannot be removed
+//! one piece at a time.
 
 use crate::budget::Budget;
 use crate::history::{Interner, NEVER, TimedOp};
@@ -26,10 +26,11 @@ const MAX_GENERATED_STATES: usize = 1 << 16;
 /// A subset of a history's operations that is not linearizable.
 #[derive(Debug)]
 pub(super) struct Window<S, O> {
-    /// The indices of the operations, in invocation order.
-    pub(super) ops: Vec<u32>,
-    /// The operations, parallel to `ops`. Some may be relaxed to indeterminate.
-    pub(super) witness: Vec<TimedOp<O>>,
+    /// The index of each operation in its object's subhistory, in invocation order.
+    pub(super) op_indices: Vec<u32>,
+    /// The operations themselves, parallel to `op_indices`. Those that cross a boundary of the
+    /// window are made indeterminate.
+    pub(super) timed_ops: Vec<TimedOp<O>>,
     /// The possible states at the start of the window. Empty means the model's initial state.
     pub(super) start_states: Vec<S>,
 }
@@ -37,10 +38,10 @@ pub(super) struct Window<S, O> {
 impl<S: Clone, O: Clone> Window<S, O> {
     /// Returns a copy with only the operations whose index in the window satisfies `is_kept`.
     pub(super) fn filter(&self, is_kept: impl Fn(usize) -> bool) -> Self {
-        let kept: Vec<usize> = (0..self.ops.len()).filter(|at| is_kept(*at)).collect();
+        let kept: Vec<usize> = (0..self.op_indices.len()).filter(|at| is_kept(*at)).collect();
         Self {
-            ops: kept.iter().map(|at| self.ops[*at]).collect(),
-            witness: kept.iter().map(|at| self.witness[*at].clone()).collect(),
+            op_indices: kept.iter().map(|at| self.op_indices[*at]).collect(),
+            timed_ops: kept.iter().map(|at| self.timed_ops[*at].clone()).collect(),
             start_states: self.start_states.clone(),
         }
     }
@@ -58,10 +59,10 @@ pub(super) fn extract<M: Model>(
 ) -> Window<M::State, M::Op> {
     let end = ops[stuck as usize].ret;
     let whole = extract_range(model, ops, 0, end);
-    let Some(starts) = reachable_states(model, &whole.witness) else {
+    let Some(starts) = reachable_states(model, &whole.timed_ops) else {
         return whole;
     };
-    let returns = whole.witness.iter().map(|timed| timed.ret);
+    let returns = whole.timed_ops.iter().map(|timed| timed.ret);
     let mut returns: Vec<u32> = returns.filter(|ret| *ret != NEVER).collect();
     returns.sort_unstable();
     let sizes = std::iter::successors(Some(4), |size| Some(2 * size));
@@ -71,7 +72,7 @@ pub(super) fn extract<M: Model>(
             start_states: starts.clone(),
             ..extract_range(model, ops, returns[returns.len() - size], end)
         });
-    let is_smaller = |window: &Window<_, _>| window.ops.len() < whole.ops.len();
+    let is_smaller = |window: &Window<_, _>| window.op_indices.len() < whole.op_indices.len();
     let mut windows = windows.take_while(is_smaller);
     let found = windows
         .find(|window| budget.run_trial(|budget| is_non_linearizable(model, window, budget)));
@@ -100,8 +101,8 @@ fn extract_range<M: Model>(
         .filter(|(_, timed)| !is_indeterminate_read(timed))
         .unzip();
     Window {
-        ops,
-        witness,
+        op_indices: ops,
+        timed_ops: witness,
         start_states: Vec::new(),
     }
 }
@@ -111,7 +112,7 @@ fn extract_range<M: Model>(
 pub(super) fn is_non_linearizable<M: Model>(
     model: &M,
     Window {
-        witness,
+        timed_ops: witness,
         start_states: starts,
         ..
     }: &Window<M::State, M::Op>,
@@ -146,7 +147,7 @@ fn reachable_states<M: Model>(model: &M, ops: &[TimedOp<M::Op>]) -> Option<Vec<M
         }
     }
     let (mut at, mut generated) = (0, 0);
-    // Each operation takes effect at most once, so the number of changes bounds the search depth.
+    // Each update takes effect at most once, so the number of updates bounds the search depth.
     for _ in 0..change_count {
         let reached = states.as_slice().len();
         while at < reached {
@@ -279,19 +280,19 @@ mod tests {
                 return;
             };
             let window = extract(&model, &ops, stuck, &Budget::DEFAULT);
-            assert!(window.ops.contains(&stuck), "seed {seed}");
+            assert!(window.op_indices.contains(&stuck), "seed {seed}");
             let has_linearization = if window.start_states.is_empty() {
-                is_linearizable(&model, &window.witness)
+                is_linearizable(&model, &window.timed_ops)
             } else {
                 let mut models = window
                     .start_states
                     .iter()
                     .map(|start| Register { initial: *start });
-                models.any(|model| is_linearizable(&model, &window.witness))
+                models.any(|model| is_linearizable(&model, &window.timed_ops))
             };
             assert!(!has_linearization, "seed {seed}: {ops:?}");
             found.set(found.get() + 1);
-            smaller.set(smaller.get() + u32::from(window.ops.len() < ops.len()));
+            smaller.set(smaller.get() + u32::from(window.op_indices.len() < ops.len()));
         });
         assert!(found.get() > 1000, "{found:?}");
         assert!(smaller.get() * 2 > found.get(), "{smaller:?} of {found:?}");

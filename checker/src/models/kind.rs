@@ -95,10 +95,11 @@ impl ModelKind {
     /// All models.
     pub const ALL: &'static [Self] = Self::VARIANTS;
 
-    /// Returns whether [`crate::consistency::build_level_report`] can check this model at weaker
-    /// consistency levels.
+    /// Returns whether the model consists of registers without timestamps or vector clocks. Only
+    /// these can be checked at weaker consistency levels by
+    /// [`crate::consistency::build_level_report`].
     #[must_use]
-    pub fn has_levels(self) -> bool {
+    pub fn is_plain_register(self) -> bool {
         matches!(self, Self::Register | Self::CasRegister | Self::Kv)
     }
 
@@ -170,7 +171,7 @@ mod tests {
         let with_levels: Vec<ModelKind> = ModelKind::ALL
             .iter()
             .copied()
-            .filter(|n| n.has_levels())
+            .filter(|n| n.is_plain_register())
             .collect();
         assert_eq!(
             with_levels,

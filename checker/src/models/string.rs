@@ -76,14 +76,14 @@ impl Object for Strings {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, StringOp>,
+        sink: &mut OpSink<'_, StringOp>,
     ) -> Result<(), String> {
         let argument = || parse_string(history, recorded.argument);
         match function_name(history, recorded) {
-            "put" | "write" => intake.push_by_outcome(StringOp::Put(argument()?)),
-            "append" => intake.push_by_outcome(StringOp::Append(argument()?)),
+            "put" | "write" => sink.push_by_outcome(StringOp::Put(argument()?)),
+            "append" => sink.push_by_outcome(StringOp::Append(argument()?)),
             "get" | "read" if recorded.outcome == EventKind::Ok => {
-                intake.push(StringOp::Get(parse_string(history, recorded.response)?));
+                sink.push(StringOp::Get(parse_string(history, recorded.response)?));
             }
             "get" | "read" => {}
             other => {

@@ -201,7 +201,7 @@ fn failed_cas_semantics_are_configurable() {
 #[test]
 fn set_update_responses_are_checked() {
     let verdict = |diagram: &str| verdict(ModelKind::Set, diagram);
-    // The suffixes make the history be checked per element, as a grow-only set, and as a whole set.
+    // Each suffix selects a different checker: per element, grow-only set, and full set.
     for rest in [
         "",
         "  |- read [5] -|",

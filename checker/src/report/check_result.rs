@@ -75,7 +75,7 @@ impl CheckResult {
     }
 
     /// Downgrades a valid result to unknown if `checked_count` is 0, so that a check cannot pass
-    /// vacuously. `reason` says what was missing, such as "no merge was answered".
+    /// vacuously. `reason` says what was missing, such as "no merge succeeded".
     #[must_use]
     pub fn require_coverage(self, checked_count: u64, reason: &str) -> Self {
         if checked_count > 0 || self.verdict != Verdict::Valid {
@@ -88,16 +88,16 @@ impl CheckResult {
         }
     }
 
-    /// Appends `message` to the summary of the anomaly at index `anomaly`. For the first anomaly,
-    /// also updates the check's summary, which quotes it.
+    /// Appends `message` to the summary of `anomalies[anomaly_index]`. For the first anomaly, also
+    /// updates the check's summary, which quotes it.
     ///
     /// # Panics
     ///
     /// Panics if the index is out of bounds.
-    pub fn extend_summary(&mut self, anomaly: usize, message: &str) {
-        let summary = &mut self.anomalies[anomaly].summary;
+    pub fn extend_summary(&mut self, anomaly_index: usize, message: &str) {
+        let summary = &mut self.anomalies[anomaly_index].summary;
         let extended = format!("{summary} {message}");
-        if anomaly == 0 {
+        if anomaly_index == 0 {
             self.summary = self.summary.replacen(&*summary, &extended, 1);
         }
         *summary = extended;

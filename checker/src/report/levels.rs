@@ -38,7 +38,8 @@ impl LevelReport {
         self.levels.iter().find(|result| result.level == level)
     }
 
-    /// Builds the report for `level`, reusing the statistics of the linearizability report.
+    /// Builds the report for `level`. Statistics such as coverage are taken from `linearizable`,
+    /// the linearizability report of the same history.
     pub(crate) fn into_report(self, level: Level, linearizable: Report) -> Report {
         let result = self.level(level);
         let holds = result.and_then(|result| result.holds);
@@ -86,9 +87,10 @@ pub struct Staleness {
     pub stale_reads: u64,
     /// Number of reads that observed an older version than an earlier read.
     pub inversions: u64,
-    /// The number of newer versions that a read missed, over all reads.
+    /// The distribution over all reads of the number of newer versions that a read missed.
     pub version_lag: Quantiles,
-    /// The time for which a read's version had been outdated, in nanoseconds, over all reads.
+    /// The distribution over all reads of how long the version read had been outdated, in
+    /// nanoseconds.
     pub time_lag_ns: Quantiles,
 }
 

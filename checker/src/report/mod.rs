@@ -71,13 +71,15 @@ pub struct Report {
     /// One violation for each object that is not linearizable, or the first few of each kind for a
     /// replicated object.
     pub violations: Vec<Anomaly<u32>>,
-    /// Total number of violations, including those omitted from `violations`.
+    /// Total number of violations, including those omitted from `violations`. Checks that never
+    /// omit any may leave this at 0.
     pub violation_count: u64,
     /// The objects whose check exhausted the budget.
     pub undecided: Vec<UndecidedObject>,
     /// Number of objects checked by each method, such as `zones` or `search`.
     pub methods: BTreeMap<&'static str, usize>,
-    /// A linearization of each object, as a list of operation indices. Empty unless requested.
+    /// The key and a linearization of each object, as indices into the history. Empty unless
+    /// requested.
     pub linearizations: Vec<(Val, Vec<u32>)>,
     /// The consistency level that the history was checked against.
     pub level: Level,
@@ -155,7 +157,8 @@ impl Report {
         }
     }
 
-    /// Converts the report into the result of a run's check called `name`.
+    /// Converts the report into a `CheckResult` for the check called `name`. `history` must be the
+    /// history that was checked.
     #[must_use]
     pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
         let (verdict, summary) = (self.verdict(), self.summary());
@@ -177,8 +180,8 @@ impl Report {
     }
 }
 
-/// Lists the nodes involved in an anomaly, and identifies its operations by the index of their
-/// invocation, as the results of a run do.
+/// Converts an anomaly to the form used in the results of a run. Fills in `nodes`, and replaces
+/// each operation index with the index of its invocation event.
 fn to_run_anomaly(mut anomaly: Anomaly<u32>, history: &History) -> Anomaly {
     // Blame the nodes that served the reads. If there are no reads, list all nodes involved.
     let is_read = |op: &u32| history.ops[*op as usize].common_function == CommonFunction::Read;

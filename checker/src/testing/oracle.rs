@@ -1,5 +1,5 @@
-//! Test support for the fast checkers: small random histories and a brute-force linearizability
-//! oracle.
+//! Test support for the fast paths and the search: small random histories and a brute-force
+//! linearizability oracle.
 
 use rand::{Rng, RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -63,6 +63,7 @@ pub(crate) fn is_linearizable<M: Model>(model: &M, ops: &[TimedOp<M::Op>]) -> bo
 /// The timing of a random history: the interval of each operation and a linearization order. Some
 /// operations are indeterminate, and about half of those have no effect.
 pub(crate) struct HistoryShape {
+    /// The `(invocation, return)` positions of each operation.
     spans: Vec<(u32, u32)>,
     /// Operation indices in linearization order, each with whether the operation takes effect.
     order: Vec<(usize, bool)>,

@@ -40,12 +40,13 @@ struct Scanner<'a> {
     txns: &'a Transactions<'a>,
     level: Level,
     anomalies: BTreeMap<AnomalyKind, AnomalyCollector<Anomaly<u32>>>,
-    /// The position of the last read that observed each write, indexed by the write's position.
+    /// For each write, the last read that observed it, or `usize::MAX`. Both are indices into
+    /// `Transactions::micro_ops`.
     last_read_by: Vec<usize>,
-    /// The longest list read so far from each key.
+    /// For each key, the read that returned the longest list so far, and that list.
     longest_reads: FxHashMap<Val, (Read, &'a [Val])>,
-    /// For each key and version, the first transaction that read that version and then wrote the
-    /// key.
+    /// Maps `(key, value read)` to the first transaction that read that value and then wrote the
+    /// key. For a list, the value is its last element.
     first_updaters: FxHashMap<(Val, Val), u32>,
 }
 
@@ -128,7 +129,7 @@ impl<'a> Scanner<'a> {
             });
         }
         let mut keys: FxHashMap<Val, KeyState<'a>> = FxHashMap::default();
-        for position in txns.positions(op) {
+        for position in txns.micro_op_range(op) {
             let MicroOp {
                 is_write,
                 key,
@@ -216,7 +217,7 @@ impl<'a> Scanner<'a> {
     fn check_internal(&mut self, read: Read, elements: &[Val], state: &KeyState<'_>) {
         let txns = self.txns;
         let new_writes = &state.writes[state.last_read.map_or(0, |(_, _, writes)| writes)..];
-        let (matches_writes, rest) = match (txns.has_lists, new_writes.last()) {
+        let (matches_writes, rest) = match (txns.is_list_append, new_writes.last()) {
             (true, _) => (
                 elements.ends_with(new_writes),
                 elements.strip_suffix(new_writes),
@@ -267,11 +268,11 @@ impl<'a> Scanner<'a> {
                 )
             });
         }
-        if !txns.has_lists {
+        if !txns.is_list_append {
             return;
         }
         // At weak isolation levels, other appends may commit ahead of this transaction's own
-        // appends, so leave those out of the prefix comparison.
+        // appends, so leave its own appends out of the prefix comparison.
         let is_isolated = [AnomalyKind::Internal, AnomalyKind::LostUpdate]
             .map(|kind| is_forbidden(kind, self.level));
         let list = if is_isolated == [true; 2] {

@@ -1,4 +1,5 @@
-//! The kinds of direct anomaly and the weakest isolation level that forbids each.
+//! The kinds of direct anomaly (those found without a dependency graph) and the weakest isolation
+//! level that forbids each.
 
 use crate::level::Level;
 use crate::report::AnomalyKind;

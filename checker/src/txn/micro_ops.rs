@@ -29,7 +29,7 @@ pub(super) struct Write {
 /// The parsed transactions of a history, with an index of their writes.
 pub(super) struct Transactions<'a> {
     pub(super) history: &'a History,
-    pub(super) has_lists: bool,
+    pub(super) is_list_append: bool,
     pub(super) micro_ops: Vec<MicroOp>,
     /// The index of each transaction's first micro-operation, followed by the total count.
     starts: Vec<usize>,
@@ -52,7 +52,7 @@ impl<'a> Transactions<'a> {
     pub(super) fn parse(model: ModelKind, history: &'a History) -> Result<Self, UnsupportedOp> {
         let mut txns = Self {
             history,
-            has_lists: model == ModelKind::ListAppend,
+            is_list_append: model == ModelKind::ListAppend,
             micro_ops: Vec::new(),
             starts: vec![0],
             response_matches: Vec::new(),
@@ -71,7 +71,7 @@ impl<'a> Transactions<'a> {
     }
 
     /// Returns the range of `micro_ops` that belongs to transaction `op`.
-    pub(super) fn positions(&self, op: u32) -> std::ops::Range<usize> {
+    pub(super) fn micro_op_range(&self, op: u32) -> std::ops::Range<usize> {
         self.starts[op as usize]..self.starts[op as usize + 1]
     }
 
@@ -80,13 +80,13 @@ impl<'a> Transactions<'a> {
     pub(super) fn elements<'b>(&'b self, read: &'b Val) -> Option<&'b [Val]> {
         match *read {
             Val::NULL => Some(&[]),
-            _ if self.has_lists => self.history.values.list_items(*read),
+            _ if self.is_list_append => self.history.values.list_items(*read),
             _ => Some(std::slice::from_ref(read)),
         }
     }
 
     fn write_function(&self) -> &'static str {
-        if self.has_lists { "append" } else { "w" }
+        if self.is_list_append { "append" } else { "w" }
     }
 
     fn parse_micro_op(&mut self, triple: Val) -> Option<MicroOp> {
@@ -130,7 +130,7 @@ impl<'a> Transactions<'a> {
 
     fn index_writes(&mut self, op: u32) -> Result<(), String> {
         let mut written_later = FxHashSet::default();
-        for position in self.positions(op).rev() {
+        for position in self.micro_op_range(op).rev() {
             let micro_op = self.micro_ops[position];
             if !micro_op.is_write {
                 continue;
@@ -155,7 +155,7 @@ impl<'a> Transactions<'a> {
     /// Fills in the values read from a response. Returns `None` if the response does not match the
     /// request.
     fn apply_response(&mut self, op: u32, response: Val) -> Option<()> {
-        let (returned, positions) = (self.parse_micro_ops(response)?, self.positions(op));
+        let (returned, positions) = (self.parse_micro_ops(response)?, self.micro_op_range(op));
         let requested = &mut self.micro_ops[positions];
         let request_fields = |one: &MicroOp| (one.key, one.is_write.then_some(one.value));
         let is_match = requested

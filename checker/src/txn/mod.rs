@@ -25,7 +25,8 @@ use crate::models::ModelKind;
 use crate::report::{Anomaly, Report, UnsupportedOp};
 use micro_ops::Transactions;
 
-/// Checks a history for the direct anomalies that `level` forbids.
+/// Checks a history for the anomalies that `level` forbids and that can be found without a
+/// dependency graph.
 ///
 /// Runs in time linear in the size of the history, including the lists that reads returned.
 ///
@@ -59,7 +60,7 @@ pub(super) fn check(
 
 /// An online checker that rechecks the whole history each time it doubles in length.
 ///
-/// This is sound because a direct anomaly in a prefix is also an anomaly in the full history.
+/// This is sound because the checker reports only anomalies that later operations cannot undo.
 pub(super) struct OnlineTransactionChecker {
     model: ModelKind,
     /// The length of the history at the last check, in operations.

@@ -3,8 +3,9 @@
 //! Measures the `splitbrain` binary as a subprocess. The throughput baseline is the round-trip rate
 //! of single lines through `cat`, without the harness.
 //!
-//! Run with `cargo bench -p splitbrain --bench
-//! end_to_end`. To run only one part, pass `echo`, `routing`, `journals` or `nodes` after `--`.
+//! Run with `cargo bench -p splitbrain --bench end_to_end`.
+//!
+//! To run only one part, pass `echo`, `routing`, `journals` or `nodes` after `--`.
 
 #![expect(
     clippy::disallowed_methods,

@@ -15,8 +15,8 @@ use workloads::random::Seed;
 use super::{peak_rss_kb, run_with_peak_rss};
 use crate::support::splitbrain;
 
-/// Measures routing throughput in real time, while five nodes relay about 2,500 messages
-/// indefinitely.
+/// Measures routing throughput in real time, while about 2,500 messages circulate in a ring of five
+/// nodes.
 pub(super) fn bench_routing(scratch: &Path) {
     for (latency, flag) in [("no", "--latency 0"), ("the default", "")] {
         let flags = format!("--time real --time-limit 5 --rate 5 --recovery 0 {flag}");
@@ -41,6 +41,8 @@ pub(super) fn bench_journals(scratch: &Path) {
     }
 }
 
+/// Runs a test of five relay nodes, where `relay` holds their `count` and `hops` arguments. Returns
+/// the verdict and the peak RSS in MB.
 fn run_relay_test(scratch: &Path, flags: &str, relay: &str) -> (Value, f64) {
     let mut command = splitbrain();
     command
@@ -56,7 +58,7 @@ fn run_relay_test(scratch: &Path, flags: &str, relay: &str) -> (Value, f64) {
 pub(super) fn run_relay_node(count: u64, hops: u64) {
     let mut input = BufReader::with_capacity(1 << 16, std::io::stdin());
     let mut output = BufWriter::with_capacity(1 << 16, std::io::stdout());
-    let (mut line, mut head) = (String::new(), String::new());
+    let (mut line, mut message_prefix) = (String::new(), String::new());
     while input.read_line(&mut line).expect("read") > 0 {
         let (mut count, mut hops) = (count, hops);
         if let Some((_, rest)) = line.split_once("\"hops\":") {
@@ -68,7 +70,7 @@ pub(super) fn run_relay_node(count: u64, hops: u64) {
             if let Some(ids) = request["node_ids"].as_array() {
                 let next = ids.iter().cycle().skip_while(|other| *other != id).nth(1);
                 let next = next.expect("a node");
-                head = format!(r#"{{"src":{id},"dest":{next},"body":{{"type":"relay","hops":"#);
+                message_prefix = format!(r#"{{"src":{id},"dest":{next},"body":{{"type":"relay","hops":"#);
                 count = 0;
             }
             let kind = format!("{}_ok", request["type"].as_str().expect("a type"));
@@ -77,7 +79,7 @@ pub(super) fn run_relay_node(count: u64, hops: u64) {
             writeln!(output, "{reply}").expect("write to stdout");
         }
         for _ in 0..count * u64::from(hops > 0) {
-            writeln!(output, "{head}{}}}}}", hops - 1).expect("write to stdout");
+            writeln!(output, "{message_prefix}{}}}}}", hops - 1).expect("write to stdout");
         }
         if input.buffer().is_empty() {
             output.flush().expect("flush stdout");

@@ -11,7 +11,8 @@ use seccompiler::{
 
 use crate::{Layers, Policy};
 
-/// A system call number and conditions on its arguments. The call is denied if all of them hold.
+/// A system call number and conditions on its arguments, each as
+/// `(argument index, comparison, value)`. The call is denied if all conditions hold.
 type DenyRule = (i64, Vec<(u8, SeccompCmpOp, i32)>);
 
 /// System calls that fail with `ENOSYS`, as if the kernel did not implement them.

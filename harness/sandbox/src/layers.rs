@@ -31,7 +31,8 @@ impl Layers {
             || self.namespaces && (!has_network || self.landlock_abi >= LANDLOCK_ABI_SCOPES)
     }
 
-    /// Returns the gaps that missing layers leave, as named in `docs/concepts/sandbox.md`.
+    /// Returns the names of the protections that are missing with these layers, such as
+    /// `"signals"`. `docs/concepts/sandbox.md` describes each.
     #[must_use]
     pub fn gaps(self) -> Vec<&'static str> {
         let shared = !self.namespaces;

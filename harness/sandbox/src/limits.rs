@@ -10,7 +10,8 @@ pub(crate) const MAX_PROCESSES: u64 = 4096;
 const MAX_OPEN_FILES: u64 = 4096;
 const MAX_FILE_SIZE_BYTES: u64 = 1 << 30;
 
-/// Retained so that root can run other users' programs. Mounts and Landlock still restrict access.
+/// The only capability that the sandbox retains, so that root can run other users' programs. Mounts
+/// and Landlock still restrict access.
 const CAP_DAC_OVERRIDE: u32 = 1;
 
 /// Pairs of an `RLIMIT_*` resource and its limit.

@@ -84,9 +84,11 @@ impl Sandbox {
     /// The child may only make raw system calls until it execs or exits.
     pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<ForkResult> {
         match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
-            // SAFETY: the caller constrains the child.
+            // SAFETY: our caller guarantees that the child makes only raw system calls until it
+            // execs or exits.
             Some((namespaces, _)) => unsafe { namespaces.fork() },
-            // SAFETY: there are no flags, and the caller constrains the child.
+            // SAFETY: `flags` is 0, and our caller guarantees that the child makes only raw system
+            // calls until it execs or exits.
             None => Ok(match unsafe { sys::fork(0) }? {
                 0 => ForkResult::Child,
                 child => ForkResult::Parent { child, init: None },

@@ -31,7 +31,8 @@ enum MountStep {
     PivotRoot,
 }
 
-/// The steps that build the sandbox's root file system, in execution order.
+/// The steps that build the sandbox's root file system, in execution order. Each is paired with its
+/// target path under `STAGING_DIR`.
 #[derive(Debug)]
 pub(crate) struct MountPlan(Vec<(CString, MountStep)>);
 

@@ -86,18 +86,21 @@ impl Namespaces {
     pub(crate) unsafe fn enter_as_child(&self) -> io::Result<()> {
         let own_pid = sys::getpid();
         self.unshare()?;
-        // SAFETY: there are no flags.
+        // SAFETY: `fork_init` permits 0 as `flags`.
         let init = unsafe { fork_init(0, &sys::pidfd_open(own_pid)?) }?;
-        // Reuse the outer PID, because programs use PIDs to distinguish themselves from other
-        // nodes.
-        // SAFETY: there are no flags, and the child returns to the caller, who constrains it.
+        // Give the child the PID that this process has outside the namespace, because programs use
+        // PIDs to distinguish themselves from other nodes.
+        //
+        // SAFETY: `flags` is 0, and our caller guarantees that the child makes only
+        // async-signal-safe calls until it execs or exits.
         let child = unsafe { sys::fork_with_pid(own_pid).or_else(|_| sys::fork(0)) }?;
         if child == 0 {
             return Ok(());
         }
         let init = InitProcess(init);
         sys::set_signal_mask(u64::MAX);
-        // SAFETY: this process has one thread, which exits without returning to any owner.
+        // SAFETY: this process has one thread and exits at the end of this function, so no code
+        // uses or drops the closed descriptors.
         unsafe { sys::close_all_except(None) };
         let status = sys::wait(child, 0);
         drop(init);
@@ -120,14 +123,15 @@ impl Namespaces {
     pub(crate) unsafe fn fork(&self) -> io::Result<ForkResult> {
         let (mut reader, writer) = io::pipe()?;
         let owner = sys::pidfd_open(sys::getpid())?;
-        // SAFETY: there are no flags. The helper makes only raw system calls, and then exits.
+        // SAFETY: `flags` is 0. The helper makes only raw system calls, and then exits.
         let helper = unsafe { sys::fork(0) }?;
         if helper == 0 {
             let send_pid = |pid: pid_t| sys::write(writer.as_fd(), &pid.to_ne_bytes());
             let child = self.unshare().and_then(|()| {
-                // SAFETY: `CLONE_PARENT` is a permitted flag.
+                // SAFETY: `fork_init` permits `CLONE_PARENT` as `flags`.
                 send_pid(unsafe { fork_init(CLONE_PARENT, &owner) }?)?;
-                // SAFETY: as above. The child returns to the caller, who constrains it.
+                // SAFETY: `sys::fork` permits `CLONE_PARENT`, and our caller guarantees that the
+                // child makes only async-signal-safe calls until it execs or exits.
                 unsafe { sys::fork(CLONE_PARENT) }
             });
             if matches!(child, Ok(0)) {
@@ -138,7 +142,8 @@ impl Namespaces {
         }
         drop(writer);
         let status = sys::wait(helper, 0);
-        // EOF also guarantees that init has closed its copies of our descriptors.
+        // EOF on the pipe also proves that init has closed the descriptors that it inherited from
+        // this process.
         let mut pid_bytes = Vec::new();
         reader.read_to_end(&mut pid_bytes)?;
         let mut ids = pid_bytes
@@ -168,12 +173,14 @@ pub(crate) fn with_dumpable(f: impl FnOnce() -> io::Result<()>) -> io::Result<()
 /// # Safety
 /// `flags` must be 0 or `CLONE_PARENT`.
 unsafe fn fork_init(flags: c_int, owner: &OwnedFd) -> io::Result<pid_t> {
-    // SAFETY: the caller guarantees the flags. The child makes only raw system calls, and exits.
+    // SAFETY: our caller guarantees that `flags` is 0 or `CLONE_PARENT`. The child makes only raw
+    // system calls, and then exits.
     let init = unsafe { sys::fork(flags) }?;
     if init == 0 {
         sys::ignore_signal(SIGCHLD);
         sys::set_signal_mask(u64::MAX);
-        // SAFETY: this process has one thread, which exits without returning to any owner.
+        // SAFETY: this process has one thread and exits below, so no code uses or drops the closed
+        // descriptors.
         unsafe { sys::close_all_except(Some(owner.as_fd())) };
         sys::wait_for_exit(owner.as_fd(), i64::MAX);
         sys::exit(0);

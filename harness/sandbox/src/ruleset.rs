@@ -21,8 +21,9 @@ const MAX_ABI: ABI = ABI::V9;
 #[derive(Debug)]
 pub(crate) struct Ruleset {
     fd: OwnedFd,
-    /// Directories that exist only in the child. `private_access` holds their access rights.
+    /// The private tmpfs directories. They exist only in the child, so `apply` adds their rules.
     private_dirs: Vec<CString>,
+    /// The `LANDLOCK_ACCESS_FS_*` bits to grant on `private_dirs`.
     private_access: u64,
 }
 

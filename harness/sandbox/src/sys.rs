@@ -44,7 +44,8 @@ fn retry_on_eintr(mut call: impl FnMut() -> io::Result<c_int>) {
 /// `flags` must be 0 or `CLONE_PARENT`. The child may make only async-signal-safe calls until it
 /// execs or exits, because other threads may have held locks at the time of the fork.
 pub(crate) unsafe fn fork(flags: c_int) -> io::Result<pid_t> {
-    // SAFETY: with these flags, the child shares no memory. The caller constrains the child.
+    // SAFETY: with `flags` of 0 or `CLONE_PARENT`, the child shares no memory. Our caller
+    // guarantees that the child makes only async-signal-safe calls.
     unsafe { syscall!(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0) }
 }
 
@@ -57,7 +58,8 @@ pub(crate) unsafe fn fork_with_pid(pid: pid_t) -> io::Result<pid_t> {
     let mut args: libc::clone_args = unsafe { std::mem::zeroed() };
     args.exit_signal = SIGCHLD as u64;
     (args.set_tid, args.set_tid_size) = (&raw const pid as u64, 1);
-    // SAFETY: `args` and `pid` outlive the call. The caller constrains the child.
+    // SAFETY: `args` and `pid` outlive the call. Our caller guarantees that the child makes only
+    // async-signal-safe calls.
     unsafe { syscall!(SYS_clone3, &raw const args, size_of_val(&args)) }
 }
 
@@ -163,7 +165,8 @@ pub(crate) unsafe fn close_all_except(kept: Option<BorrowedFd<'_>>) {
     let kept = kept.map_or(-1, |fd| fd.as_raw_fd());
     for (first, last) in [(0, kept - 1), (kept + 1, c_int::MAX)] {
         if first <= last {
-            // SAFETY: the call takes no pointers. The caller gives up the descriptors.
+            // SAFETY: the call takes no pointers. Our caller guarantees that the closed descriptors
+            // are never used or dropped.
             let _ = unsafe { syscall!(SYS_close_range, first, last, 0) };
         }
     }
@@ -295,7 +298,8 @@ pub(crate) type CapabilitySets = [u32; 6];
 /// Returns the capabilities of this thread.
 pub(crate) fn capget() -> io::Result<CapabilitySets> {
     let (mut header, mut sets) = ([LINUX_CAPABILITY_VERSION_3, 0], [0; 6]);
-    // SAFETY: both arrays are writable and have the layout that this version specifies.
+    // SAFETY: both arrays are writable and have the layout of `_LINUX_CAPABILITY_VERSION_3` in
+    // capget(2).
     unsafe { syscall!(SYS_capget, header.as_mut_ptr(), sets.as_mut_ptr()) }?;
     Ok(sets)
 }
@@ -303,7 +307,8 @@ pub(crate) fn capget() -> io::Result<CapabilitySets> {
 /// Sets the capabilities of this thread.
 pub(crate) fn capset(sets: CapabilitySets) -> io::Result<()> {
     let mut header = [LINUX_CAPABILITY_VERSION_3, 0];
-    // SAFETY: both arrays have the layout that this version specifies, and `header` is writable.
+    // SAFETY: both arrays have the layout of `_LINUX_CAPABILITY_VERSION_3` in capset(2), and
+    // `header` is writable.
     unsafe { syscall!(SYS_capset, header.as_mut_ptr(), sets.as_ptr()) }.map(drop)
 }
 

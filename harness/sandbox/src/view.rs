@@ -30,9 +30,10 @@ pub enum Access {
     Read,
     /// Full access.
     Write,
-    /// Read and write, but no permission to change the mode.
+    /// Read and write access to a device file, without permission to change its mode.
     Device,
-    /// Replaced by an empty tmpfs. Without namespaces, the directory is hidden.
+    /// The program sees an empty, writable tmpfs in place of the directory. Without namespaces, the
+    /// directory is hidden.
     Private,
 }
 

@@ -30,7 +30,8 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
     /// Creates a pool whose workers write under `dir`. It runs at most `jobs` workers at a time, by
     /// default one per CPU (up to 64).
     ///
-    /// Blocks until any workers left behind by a killed command have released their lock on `dir`.
+    /// Blocks until any workers left behind by an earlier, killed `splitbrain` process have
+    /// released their lock on `dir`.
     ///
     /// # Errors
     ///

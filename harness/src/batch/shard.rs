@@ -118,7 +118,7 @@ mod tests {
                 vars.split(' ')
                     .find_map(|pair| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
             };
-            let message = detect_shard(get_var).map_or_else(|error| error, |(_, said)| said);
+            let message = detect_shard(get_var).map_or_else(|error| error, |(_, source)| source);
             assert!(message.contains(expected), "{vars}: {message}");
         }
     }

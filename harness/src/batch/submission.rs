@@ -226,13 +226,13 @@ impl BuildOptions {
                     ..
                 })) => return Err(machine_error(&failure)),
                 Ok(Err(CommandError {
-                    reason: why,
+                    reason: raw_reason,
                     output,
                     ..
                 })) => {
                     let log = fs::read(copy.with_file_name("build.stderr.log")).unwrap_or_default();
                     let all = format!("{}\n{}", String::from_utf8_lossy(&log), output.join("\n"));
-                    let reason = display_text(&why);
+                    let reason = display_text(&raw_reason);
                     format!(
                         "the build failed: {}",
                         first_error(&all).unwrap_or(&*reason)
@@ -245,7 +245,7 @@ impl BuildOptions {
             };
         Err(SubmissionError {
             kind: "build-failed",
-            message: results::quote::truncate_middle(&message, 300),
+            message: results::quote::escape_and_truncate_middle(&message, 300),
         })
     }
 }

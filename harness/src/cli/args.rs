@@ -382,7 +382,7 @@ pub(crate) enum ClockChoice {
 
 impl ClockChoice {
     /// Converts the flag value to the corresponding `ClockMode`.
-    pub(crate) fn to_clock(self) -> ClockMode {
+    pub(crate) fn to_clock_mode(self) -> ClockMode {
         match self {
             Self::Auto => ClockMode::Auto,
             Self::Virtual => ClockMode::Virtual,

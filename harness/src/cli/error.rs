@@ -24,6 +24,7 @@ impl CliError {
         Self::new(self.exit, format!("{}\n{line}", self.message))
     }
 
+    /// Creates an error for invalid command-line usage.
     pub(super) fn usage(message: impl Into<String>) -> Self {
         Self::new(Exit::Usage, message)
     }

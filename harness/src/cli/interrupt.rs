@@ -14,14 +14,15 @@ use crate::driver::cancellation::{Cancellation, RunLimits};
 
 /// A listener that turns termination signals into cancellation requests.
 pub(crate) struct InterruptListener {
-    received: Arc<AtomicU8>,
+    /// The exit code for the last signal received, or the code of `Exit::Valid` if there was none.
+    signal_exit_code: Arc<AtomicU8>,
     /// Yields the reason to stop when a signal arrives or a limit is reached.
     pub(crate) cancellation: Cancellation,
 }
 
 impl InterruptListener {
     /// Installs the signal handlers. Must be called from within a Tokio runtime.
-    pub(crate) fn install(budget: RunLimits) -> std::io::Result<Self> {
+    pub(crate) fn install(limits: RunLimits) -> std::io::Result<Self> {
         let received = Arc::new(AtomicU8::new(Exit::Valid.code()));
         let (sender, requests) = mpsc::channel(2);
         let kinds = [
@@ -57,15 +58,16 @@ impl InterruptListener {
                 }
             });
         }
-        let cancellation = Cancellation::new(requests, budget);
+        let cancellation = Cancellation::new(requests, limits);
         Ok(Self {
-            received,
+            signal_exit_code: received,
             cancellation,
         })
     }
 
-    /// Waits for the next job in `pool` to finish, and stops all workers if a signal arrives in the
-    /// meantime. Returns `None` if no job is running.
+    /// Waits for the next job in `pool` to finish, and returns its tag and its result or error
+    /// message. Stops all workers if a signal arrives in the meantime. Returns `None` if no job is
+    /// running.
     pub(crate) async fn wait_for_job<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
         &mut self,
         pool: &mut WorkerPool<T, R>,
@@ -81,7 +83,7 @@ impl InterruptListener {
 
     /// Returns the exit code for the last signal received, if any.
     pub(crate) fn exit_code(&self) -> Option<Exit> {
-        let code = self.received.load(Ordering::Relaxed);
+        let code = self.signal_exit_code.load(Ordering::Relaxed);
         [Exit::Interrupted, Exit::Terminated]
             .into_iter()
             .find(|e| e.code() == code)

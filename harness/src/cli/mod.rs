@@ -53,7 +53,8 @@ pub fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     record_seed_notation(&matches);
     cli.color.apply();
-    // These commands are programs under test, so their stderr belongs to the run.
+    // `node` and `variant` run as programs under test. The harness records their stderr, so do not
+    // write the debug log to it.
     if !matches!(cli.command, Command::Node { .. } | Command::Variant(_)) {
         logging::init();
     }
@@ -92,14 +93,14 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
         _ => return Ok(()),
     };
     limits.init_sandbox(out.as_slice())?;
-    // These reports cover many runs, possibly from several machines, so print the sandbox status
-    // here.
+    // The report of a campaign or of `grade --all` covers many runs, possibly from several
+    // machines, so print this machine's sandbox status up front.
     if matches!(command, Command::Campaign(_))
         || matches!(command, Command::Grade(args) if args.all.is_some())
     {
         output.info(&format!(
             "Sandbox: {}",
-            crate::supervisor::policy::current_confinement(false)
+            crate::supervisor::policy::current_sandbox_info(false)
         ));
     }
     Ok(())

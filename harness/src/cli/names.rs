@@ -7,7 +7,8 @@ use workloads::{suite, workload_by_name};
 
 use super::CliError;
 
-/// Returns the kind of a built-in name, and the command that runs it.
+/// Returns the kind of a built-in name (`workload`, `suite` or `scenario`) and the command line
+/// that runs it.
 pub(crate) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
     let (kind, command) = if workload_by_name(name).is_ok() {
         ("workload", "test -w")

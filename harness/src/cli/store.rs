@@ -6,7 +6,7 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
-use results::quote::truncate_middle;
+use results::quote::escape_and_truncate_middle;
 use results::run_dir::{DirLock, PLAN_FILE, SCENARIO_FILE, remove_tree};
 use results::store::{self, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, RunDir, render};
@@ -32,7 +32,8 @@ pub(crate) fn create_result_dir(name: &str, seed: Seed) -> Result<PathBuf, CliEr
     .to_owned())
 }
 
-/// Returns the target of `runs/latest`: a run, or the results of a command that has many runs.
+/// Returns the directory that `runs/latest` links to. `command` is the subcommand to suggest in the
+/// error message if there is none.
 pub(crate) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
     let link = Path::new(DEFAULT_STORE_DIR).join("latest");
     let target = link
@@ -50,8 +51,8 @@ pub(crate) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
 
 /// Returns the given run, or else the latest one.
 ///
-/// After `grade`, the latest run is the first one that did not pass. A campaign or a class has no
-/// obvious candidate, so the user has to choose.
+/// After `grade`, the latest run is the first one that did not pass. If the latest result is from a
+/// campaign or from `grade --all`, returns a usage error that asks the user to choose a run.
 pub(crate) fn run_or_latest(
     given: Option<&Path>,
     command: &str,
@@ -174,9 +175,9 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError>
         format!(
             "{:7}  {}\n{:9}{}\n",
             verdict_label(&run.verdict),
-            truncate_middle(&run.path, 1000),
+            escape_and_truncate_middle(&run.path, 1000),
             "",
-            truncate_middle(&description, output.width - 9)
+            escape_and_truncate_middle(&description, output.width - 9)
         )
     });
     output.print(&match args.format {

@@ -121,8 +121,8 @@ pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, 
 pub(crate) struct GradeTarget {
     /// The program given by `--bin`.
     pub(crate) program: Option<Program>,
-    /// The directory given by `--dir`. Contains the programs of a cluster, or those that items
-    /// name.
+    /// The directory given by `--dir`. Contains the programs of a cluster, and any program that a
+    /// suite item names in its `program` key.
     pub(crate) dir: Option<PathBuf>,
     pub(crate) seed: Seed,
     pub(crate) clock: ClockMode,
@@ -160,7 +160,7 @@ impl GradeTarget {
             if item.is_sub_suite() {
                 parts.insert(
                     item.id.clone(),
-                    self.build_part_request(&suite, item, depth)?,
+                    self.build_sub_suite_request(&suite, item, depth)?,
                 );
             } else if let ItemKind::Cluster(cluster) = &item.kind {
                 let mut scenario = cluster::load_scenario(&cluster.scenario, &cluster.more)?;
@@ -183,7 +183,7 @@ impl GradeTarget {
                 .clone()
                 .filter(|_| !scenarios.is_empty() || !parts.is_empty()),
             scenarios,
-            parts,
+            sub_suites: parts,
             seed: self.seed,
             clock: self.clock,
             dir: PathBuf::new(),
@@ -193,7 +193,7 @@ impl GradeTarget {
     }
 
     /// Builds the request for an item that is a nested suite or has its own program.
-    fn build_part_request(
+    fn build_sub_suite_request(
         &self,
         suite: &Suite,
         item: &Item,
@@ -240,7 +240,7 @@ impl GradeTarget {
     }
 }
 
-/// Applies the strictness flags to every run of a grading, including nested suites.
+/// Applies the strictness flags to every run in `request`, including those of nested suites.
 pub(crate) fn apply_strictness(
     strictness: &Strictness,
     request: &mut GradeRequest,
@@ -252,7 +252,7 @@ pub(crate) fn apply_strictness(
                 runs.push(&mut run.options);
             }
         }
-        pending.extend(request.parts.values_mut());
+        pending.extend(request.sub_suites.values_mut());
     }
     strictness.apply_all(runs)
 }

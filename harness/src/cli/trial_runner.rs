@@ -29,11 +29,11 @@ impl<'a> TrialRunner<'a> {
     pub(crate) fn new(
         program: Program,
         clock: ClockMode,
-        budget: RunLimits,
+        limits: RunLimits,
         output: &'a Output,
     ) -> Result<Self, CliError> {
         let runtime = crate::cli::build_runtime()?;
-        let interrupts = runtime.block_on(async { InterruptListener::install(budget) })?;
+        let interrupts = runtime.block_on(async { InterruptListener::install(limits) })?;
         Ok(Self {
             program,
             clock,
@@ -70,12 +70,12 @@ impl<'a> TrialRunner<'a> {
         {
             plan.bin = program_argv(&self.program);
         }
-        let place = RunLocation::Exact(dir.to_owned());
+        let location = RunLocation::Exact(dir.to_owned());
         let cancellation = &mut self.interrupts.cancellation;
         let running = run::run_plan(
             &plan,
             &self.program,
-            &place,
+            &location,
             self.clock,
             &mut dispatch,
             cancellation,

@@ -17,7 +17,7 @@ pub struct RunLimits {
     pub wall_limit_s: Option<u64>,
     /// Maximum CPU time of a node, in seconds.
     pub cpu_limit_s: Option<u64>,
-    /// Whether an earlier run of this grading found the program in an infinite loop.
+    /// Whether an earlier run of the same `grade` command found the program in an infinite loop.
     pub has_looped: bool,
 }
 

@@ -38,45 +38,46 @@ pub(super) struct Driver<'a, H> {
     /// The current time, measured from the start of the run.
     pub(super) now_ns: TimeNs,
     pub(super) is_done: bool,
-    core: Engine<'a>,
+    engine: Engine<'a>,
     sink: &'a mut dyn FnMut(&Event),
     out: Vec<Output>,
 }
 
 impl<'a, H: NodeBackend> Driver<'a, H> {
     /// Starts a run. Every event is passed to `sink`.
-    pub(super) fn start(core: Engine<'a>, backend: H, sink: &'a mut dyn FnMut(&Event)) -> Self {
+    pub(super) fn start(engine: Engine<'a>, backend: H, sink: &'a mut dyn FnMut(&Event)) -> Self {
         let mut driver = Self {
             backend,
             now_ns: 0,
             is_done: false,
-            core,
+            engine,
             sink,
             out: Vec::new(),
         };
-        driver.core.start(&mut driver.out);
+        driver.engine.start(&mut driver.out);
         driver.execute_outputs();
         driver
     }
 
     /// Returns the time by which the engine needs the next [`Input::Tick`].
     pub(super) fn next_deadline_ns(&self) -> Option<TimeNs> {
-        self.core.next_deadline_ns()
+        self.engine.next_deadline_ns()
     }
 
-    /// Returns whether a request is waiting for this node.
+    /// Returns whether a request is waiting for a response from `node`.
     pub(super) fn has_pending_request(&self, node: usize) -> bool {
-        self.core.has_pending_request(node)
+        self.engine.has_pending_request(node)
     }
 
-    /// Returns whether a node's behaviour ended the run early, such as an endless loop or a storm.
+    /// Returns whether a node ended the run early, for example with an infinite loop or a flood of
+    /// messages.
     pub(super) fn was_aborted(&self) -> bool {
-        self.core.was_aborted()
+        self.engine.was_aborted()
     }
 
     /// Passes an input to the engine and executes the resulting outputs.
     pub(super) fn step(&mut self, input: Input<'_>) {
-        self.core.step(self.now_ns, input, &mut self.out);
+        self.engine.step(self.now_ns, input, &mut self.out);
         self.execute_outputs();
     }
 
@@ -93,7 +94,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Records a node's output after its last newline, to diagnose a missing newline on a timeout.
     pub(super) fn record_unterminated(&mut self, node: usize, text: &[u8]) {
-        self.core.record_unterminated(node, text);
+        self.engine.record_unterminated(node, text);
     }
 
     fn execute_outputs(&mut self) {
@@ -123,6 +124,6 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Checks the finished run, and returns the backend with the result.
     pub(super) fn finish(self) -> (H, EngineOutcome) {
-        (self.backend, self.core.finish())
+        (self.backend, self.engine.finish())
     }
 }

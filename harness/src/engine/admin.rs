@@ -8,6 +8,7 @@ pub(super) struct AdminClient {
     pub(super) id: Arc<str>,
     /// The destination node of each request, indexed by `msg_id - 1`.
     pub(super) destinations: Vec<usize>,
+    /// The requests that await a response, keyed by `msg_id`.
     pub(super) pending: BTreeMap<u64, PendingRequest>,
 }
 

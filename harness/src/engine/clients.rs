@@ -23,7 +23,8 @@ pub(super) struct Client {
     node: usize,
     next_msg_id: u64,
     pending: Option<PendingOp>,
-    /// The release operation for the lease it holds. It is inactive until the lease expires.
+    /// The release operation to record when the client's lease expires. While this is set, the
+    /// client sends no requests.
     lease_release: Option<GeneratedOp>,
     /// The `msg_id`s of abandoned requests, which may still get a late response.
     abandoned: BTreeSet<u64>,
@@ -37,7 +38,7 @@ pub(super) struct Client {
 
 struct PendingOp {
     msg_id: u64,
-    /// The ID of the last response that asked the client to retry.
+    /// The message ID of the last response that asked the client to retry.
     retry_response: Option<u64>,
     deadline_ns: TimeNs,
     op: GeneratedOp,
@@ -58,7 +59,7 @@ impl Client {
 /// Delay before a client retries an operation that the node has not finished yet.
 const RETRY_DELAY_NS: TimeNs = 10 * NS_PER_MS;
 /// Time limit for an operation and all its retries, as a multiple of the request timeout.
-const MAX_TIMEOUTS: u64 = 10;
+const MAX_TIMEOUTS_PER_OP: u64 = 10;
 
 /// Backoff after a request to an unreachable node, so that the client does not spin.
 const NODE_DOWN_BACKOFF_NS: TimeNs = 50 * NS_PER_MS;
@@ -106,7 +107,7 @@ impl Engine<'_> {
         if !matches!(self.phase, Phase::Main { .. }) || !self.clients[slot].is_idle() {
             return;
         }
-        let process = self.client_view(slot);
+        let process = self.client_context(slot);
         let gap_ns = self.sample_interval_ns(slot);
         let client = &mut self.clients[slot];
         // A client that has fallen behind does not catch up, which would cause a burst.
@@ -126,7 +127,7 @@ impl Engine<'_> {
         !self.plan.left_out.contains(slot, number)
     }
 
-    fn client_view(&self, slot: usize) -> ClientContext {
+    fn client_context(&self, slot: usize) -> ClientContext {
         let has_peer_messages = self.recorder.peer_message_count > 0;
         ClientContext {
             slot,
@@ -135,7 +136,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Returns a client's next final-phase operation. A dead node is read in the first pass only.
+    /// Returns a client's next final-phase operation. After the first pass, returns `None` if the
+    /// client's node is dead.
     pub(super) fn next_final_read(
         &mut self,
         pass: u32,
@@ -145,7 +147,7 @@ impl Engine<'_> {
         if pass > 0 && self.nodes[self.clients[slot].node].is_dead() {
             return None;
         }
-        let process = self.client_view(slot);
+        let process = self.client_context(slot);
         self.generator.next_final_op(pass, round, process)
     }
 
@@ -225,7 +227,7 @@ impl Engine<'_> {
             name: "node-down".to_owned(),
             text: reason.to_string(),
         };
-        let process = self.client_view(slot);
+        let process = self.client_context(slot);
         self.generator.on_op_error(process, op, &error);
         self.complete(slot, invocation, OpOutcome::Fail(error), None);
         let client = &mut self.clients[slot];
@@ -239,7 +241,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles the client's single timeout timer, and re-arms it if the deadline has moved.
+    /// Abandons the client's pending operation if its deadline has passed. Each client has only one
+    /// timeout timer, so the timer is re-armed if the deadline is now later.
     pub(super) fn on_client_timeout(&mut self, slot: usize) {
         self.clients[slot].timeout_armed = false;
         let Some(deadline_ns) = self.clients[slot].pending.as_ref().map(|w| w.deadline_ns) else {
@@ -269,7 +272,7 @@ impl Engine<'_> {
             name: name.to_owned(),
             text: text.to_owned(),
         };
-        let process = self.client_view(slot);
+        let process = self.client_context(slot);
         self.generator.on_op_error(process, &pending.op, &error);
         let completion = match pending.op.is_read_only {
             true => OpOutcome::Fail(error),
@@ -317,7 +320,7 @@ impl Engine<'_> {
         message: &Message,
         pending: PendingOp,
     ) {
-        let process = self.client_view(slot);
+        let process = self.client_context(slot);
         let reply = serde_json::from_str(message.body.get()).map(Reply::new);
         if let Ok(reply) = &reply
             && let Some(request) = self.generator.follow_up_request(process, reply)
@@ -326,31 +329,33 @@ impl Engine<'_> {
             return;
         }
         let PendingOp { op, invocation, .. } = pending;
-        let answer = match reply {
+        let outcome = match reply {
             Ok(reply) => {
-                let answer = self.generator.interpret_response(process, &op, &reply);
+                let outcome = self.generator.interpret_response(process, &op, &reply);
                 let about = (message, &op, invocation.index);
                 self.check_field_encodings(from, about, reply.into_encodings());
-                answer
+                outcome
             }
             // Valid JSON that serde_json rejects, such as a lone surrogate or very deep nesting.
             Err(error) => OpOutcome::Malformed(format!("a body that can be read ({error})")),
         };
-        if let OpOutcome::Malformed(expected) = &answer {
+        if let OpOutcome::Malformed(expected) = &outcome {
             self.report_malformed_reply(from, message, &op, &invocation, expected);
             let error = OpOutcome::malformed_error(expected);
             self.generator.on_op_error(process, &op, &error);
         }
-        let answer = self
+        let outcome = self
             .start_lease(slot, invocation.time_ns)
-            .map_or_else(OpOutcome::Fail, |()| answer);
-        self.complete(slot, invocation, answer, Some(message.id));
+            .map_or_else(OpOutcome::Fail, |()| outcome);
+        self.complete(slot, invocation, outcome, Some(message.id));
         self.schedule_next_op(slot);
     }
 
-    /// Starts a granted lease. It runs from the request, so a late grant fails as expired.
+    /// Schedules the expiry of the client's lease, if the last response granted one. The lease
+    /// counts from `requested_ns`, so this returns an `expired` error if the response arrived too
+    /// late.
     fn start_lease(&mut self, slot: usize, requested_ns: TimeNs) -> Result<(), OpError> {
-        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_view(slot)) else {
+        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_context(slot)) else {
             return Ok(());
         };
         if requested_ns + lease_ns <= self.now_ns {
@@ -386,7 +391,7 @@ impl Engine<'_> {
         response_id: u64,
     ) {
         let timeout_ns = self.plan.options.timeout * NS_PER_MS;
-        let last_ns = pending.invocation.time_ns + MAX_TIMEOUTS * timeout_ns;
+        let last_ns = pending.invocation.time_ns + MAX_TIMEOUTS_PER_OP * timeout_ns;
         self.clients[slot].pending = Some(PendingOp {
             msg_id: 0,
             retry_response: Some(response_id),
@@ -435,7 +440,7 @@ impl Engine<'_> {
         );
         let history = &mut self.recorder.history;
         let operation = history.complete(slot, invocation, completion, message, self.now_ns);
-        self.track_unanswered_read(self.clients[slot].node, &operation);
+        self.count_unanswered_read(self.clients[slot].node, &operation);
         self.emit(Event::Complete(Box::new(operation)));
     }
 

@@ -67,7 +67,7 @@ pub enum Input<'a> {
     /// A node wrote a line (without its newline).
     Line(usize, &'a [u8]),
     /// A node wrote a line that exceeds the length limit. Contains the start of the line and the
-    /// limit.
+    /// limit in bytes.
     LineTooLong(usize, &'a [u8], usize),
     /// A node exited in the middle of a line.
     PartialLine(usize, &'a [u8]),
@@ -125,9 +125,9 @@ pub struct HostLimits {
     pub max_concurrent_starts: usize,
     /// The program's language, if it can be inferred from the name.
     pub language: Option<&'static Language>,
-    /// The message storm threshold. The run is aborted if nodes write more lines than this in one
-    /// second, and thousands per operation. With `None`, as in real time, a storm is reported but
-    /// does not abort the run.
+    /// The message storm threshold. The run is aborted if, within one second, nodes write more
+    /// lines than this and also thousands of lines per client operation. With `None`, as in real
+    /// time, a storm is reported but does not abort the run.
     pub max_lines_per_second: Option<u64>,
 }
 
@@ -248,7 +248,8 @@ impl<'a> Engine<'a> {
         (self.phase.as_str(), self.now_ns)
     }
 
-    /// Returns whether a node's behaviour ended the run early.
+    /// Returns whether the engine aborted the run, because of a misbehaving node or
+    /// `stop_on_violation`.
     #[must_use]
     pub fn was_aborted(&self) -> bool {
         self.abort_reason.is_some()

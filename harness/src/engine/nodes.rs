@@ -21,17 +21,17 @@ pub(super) struct Node {
     pub(super) id: Arc<str>,
     state: NodeState,
     paused: bool,
-    /// Number of times its process has been started.
+    /// Number of times the node's process has been started.
     pub(super) incarnation: u32,
     held: Vec<Message>,
     held_bytes: usize,
-    /// The first line it wrote while `init` was pending, quoted for display.
+    /// The first line that the node wrote while `init` was pending, quoted for display.
     pub(super) first_line: Option<String>,
-    /// The output after its last newline, if that looks like a message.
+    /// The node's output after its last newline, if that output looks like a message.
     pub(super) unterminated: Option<Vec<u8>>,
-    /// The last message delivered to it.
+    /// The last message delivered to the node.
     pub(super) last_message: Option<Message>,
-    /// CPU time in long computations while a request was waiting, since its last response.
+    /// CPU time used without system calls since the last response, while a request was pending.
     pub(super) compute_time: Duration,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct Node {
 enum NodeState {
     /// Queued to start, because only a limited number of nodes may start at once.
     Queued,
-    /// Its process is being started.
+    /// The process is being started.
     Starting,
     /// `init` was sent, and the response is pending.
     Initializing,
@@ -82,7 +82,7 @@ impl Node {
         }
     }
 
-    /// Returns why the node is unreachable, if it is. During the first start, messages are held.
+    /// Returns why messages to the node are dropped, or `None` if they are delivered or held.
     pub(super) fn unreachable_reason(&self) -> Option<DropReason> {
         match self.state {
             NodeState::Down => Some(DropReason::NodeDown),

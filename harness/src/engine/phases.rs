@@ -1,9 +1,9 @@
 //! The phases of a run and the transitions between them.
 //!
 //! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
-//! → final passes → done. Final passes are repeated until every node has responded and the replicas
-//! have converged, or until the recovery deadline. A silent network proves nothing, because a node
-//! may gossip only every few seconds.
+//! → final reads → done. The final reads are repeated in passes until every node has responded and
+//! the replicas have converged, or until the recovery deadline. An idle network is not taken as a
+//! sign of convergence, because a node may gossip only every few seconds.
 
 use checker::history::Operation;
 use protocol::Service;
@@ -156,9 +156,9 @@ impl Engine<'_> {
         }
     }
 
-    /// Returns whether repeated final reads could themselves cause convergence, because each
-    /// request advances a weakly consistent service. If so, nodes are read once, at the recovery
-    /// deadline.
+    /// Returns whether repeated final reads could themselves make the nodes converge, because each
+    /// request to a weakly consistent service brings its stale view closer to the latest value. If
+    /// so, nodes are read only once, at the recovery deadline.
     fn reads_could_cause_convergence(&self) -> bool {
         self.converges_without_reads && self.services.used().any(Service::allows_stale_reads)
     }
@@ -190,7 +190,7 @@ impl Engine<'_> {
     }
 
     /// Counts `op` if it is a final read that got no response from a node that is not dead.
-    pub(super) fn track_unanswered_read(&mut self, node: usize, op: &Operation) {
+    pub(super) fn count_unanswered_read(&mut self, node: usize, op: &Operation) {
         let is_unanswered = op.invocation.is_final && !op.has_non_transient_response();
         self.unanswered_final_ops += u64::from(is_unanswered && !self.nodes[node].is_dead());
     }

@@ -78,7 +78,7 @@ impl Recorder {
 }
 
 impl Engine<'_> {
-    /// Emits an event for one step of a message, such as its sending or delivery.
+    /// Emits an event for the sending, delivery or drop of a message.
     pub(super) fn record_message(
         &mut self,
         step: MessageEventKind,

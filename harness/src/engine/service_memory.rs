@@ -9,12 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::{RawValue, Service};
 use serde::Deserialize;
 
+/// The memory limit for all services together.
 const MAX_BYTES: usize = 512 << 20;
 
 /// Size of one node's entry in the vector clock of a key.
 const CLOCK_ENTRY_BYTES: usize = 8;
-/// Size of a parsed JSON value, and of the first B-tree node of an object.
+/// Estimated size of one parsed JSON value.
 const VALUE_BYTES: usize = 80;
+/// Estimated additional size of a JSON object, for its first B-tree node.
 const OBJECT_BYTES: usize = 640;
 
 #[derive(Deserialize)]
@@ -43,7 +45,8 @@ impl ServiceMemory {
         }
     }
 
-    /// Accounts for a request before it is parsed. Returns false if it exceeds the budget.
+    /// Adds a request's estimated memory to the total. Returns false if the total exceeds the
+    /// limit. Call it before the request is parsed.
     pub(super) fn try_reserve(&mut self, service: Service, src: &str, body: &RawValue) -> bool {
         if !self.sessions.contains(src) {
             self.sessions.insert(src.to_owned());
@@ -52,7 +55,8 @@ impl ServiceMemory {
         let text = body.get();
         let key =
             serde_json::from_str::<KeyedRequest<'_>>(text).map_or("", |keyed| keyed.key.get());
-        // Weak services have two replicas, and the checks keep a stale response for each node.
+        // A service that allows stale reads has two replicas, and the checks keep one stale
+        // response per node.
         let (replicas, stale) = if service.allows_stale_reads() {
             (2, self.nodes)
         } else {

@@ -1,4 +1,5 @@
-//! Handles requests to services. Latency applies to them, but no fault except `--service-failure`.
+//! Handles requests to services. Requests are subject to latency and `--service-failure`, but not
+//! to other faults.
 
 use std::sync::Arc;
 
@@ -40,8 +41,6 @@ const SERVICE_FAULTS: [ServiceFault; 5] = [
     ServiceFault::CrashAfter,
     ServiceFault::ReplyLost,
 ];
-
-/// The reason that is recorded for an injected service failure.
 
 impl ServiceHost {
     pub(super) fn new(plan: &Plan) -> Self {
@@ -95,8 +94,8 @@ impl ServiceHost {
 }
 
 impl Engine<'_> {
-    /// Reports a request to a service in a run that allows none. The service still responds, so
-    /// that this is the only failure.
+    /// Reports a request to a service in a run that does not allow services. The service still
+    /// responds, so that the violation causes no follow-up failures.
     pub(super) fn report_forbidden_service(&mut self, sender: usize, request: &Message) {
         let description = format!(
             "Forbidden service: {} sent a request to {}, but this task allows no services.",

@@ -5,8 +5,8 @@ use std::collections::BinaryHeap;
 
 use super::TimeNs;
 
-/// A scheduled event. Timers are never cancelled, so each handler checks whether its timer is still
-/// relevant.
+/// A scheduled event. The first field is the index of the client, link, node or fault. Timers are
+/// never cancelled, so each handler checks whether its timer is still relevant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
     /// A client may invoke its next operation.
@@ -32,6 +32,7 @@ pub(super) enum Timer {
 /// A priority queue of timers. Timers with equal deadlines fire in insertion order.
 #[derive(Debug, Default)]
 pub(super) struct TimerQueue {
+    /// The timers, as (deadline, insertion sequence number, timer).
     heap: BinaryHeap<Reverse<(TimeNs, u64, Timer)>>,
     sequence: u64,
 }

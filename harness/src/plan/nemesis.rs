@@ -114,8 +114,8 @@ pub(super) fn generate_schedule(seed: Seed, options: &RunOptions) -> Vec<Planned
     let mut all = Vec::new();
     for fault in kinds {
         let mut random = seed.stream(&format!("faults/{fault}"));
-        // Isolation is one long partition, because many reads and writes on both sides of it expose
-        // out-of-band communication.
+        // Isolation is a single long partition. With many reads and writes on both sides, any value
+        // that crosses it reveals out-of-band communication between nodes.
         let is_once = fault == Fault::Isolate;
         let mut at_ns = if is_once {
             end_ns / 4.0
@@ -156,9 +156,9 @@ fn sample_action(fault: Fault, nodes: usize, random: &mut RandomStream) -> (Stri
                 ..LinkEffect::default()
             };
             (
-                sampled.name,
+                sampled.description,
                 FaultAction::Links {
-                    links: sampled.cut,
+                    links: sampled.cut_links,
                     effect,
                 },
             )
@@ -268,7 +268,7 @@ fn sample_one_way_links(nodes: usize, random: &mut RandomStream) -> Vec<(usize, 
     links
 }
 
-/// Samples the nodes that a fault targets: at least one, and otherwise at most a minority.
+/// Samples the nodes that a fault targets: a minority of the cluster, but at least one node.
 fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
     let max = (nodes.saturating_sub(1) / 2).max(1) as u64;
     let mut order: Vec<usize> = (0..nodes).collect();

@@ -24,11 +24,11 @@ enum PartitionKind {
     Minority,
 }
 
-/// A partition: its name and the directed links (from, to) that are cut.
+/// A partition: its description and the directed links (from, to) that are cut.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Partition {
-    pub(crate) name: String,
-    pub(crate) cut: Vec<(usize, usize)>,
+    pub(crate) description: String,
+    pub(crate) cut_links: Vec<(usize, usize)>,
 }
 
 /// Samples a partition of a random kind for a cluster of `nodes` nodes, which must be at least 2.
@@ -71,8 +71,8 @@ fn split_at(kind: &str, order: &[usize], size: usize) -> Partition {
         .flat_map(|&a| right.iter().flat_map(move |&b| [(a, b), (b, a)]))
         .collect();
     Partition {
-        name: format!("{kind}: {} | {}", format_nodes(&left), format_nodes(&right)),
-        cut,
+        description: format!("{kind}: {} | {}", format_nodes(&left), format_nodes(&right)),
+        cut_links: cut,
     }
 }
 
@@ -96,8 +96,8 @@ fn majorities_ring(order: &[usize]) -> Partition {
     cycle.push(order[0]);
     let path: Vec<String> = cycle.iter().map(|i| format!("n{i}")).collect();
     Partition {
-        name: format!("majorities ring: {}", path.join(" - ")),
-        cut,
+        description: format!("majorities ring: {}", path.join(" - ")),
+        cut_links: cut,
     }
 }
 
@@ -120,10 +120,10 @@ mod tests {
             for seed in 0..200 {
                 let mut random = Seed(seed).stream("test");
                 let partition = sample(nodes, &mut random);
-                assert!(!partition.cut.is_empty(), "{nodes} nodes: {partition:?}");
+                assert!(!partition.cut_links.is_empty(), "{nodes} nodes: {partition:?}");
                 assert!(
                     partition
-                        .cut
+                        .cut_links
                         .iter()
                         .all(|(a, b)| a != b && *a < nodes && *b < nodes)
                 );
@@ -135,7 +135,7 @@ mod tests {
     fn ring_gives_each_node_a_distinct_majority() {
         for nodes in 3..=9 {
             let order: Vec<usize> = (0..nodes).collect();
-            let Partition { cut, .. } = majorities_ring(&order);
+            let Partition { cut_links: cut, .. } = majorities_ring(&order);
             let senders: Vec<Vec<usize>> = (0..nodes)
                 .map(|to| {
                     (0..nodes)

@@ -85,7 +85,7 @@ impl Plan {
         plan
     }
 
-    /// Returns a copy with a constant latency of the default value, which is small.
+    /// Returns a copy with the default latency, as if `--latency` had not been given.
     #[must_use]
     pub fn with_default_latency(&self) -> Self {
         let mut plan = self.with_constant_latency();

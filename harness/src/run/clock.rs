@@ -60,7 +60,7 @@ fn select_real_time(reason: String, plan: &Plan) -> Result<SelectedClock, RunErr
 }
 
 impl Reproducibility {
-    /// Creates the value for a real-time run. `reason` explains why virtual time is not used.
+    /// Describes a real-time run. `reason` explains why virtual time is not used.
     pub(super) fn for_real_time(reason: String) -> Self {
         Self {
             mode: TimeMode::Real,
@@ -71,7 +71,7 @@ impl Reproducibility {
         }
     }
 
-    /// Creates the value for a virtual-time run from the diagnostics of its world.
+    /// Describes a virtual-time run, using the diagnostics that `world` collected.
     pub(super) fn for_virtual_time(world: &World, plan: &Plan) -> Self {
         let (nondeterministic, others): (Vec<_>, Vec<_>) = world
             .diagnostics()

@@ -10,8 +10,8 @@ use workloads::{RunOptions, resolve_workload};
 
 use crate::supervisor::{Program, policy};
 
-/// Returns the `splitbrain grade` command that repeats a grading with the same seed. `flags` must
-/// be shell-quoted, with a leading space.
+/// Returns the `splitbrain grade` command that grades the program again with the same seed. `flags`
+/// must be shell-quoted, with a leading space.
 #[must_use]
 pub fn grade_command(
     program: Option<&Program>,
@@ -47,7 +47,7 @@ pub fn rerun_command(
     text += &format!(
         " --seed {}{}",
         results::seed::display(&seed),
-        policy::to_flags()
+        policy::format_flags()
     );
     let args = program.map_or(&[][..], |program| &program.args);
     if !args.is_empty() {
@@ -66,14 +66,14 @@ pub fn replay_command(directory: &Path) -> String {
     format!(
         "splitbrain replay {}",
         shell_quote(&directory.to_string_lossy())
-    ) + &policy::to_flags()
+    ) + &policy::format_flags()
 }
 
 /// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default
 /// option.
 ///
-/// For a workload file, the command refers to the copy in the run directory, which also includes
-/// the suite's rules.
+/// For a workload file, the command refers to the copy in the run directory `run`. That copy
+/// includes any rules that a suite added to the workload.
 #[must_use]
 pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
     let mut words = vec!["splitbrain".to_owned(), "test".to_owned(), "-w".to_owned()];
@@ -85,7 +85,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     words.push(shell_quote(&program.bin.to_string_lossy()));
     words.extend(non_default_flags(options));
     words.push("--seed".to_owned());
-    words.push(results::seed::display(&seed) + &policy::to_flags());
+    words.push(results::seed::display(&seed) + &policy::format_flags());
     if !program.args.is_empty() {
         words.push("--".to_owned());
         words.extend(program.args.iter().map(|a| shell_quote(a)));

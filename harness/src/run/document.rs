@@ -18,7 +18,7 @@ use crate::supervisor::{Program, StopReason};
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
     pub(super) nodes: Vec<real_time::NodeReport>,
-    pub(super) checked: EngineOutcome,
+    pub(super) outcome: EngineOutcome,
     pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
     /// The reason why the run stopped early, if it did.
@@ -35,17 +35,17 @@ pub(super) fn write_verdict(
     run: FinishedRun,
 ) -> VerdictDocument {
     let EngineOutcome {
-        report: judgement,
-        violation_time_ns: violated_ns,
+        report,
+        violation_time_ns,
         exceeded_limit: limit,
-    } = run.checked;
+    } = run.outcome;
     let limit = limit.map(StopReason::Limit);
     let cause = run.stop_reason.as_ref().or(limit.as_ref());
-    let base = base_verdict(directory, judgement.checks, run.recording, cause);
+    let base = base_verdict(directory, report.checks, run.recording, cause);
     let is_complete = base.is_complete() && base.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
     let mut document = VerdictDocument {
-        summary: base.summary.clone() + &early_stop_suffix(plan, violated_ns),
+        summary: base.summary.clone() + &early_stop_suffix(plan, violation_time_ns),
         workload: plan.options.workload.clone(),
         bin: plan.bin.clone(),
         seed: plan.seed.to_string(),
@@ -53,7 +53,7 @@ pub(super) fn write_verdict(
         level: run.reproducibility.level,
         level_why: run.reproducibility.level_reasons,
         remarks: run.reproducibility.warnings,
-        confinement: crate::supervisor::policy::current_confinement(false),
+        confinement: crate::supervisor::policy::current_sandbox_info(false),
         replayable,
         replay: if replayable {
             replay_command(directory.path())
@@ -61,7 +61,7 @@ pub(super) fn write_verdict(
             test_command(program, plan.seed, &plan.options, directory.path())
         },
         options: serde_json::to_value(&plan.options).unwrap_or_default(),
-        stats: build_stats(judgement.stats, run.wall_s, run.reproducibility.virtual_s),
+        stats: build_stats(report.stats, run.wall_s, run.reproducibility.virtual_s),
         nodes: node_reports(plan, run.nodes),
         ..base
     };

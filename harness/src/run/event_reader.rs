@@ -65,14 +65,14 @@ struct HistoryEntry {
 
 impl HistoryEntry {
     /// Returns true if this event occurred before the journal line `line`.
-    fn precedes(&self, line: &JournalLine<'_>, sent: &JournalDecoder<'_>) -> bool {
+    fn precedes(&self, line: &JournalLine<'_>, decoder: &JournalDecoder<'_>) -> bool {
         let time_ns = self.event.time_ns();
         let is_invocation = matches!(self.event, Event::Invoke(_));
         match (time_ns.cmp(&line.time), self.message) {
             (std::cmp::Ordering::Less, _) | (std::cmp::Ordering::Equal, None) => true,
             (std::cmp::Ordering::Greater, _) => false,
             (_, Some(message)) if is_invocation => line.id.is_none_or(|id| id >= message),
-            (_, Some(message)) => sent.bodies.contains_key(&message) && line.id != Some(message),
+            (_, Some(message)) => decoder.bodies.contains_key(&message) && line.id != Some(message),
         }
     }
 }
@@ -131,7 +131,7 @@ fn to_completion(line: HistoryLine) -> Completion {
 /// Converts journal lines to events.
 struct JournalDecoder<'a> {
     plan: &'a Plan,
-    /// Message bodies by message id. The journal stores a body only in the line that sends it.
+    /// Message bodies by message ID. The journal stores a body only in the message's `send` line.
     bodies: BTreeMap<u64, Arc<RawValue>>,
 }
 

@@ -5,7 +5,8 @@
 //! - `recorder`, `document`, [`environment`], [`report`]: write the files of a run.
 //! - `command`: the shell commands that reproduce a run.
 //! - `recorded_run`, `event_reader`, `recheck`: open and recheck a stored run.
-//! - `mac`: records that the current user has run a program before.
+//! - `mac`: a message authentication code that shows that the current user has run a program
+//!   before.
 //! - `verify`: checks determinism with a second run.
 //! - `journal_diff`, `diff_summary`, `describe`: compare journals and format their lines.
 //! - [`cluster`], [`transcript`]: scenarios and transcripts, which have their own event loops.
@@ -121,11 +122,11 @@ pub async fn run(
     let plan = Plan::generate(bin, request.seed, request.options.clone())?;
     let RunRequest {
         program,
-        location: place,
+        location,
         clock,
         ..
     } = request;
-    let verdict = run_plan(&plan, program, place, *clock, watcher, stop).await?;
+    let verdict = run_plan(&plan, program, location, *clock, watcher, stop).await?;
     if request.verify {
         return verify::verify_determinism(&plan, program, verdict, stop).await;
     }
@@ -191,28 +192,28 @@ pub async fn run_plan(
     };
     let DriveOutput {
         nodes,
-        checked: judged,
-        reproducibility: trust,
-        work_dirs: places,
+        outcome,
+        reproducibility,
+        work_dirs,
     } = output;
-    let mut verdicts = judged.report.checks.iter().map(|check| check.verdict);
+    let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
-        let work_dir = places.as_ref().map(|places| places.directory(0));
+        let work_dir = work_dirs.as_ref().map(|dirs| dirs.directory(0));
         cause = StopReason::detect_full_disk(work_dir.unwrap_or(&nodes_dir));
     }
     let finished = recorder.finish();
     let wall_s = started.elapsed().as_secs_f64();
     let result = document::FinishedRun {
         nodes,
-        checked: judged,
+        outcome,
         recording: finished,
         wall_s,
         stop_reason: cause,
-        reproducibility: trust,
+        reproducibility,
     };
     let mut verdict = document::write_verdict(plan, &directory, program, result);
     // The verdict is already written, so failing to move the nodes' files is only a warning.
-    if let Some(Err(error)) = places.map(WorkDirs::persist) {
+    if let Some(Err(error)) = work_dirs.map(WorkDirs::persist) {
         let warning = format!("some node files could not be moved to the run directory: {error}");
         verdict.remarks.push(warning);
         document::save_verdict(&mut verdict, &directory);
@@ -232,7 +233,7 @@ struct DriveParams<'a> {
 /// The results of `drive`, available after all nodes have exited.
 struct DriveOutput {
     nodes: Vec<real_time::NodeReport>,
-    checked: EngineOutcome,
+    outcome: EngineOutcome,
     reproducibility: Reproducibility,
     /// The nodes' working directories, if their files still have to be moved to the run directory.
     work_dirs: Option<WorkDirs>,
@@ -248,15 +249,15 @@ async fn drive(
         workload,
         program,
         nodes_dir,
-        selected_clock: chosen,
+        selected_clock,
     } = params;
-    match chosen {
+    match selected_clock {
         SelectedClock::Virtual(world) => {
             let run =
                 virtual_time::run(*world, plan, workload, program, nodes_dir, sink, &mut stop);
             let (ended, checked) = run.await?;
             Ok(DriveOutput {
-                checked,
+                outcome: checked,
                 reproducibility: Reproducibility::for_virtual_time(&ended.world, plan),
                 nodes: ended.nodes,
                 work_dirs: Some(ended.work_dirs),
@@ -273,7 +274,7 @@ async fn drive(
             let (nodes, checked) = run.await?;
             Ok(DriveOutput {
                 nodes,
-                checked,
+                outcome: checked,
                 reproducibility: Reproducibility::for_real_time(reason),
                 work_dirs: None,
             })

@@ -36,7 +36,8 @@ pub fn recheck(
     }
     let mut check_results = checks.finish().checks;
     if verdict.confinement.sandbox_open.is_empty() {
-        // Journals from older versions do not record which node wrote a message.
+        // Only runs from older versions have an empty `sandbox_open`. Their journals do not record
+        // which node wrote a message, so the side-channel check cannot be recomputed.
         check_results.retain(|check| check.name != workloads::SIDE_CHANNEL);
     }
     // The replay check cannot be recomputed from the recorded events, so copy its result.

@@ -19,7 +19,7 @@ pub struct RecordedRun {
     pub plan: Plan,
     /// The verdict, or `None` if the run was killed before it finished.
     pub verdict: Option<VerdictDocument>,
-    /// The environment fingerprint, or `None` if the run was recorded by an older version.
+    /// The contents of `environment.json`, or `None` if the run was recorded by an older version.
     pub environment: Option<EnvironmentDocument>,
 }
 
@@ -152,7 +152,8 @@ impl RecordedRun {
             args: words.collect(),
             ..Default::default()
         };
-        // `PATH` may have changed since the run.
+        // For a bare program name, use the path that it resolved to in the run, because `PATH` may
+        // have changed since.
         let mut files = self
             .environment
             .iter()

@@ -96,14 +96,14 @@ impl RunRecorder {
         let Self {
             mut history,
             journal,
-            first_error: trouble,
+            first_error: write_error,
         } = self;
         let flushed = history.flush();
         let (journal_hash, hashed) = match journal.finish() {
             Ok(hash) => (hash, Ok(())),
             Err(error) => (String::new(), Err(error)),
         };
-        let first_error = trouble.or(flushed.err()).or(hashed.err());
+        let first_error = write_error.or(flushed.err()).or(hashed.err());
         RecordingSummary {
             journal_hash,
             first_error,

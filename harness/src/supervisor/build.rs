@@ -14,7 +14,7 @@ use crate::supervisor::StopReason;
 /// Names of directories that are not copied.
 const EXCLUDED_DIRS: &[&str] = &[".git", "runs"];
 
-/// Maximum total size of a submission.
+/// Maximum total size of the files that `copy_tree` copies.
 pub(crate) const MAX_COPY_BYTES: u64 = 2 << 30;
 
 /// Copies a regular file of at most `max_bytes`, and returns the number of bytes copied. The

@@ -33,7 +33,7 @@ pub struct NodeEvent {
 pub enum NodeEventKind {
     /// The process has started. This is reported before any of its output.
     Started {
-        /// Its process id, which is also the id of its process group and session.
+        /// The process ID, which is also the ID of the process group and of the session.
         pid: u32,
     },
     /// The process could not be started.
@@ -55,8 +55,8 @@ pub enum NodeEventKind {
     Exited(ProcessExit),
 }
 
-/// A batch of complete lines from one node. Dropping the batch releases its share of the node's
-/// credit.
+/// A batch of complete lines from one node. The batch counts against the node's limit of unread
+/// output until it is dropped.
 pub struct LineBatch {
     /// Whole lines, each with its newline.
     block: Bytes,
@@ -100,7 +100,7 @@ pub enum ExitStatus {
     Code(i32),
     /// The process was killed by this signal.
     Signal(i32),
-    /// Not available, because the process was reaped elsewhere.
+    /// The status is not available, because the process was reaped elsewhere.
     Unknown,
     /// The process was killed because it reached this CPU time limit.
     CpuLimitExceeded(Duration),

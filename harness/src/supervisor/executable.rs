@@ -80,9 +80,10 @@ fn elf_machine(head: &[u8]) -> Option<u16> {
     Some(u16::from_le_bytes([field[0], field[1]]))
 }
 
-/// Returns true if `theirs` is the 32-bit counterpart of `ours`: x86 on x86-64, or ARM on AArch64.
-fn is_32_bit_variant(theirs: u16, ours: u16) -> bool {
-    matches!((theirs, ours), (3, 62) | (40, 183))
+/// Returns true if the ELF machine type `file_machine` is the 32-bit counterpart of `host_machine`:
+/// x86 (3) on x86-64 (62), or ARM (40) on AArch64 (183).
+fn is_32_bit_variant(file_machine: u16, host_machine: u16) -> bool {
+    matches!((file_machine, host_machine), (3, 62) | (40, 183))
 }
 
 /// Returns true if `binfmt_misc` handlers are registered, for example for emulators or Java

@@ -83,13 +83,13 @@ impl Incarnation {
     }
 
     /// Kills this incarnation's processes in `table`, or returns false if there is nothing to kill.
-    /// Processes that were forked after `table` was read are swept when the leader exits.
+    /// Processes that were forked after `table` was read are killed after the main process exits.
     pub(super) fn kill(&self, table: &ProcessTable) -> bool {
         if !self.transition(Transition::Kill) {
             return false;
         }
         if let Some(tree) = &mut lock(&self.state).tree {
-            // Later sweeps kill any remaining processes.
+            // Ignore the result: any remaining processes are killed after the main process exits.
             let _ = tree.sweep(table);
         }
         true
@@ -117,7 +117,7 @@ impl Incarnation {
         loop {
             #[expect(clippy::disallowed_methods, reason = "CPU time can only be polled")]
             tokio::time::sleep(CPU_POLL_INTERVAL).await;
-            // One table serves all nodes.
+            // Accept a cached process table, so that all nodes share one read per interval.
             let table = tables.get_with_max_age(CPU_POLL_INTERVAL).await;
             let state = lock(&self.state);
             if state
@@ -135,7 +135,7 @@ impl Incarnation {
         self.transition(Transition::Spawned);
     }
 
-    /// Kills the processes that the leader left behind.
+    /// Kills the descendants that outlived the main process, and waits until they are gone.
     async fn sweep_until_gone(&self, tables: &ProcessTableCache) {
         let sweep = |table: &ProcessTable| {
             lock(&self.state)

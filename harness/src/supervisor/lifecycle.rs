@@ -41,7 +41,7 @@ impl ProcessState {
             (Starting, Transition::Spawned) | (Paused, Transition::Resume) => Some(Running),
             (Running, Transition::Pause) => Some(Paused),
             (Starting | Running | Paused, Transition::Kill) => Some(Killed),
-            // A process that was killed before it was spawned exits from `Killed` as well.
+            // Killing a process in `Starting` also leads to `Killed`, and from there to `Exited`.
             (Starting, Transition::SpawnFailed) | (Running | Paused | Killed, Transition::Exit) => {
                 Some(Exited)
             }

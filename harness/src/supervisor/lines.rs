@@ -49,8 +49,8 @@ impl LineSplitter {
             return Vec::new();
         }
         let mut segments = Vec::new();
-        // Only the first line can have begun in an earlier chunk, so only it can be very long here,
-        // unless one chunk alone exceeds the limit (tests do that).
+        // `line_start` is the offset of the current line in the buffer. The lines before it are
+        // within the limit and have not been removed yet.
         let mut line_start = 0;
         while let Some(found) = find_newline(&self.buffer[self.searched..]) {
             let newline = self.searched + found;

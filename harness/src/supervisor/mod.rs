@@ -76,7 +76,7 @@ struct SharedState {
     sandboxes: SandboxFactory,
     nodes_dir: PathBuf,
     limits: NodeLimits,
-    /// Identifies this supervisor among all running ones.
+    /// A prefix for process markers that is unique among all running supervisors on this host.
     token: String,
     nodes: Vec<NodeFiles>,
     tables: ProcessTableCache,
@@ -109,8 +109,8 @@ impl Supervisor {
         limits: NodeLimits,
         events: mpsc::Sender<NodeEvent>,
     ) -> io::Result<Self> {
-        // This fails under qemu-user. Only daemonized children then escape cleanup, which `doctor`
-        // reports.
+        // Becoming a subreaper fails under qemu-user. Only daemonized children then escape cleanup,
+        // and `doctor` reports that.
         let _refused = os::set_child_subreaper();
         let cwd = std::env::current_dir()?;
         let nodes_dir = cwd.join(nodes_dir);
@@ -197,8 +197,8 @@ impl Supervisor {
     /// Kills the node's process and all its descendants, or returns false if there is nothing to
     /// kill. An `Exited` event follows, possibly after output that was already written.
     pub fn kill(&mut self, node: usize) -> bool {
-        // Outside Linux, reading the table runs `ps`, which would stall all nodes. In that case,
-        // kill the process group now and other descendants after it exits.
+        // Outside Linux, reading the process table runs `ps`, which would stall all nodes. There,
+        // kill only the process group now, and the other descendants after the process exits.
         let table = os::IS_LINUX.then(ProcessTable::read);
         self.nodes[node].kill(&table.unwrap_or_default())
     }
@@ -222,7 +222,7 @@ impl Supervisor {
 
     /// Returns the state of the node's latest process, or `None` if it was never started.
     #[must_use]
-    pub fn lifecycle(&self, node: usize) -> Option<ProcessState> {
+    pub fn process_state(&self, node: usize) -> Option<ProcessState> {
         self.nodes[node]
             .current
             .as_ref()

@@ -1,4 +1,4 @@
-//! A cache of the process table, shared by concurrent sweeps.
+//! A cache of the process table, shared by the tasks that look for the processes of nodes.
 //!
 //! Reading the table is slow on a machine with thousands of processes, so it is done on a blocking
 //! thread. Callers that arrive during a read share the next one.
@@ -16,6 +16,7 @@ use tokio::sync::Mutex;
 /// A cache that holds the most recently read process table.
 #[derive(Default)]
 pub(super) struct ProcessTableCache {
+    /// The table, and the time at which reading it started.
     latest: Mutex<Option<(Instant, Arc<ProcessTable>)>>,
 }
 

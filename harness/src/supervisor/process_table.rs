@@ -25,8 +25,9 @@ impl ProcessTable {
         self.children.get(&pid).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the processes that may be node leaders or orphans. On Linux, where the harness
-    /// adopts orphans, these are its children. On other systems they are all processes.
+    /// Returns the processes that may be the first process of a node or an orphaned descendant of
+    /// one. On Linux, where the harness adopts orphans, these are its children. On other systems
+    /// they are all processes.
     pub(super) fn possible_orphans(&self) -> impl Iterator<Item = &ProcessInfo> {
         let harness = getpid();
         let parents = self.children.iter();

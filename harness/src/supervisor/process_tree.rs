@@ -148,10 +148,11 @@ impl ProcessTree {
     }
 
     /// Returns true if a process other than the leader belongs to this tree, regardless of its
-    /// parent.
-    fn is_member(&self, process: &ProcessInfo, leader_id_is_ours: bool) -> bool {
+    /// parent. Its session and group are only compared if `leader_pid_is_valid`, which means that
+    /// no other process has reused the leader's pid.
+    fn is_member(&self, process: &ProcessInfo, leader_pid_is_valid: bool) -> bool {
         self.killed.contains(&(process.pid, process.start))
-            || (leader_id_is_ours && [process.session, process.group].contains(&self.leader))
+            || (leader_pid_is_valid && [process.session, process.group].contains(&self.leader))
             || process.has_marker(&self.marker)
     }
 }

@@ -174,15 +174,15 @@ mod tests {
     fn resolves_relative_paths_against_base() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("node.py"), "").unwrap();
-        let anchored = program(
+        let resolved = program(
             "./node.py",
             &["node.py", "./node.py", ".", "--node.py", "five"],
         )
         .to_absolute(dir.path());
         let here = dir.path().to_string_lossy().into_owned();
-        assert_eq!(anchored.bin, dir.path().join("node.py"));
+        assert_eq!(resolved.bin, dir.path().join("node.py"));
         let file = format!("{here}/node.py");
-        assert_eq!(anchored.args, [&file, &file, &here, "--node.py", "five"]);
+        assert_eq!(resolved.args, [&file, &file, &here, "--node.py", "five"]);
     }
 
     #[test]

@@ -31,7 +31,7 @@ pub enum StartError {
     /// A bare name found neither in `PATH` nor in the current directory.
     #[error("there is no program {name} in the directories of PATH")]
     NotInPath {
-        /// The name.
+        /// The program name that was looked up.
         name: String,
     },
     /// The path is a directory.
@@ -71,7 +71,7 @@ pub enum StartError {
     /// The user lacks search permission for a parent directory of the file.
     #[error("the directory {} may not be entered", directory.display())]
     PermissionDenied {
-        /// The directory.
+        /// The ancestor directory that lacks search permission.
         directory: PathBuf,
     },
     /// The host could not provide a process, a pipe or a sandbox. The program is not at fault.

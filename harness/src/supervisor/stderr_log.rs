@@ -24,6 +24,7 @@ pub(crate) struct StderrLog {
     /// The timestamp file, which is created on first use.
     times: Option<File>,
     remaining_timestamps: u32,
+    /// The most recently recorded timestamp.
     last_ns: Option<u64>,
     written_bytes: u64,
     limit_bytes: u64,
@@ -77,8 +78,8 @@ impl StderrLog {
     /// Appends the node's output. A write error, such as a full disk, marks the log as truncated
     /// and does not stop the run.
     pub(crate) fn append(&mut self, bytes: &[u8]) {
-        if let Some(begun) = self.start_time {
-            self.record_timestamp(begun.elapsed().as_nanos() as u64);
+        if let Some(start_time) = self.start_time {
+            self.record_timestamp(start_time.elapsed().as_nanos() as u64);
         }
         self.append_to_file(bytes);
         for byte in bytes {

@@ -29,7 +29,8 @@ fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
     (output.stdout, output.stderr, output.exit_code)
 }
 
-/// Builds a sequential history, with an invocation line and a completion line for each operation.
+/// Builds a sequential history from `(function, JSON value)` pairs, with an invocation line and a
+/// completion line for each operation.
 fn history(ops: &[(&str, &str)]) -> String {
     let lines = ops.iter().map(|(f, value)| {
         let argument = if *f == "read" { "null" } else { value };

@@ -28,7 +28,7 @@ fn mutate(program: &str, mutations: Mutations<'_>) -> String {
     text
 }
 
-/// Returns the id and the scenario text of each item in a suite.
+/// Returns `(item id, scenario TOML)` for each item in a suite.
 fn items(suite: &str) -> Vec<(String, String)> {
     let suite = built_in(suite).expect("built in").parse().expect("a suite");
     let items = suite.items.into_iter().map(|item| match item.kind {
@@ -41,8 +41,8 @@ fn items(suite: &str) -> Vec<(String, String)> {
     items.collect()
 }
 
-/// Runs a suite item with these files as the submission, and returns the names of the failed
-/// checks.
+/// Runs a suite item with `files`, given as `(path, contents)`, as the submission. Returns the
+/// names of the failed checks.
 fn failed_checks(suite: &str, item: &str, files: &[(&str, String)]) -> Vec<String> {
     let items = items(suite);
     let found = items.iter().find(|(id, _)| id == item);

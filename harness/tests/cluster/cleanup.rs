@@ -11,8 +11,8 @@ use serde_json::Value;
 use crate::fixture::{ClusterFixture, has_procfs};
 
 /// A server that forks a child and a daemon, both of which inherit its listening socket. The daemon
-/// leaves the session and the working directory. If `END` is `crash`, the server exits once a
-/// client sends data.
+/// leaves the session and the working directory. If the environment variable `END` is `crash`, the
+/// server exits once a client sends data.
 const SERVER: &str = r#"
 import os, socket, threading
 ports = [v for k, v in os.environ.items() if k == "PORT" or k.endswith("_PORT")]
@@ -53,10 +53,14 @@ sys.exit(1 if os.environ["END"] == "wrong" else 0)
 /// A cluster whose programs try to leave processes and sockets behind.
 struct LeakyCluster {
     scene: ClusterFixture,
+    /// The value of the `MARK` environment variable, which identifies the processes of this run.
     marker: String,
 }
 
 impl LeakyCluster {
+    /// Creates the cluster. `end` selects how the programs finish: `right` (the client exits with
+    /// 0), `wrong` (it exits with 1), `crash` (the server exits) or `wait` (the client blocks
+    /// forever).
     fn new(end: &str, name: &str) -> Self {
         let marker = format!("{name}-{}", std::process::id());
         let env = format!("env = {{ END = '{end}', MARK = '{marker}' }}\n");

@@ -35,8 +35,8 @@ fn temp_dir() -> tempfile::TempDir {
     tempfile::tempdir().expect("a directory")
 }
 
-/// Runs `splitbrain check` on the history of a run, and returns whether each consistency level
-/// holds.
+/// Runs `splitbrain check` on the history of a run. Returns a JSON object that maps each
+/// consistency level to whether it holds, or to null if that is unknown.
 fn check_levels(verdict: &Value) -> Value {
     let history: PathBuf = [
         verdict["run_dir"].as_str().expect("a directory"),

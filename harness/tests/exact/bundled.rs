@@ -32,7 +32,8 @@ fn reference_nodes_are_deterministic() {
             "--nemesis=partition,loss,kill,pause",
             "--nemesis-interval=1",
         ];
-        // The isolation check does not search for cycles yet, so it cannot return a valid verdict.
+        // The isolation check of the `txn-*` workloads does not search for dependency cycles, so
+        // its verdict is at best unknown. Disable it.
         let without = node
             .name
             .starts_with("txn-")

@@ -131,8 +131,8 @@ fn java_is_deterministic() {
     assert_deterministic("Java");
 }
 
-/// The JVM creates files at fixed paths based on its pid, and the virtual pid is the same in every
-/// run.
+/// The JVM creates files at fixed paths based on its pid. The virtual pid is the same in every run,
+/// so concurrent runs could collide.
 #[test]
 fn concurrent_java_runs_do_not_interfere() {
     let scratch = scratch_dir("at-once");

@@ -11,6 +11,7 @@ pub(crate) struct Program {
     pub(crate) language: &'static str,
     /// The path of the main file, relative to `programs/`.
     pub(crate) file: &'static str,
+    /// The concurrency style, such as `threads` or `async`.
     pub(crate) style: &'static str,
     /// The sources of nondeterminism that it exercises, beyond those shared by all programs in its
     /// language.
@@ -147,7 +148,8 @@ impl Program {
         self.name().rsplit('/').next().unwrap_or(self.file)
     }
 
-    /// Copies the program into `scratch` and compiles it if necessary.
+    /// Copies the program into `scratch` and compiles it if necessary. With `quiet`, the program
+    /// only gossips and does not sample nondeterministic values.
     ///
     /// Interpreters are resolved to their real path, because `PATH` may hold a wrapper script that
     /// is slow to start.

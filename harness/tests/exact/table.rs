@@ -17,11 +17,15 @@ pub(crate) struct Measurements {
 pub(crate) struct Row {
     pub(crate) language: String,
     pub(crate) program: String,
+    /// The concurrency style, such as `threads` or `async`.
     pub(crate) style: String,
+    /// The sources of nondeterminism that the program exercises.
     pub(crate) uses: String,
+    /// The number of runs with the same seed.
     pub(crate) repeats: usize,
     /// The number of distinct journals. More than one means that the runs diverged.
     pub(crate) journals: usize,
+    /// The determinism level that the last run reported.
     pub(crate) level: String,
     /// The median wall-clock time of a run with faults, without background load.
     pub(crate) wall_ms: f64,

@@ -22,7 +22,8 @@ fn counter_campaign(settings: &str) -> String {
     )
 }
 
-/// Returns the ID, verdict and journal hash of each run in the campaign's `results.jsonl`.
+/// Returns one `ID VERDICT JOURNAL_HASH` string for each run in the `results.jsonl` of the campaign
+/// in `dir`.
 fn records(env: &TestEnv, dir: &str) -> BTreeSet<String> {
     let text = env.stdout(&format!("cat {dir}/results.jsonl"));
     let all = text

@@ -15,8 +15,8 @@ fn maelstrom_guide_holds_true() {
     env.check_doc_page("how-to/maelstrom.md");
 }
 
-/// The nodes communicate only through the service, so the `side-channel` check must track values
-/// through it.
+/// The nodes communicate only through a built-in service such as `lin-kv`. The `side-channel` check
+/// must follow values through that service, or it would report a false positive.
 #[test]
 fn correct_programs_using_services_pass() {
     let Some(env) = TestEnv::new() else { return };
@@ -61,6 +61,7 @@ fn transcripts_can_use_services() {
     assert_eq!(grade["points"], 100, "{:#?}", verdicts(&grade));
 }
 
+/// Returns the ID, verdict and note of each item in a grade document.
 fn verdicts(grade: &Value) -> Vec<[&str; 3]> {
     let items = grade["items"].as_array().expect("items").iter();
     let text = |item| {

@@ -32,8 +32,8 @@ fn failed_checks(document: &Value) -> Vec<&str> {
     invalid.filter_map(|check| check["name"].as_str()).collect()
 }
 
-/// Runs `splitbrain test` and returns its JSON result. Asserts that `splitbrain check` reproduces
-/// the same checks.
+/// Runs `splitbrain test` and returns its JSON result. Asserts that running `splitbrain check` on
+/// the recorded run gives the same check results.
 fn run(env: &TestEnv, args: &str, seed: u64) -> Value {
     let document = env.run_json(&format!("test --seed {seed} {args}"));
     assert_eq!(

@@ -1,5 +1,5 @@
-//! Tests the defenses against untrusted programs: the sandbox, the side-channel check and run
-//! seals.
+//! Tests the defenses against untrusted programs: the sandbox, the side-channel check, and the
+//! prompt before replaying a run that another user recorded.
 
 use serde_json::Value;
 
@@ -9,8 +9,8 @@ use crate::support::test_env::TestEnv;
 const FIXTURES_DIR: &str = "$ROOT/harness/tests/exercises/strangers";
 const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";
 
-/// Creates a test environment with the `container` helper compiled. Skips the test if this machine
-/// has no full sandbox.
+/// Creates a test environment and compiles `./container`, a wrapper that runs a command with the
+/// restrictions of a container. Skips the test if this machine has no full sandbox.
 fn sandboxed_env() -> Option<TestEnv> {
     let env = TestEnv::with_tools(&["cc"])?;
     if !env
@@ -46,7 +46,8 @@ fn every_escape_attempt_is_blocked_or_reported() {
     if std::env::var_os("UPDATE_DOCS").is_some() {
         env.assert_prints("cp table $ROOT/docs/internals/sandbox-tests.md", "");
     }
-    // Compare only the full sandbox's results. The others depend on the machine's own limits.
+    // Compare only the columns for the full sandbox. The other columns vary from machine to
+    // machine.
     let full_sandbox_columns = |file| env.stdout(&format!("cut -d '|' -f 1-4,8 {file}"));
     assert_eq!(
         full_sandbox_columns("table"),

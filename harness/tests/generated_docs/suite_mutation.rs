@@ -17,7 +17,8 @@ struct Row {
     reason: String,
 }
 
-/// Returns the recorded rows of every built-in suite. A suite without a file has none.
+/// Returns the name and the recorded rows of every built-in suite. A suite without a results file
+/// has no rows.
 fn load_results() -> Vec<(&'static str, Vec<Row>)> {
     let workloads = workload_names().filter(|name| built_in(name).is_none());
     let suites = BUILT_IN.iter().map(|suite| suite.name).chain(workloads);

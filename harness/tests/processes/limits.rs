@@ -11,6 +11,7 @@ def on(m):
     while count > 10: pass
     echo(m)";
 
+/// Returns whether the run used virtual time. If it did not, reports the test as skipped.
 fn require_virtual_time(outcome: &RunOutput) -> bool {
     let is_virtual = outcome.document["level"] != "real";
     if !is_virtual {

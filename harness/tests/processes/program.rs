@@ -54,8 +54,8 @@ impl Program {
     }
 }
 
-/// The code at the start of every Python test node. `on` handles all messages except `init`, and
-/// `count` is the 1-based index of the current one.
+/// The code at the start of every Python test node. The Python variable `count` is the number of
+/// messages received so far, excluding `init`.
 const PRELUDE: &str = r#"
 import json, os, signal, sys, time
 me, peers, count = None, [], 0

@@ -20,7 +20,7 @@ const AS_NOBODY: &[&str] = &[
 ];
 
 /// Returns the reference broadcast node, run from a copy of the binary that all users can execute.
-/// A script would not do, because its interpreter may be in a private directory.
+/// A script might not work, because its interpreter may be in a private directory.
 fn world_executable_node() -> Program {
     let mut program = Program::missing("splitbrain");
     fs::copy(BINARY, &program.path).expect("a copy");

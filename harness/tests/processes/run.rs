@@ -23,6 +23,7 @@ pub(crate) struct RunBuilder<'a> {
 /// The exit code, output and run directory of a finished run.
 pub(crate) struct RunOutput {
     pub(crate) exit_code: Option<i32>,
+    /// The JSON result printed on stdout, or null if there is none.
     pub(crate) document: Value,
     pub(crate) stderr: String,
     pub(crate) dir: PathBuf,
@@ -199,7 +200,7 @@ impl RunOutput {
             .unwrap_or_else(|| panic!("no document: {self}"))
     }
 
-    /// Asserts that the `echo` check still ran and passed on the operations that succeeded.
+    /// Asserts that at least one operation succeeded and that the `echo` check passed.
     pub(crate) fn assert_echo_check_passed(&self) -> &Self {
         assert!(self.ok_count() > 0, "{self}");
         assert_eq!(self.check("echo")["verdict"], "valid", "{self}");

@@ -109,8 +109,8 @@ fn clock_readings(journal: &[JournalEntry]) -> Vec<ClockReading> {
     sent.filter_map(parse_reading).collect()
 }
 
-/// Returns the planned skew faults with their times from the journal. Relies on skew faults never
-/// overlapping.
+/// Returns the planned skew faults with their times from the journal. Assumes that skew faults
+/// never overlap.
 fn skew_faults(outcome: &RunOutput, journal: &[JournalEntry]) -> Vec<SkewFault> {
     let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
     let plan: Value = serde_json::from_str(&plan).expect("JSON");
@@ -139,7 +139,7 @@ fn skew_faults(outcome: &RunOutput, journal: &[JournalEntry]) -> Vec<SkewFault> 
 }
 
 /// Asserts that every reading matches the planned skew, on affected and unaffected nodes alike.
-/// Returns the number of skewed and of accurate readings.
+/// Returns `(number of skewed readings, number of accurate readings)`.
 fn assert_readings_match(readings: &[ClockReading], faults: &[SkewFault]) -> (usize, usize) {
     // The monotonic clock's origin is arbitrary, but it is the same on all nodes.
     let origin_ns = readings[0].monotonic_ns - readings[0].time_ns;

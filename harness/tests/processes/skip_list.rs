@@ -7,7 +7,8 @@ use crate::support::{CommandExt, skip};
 const TEST_NAME: &str = "skip_list::entry_names_the_skipped_test";
 const CHILD_ENV: &str = "SPLITBRAIN_TEST_SKIP_CHILD";
 
-/// Runs itself alone in a new process, as nextest does.
+/// Runs this same test in a subprocess, where it reports itself as skipped. The subprocess runs
+/// only one test, as under nextest.
 #[test]
 fn entry_names_the_skipped_test() {
     if std::env::var_os(CHILD_ENV).is_some() {

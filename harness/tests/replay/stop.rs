@@ -4,7 +4,9 @@
 use super::{read_json, splitbrain, write_node};
 use serde_json::Value;
 
-/// Runs the `unique-ids` workload with `node`, and returns the directory and the verdict.
+/// Runs the `unique-ids` workload with `--stop-on-violation`. `node` holds the arguments of
+/// `splitbrain node`, and `time` is the value of `--time`. Returns the temporary directory and the
+/// verdict.
 fn run(node: &str, time: &str, time_limit: &str) -> (tempfile::TempDir, Value) {
     let dir = tempfile::tempdir().expect("a directory");
     write_node(dir.path(), node);

@@ -29,8 +29,8 @@ pub(crate) fn passing_case(workload: &'static str, program: &'static str) -> Tes
     }
 }
 
-/// Creates a case for a program that must fail with `anomaly`, given as `check/anomaly`. The
-/// anomaly's summary must contain `summary_part`.
+/// Creates a case for a program that must fail with `anomaly`, given as `CHECK/KIND`, such as
+/// `counter/lost-add`. The anomaly's summary must contain `summary_part`.
 pub(crate) fn failing_case(
     workload: &'static str,
     program: &'static str,

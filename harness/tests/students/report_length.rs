@@ -9,7 +9,7 @@ use results::render::{Style, run_report};
 use super::case::TestCase;
 use super::run::{assert_all_parallel, run_case};
 
-/// Upper limit for the median length of an explanation, in lines.
+/// The maximum median number of lines that a failure report has before its evidence.
 const MAX_MEDIAN_LINES: usize = 15;
 
 struct Row {
@@ -52,8 +52,8 @@ pub(crate) fn assert_concise_reports(cases: &[TestCase]) {
     );
 }
 
-/// Returns the number of lines before the evidence. If the report has no separate evidence, counts
-/// up to the table of checks.
+/// Returns the number of lines before the evidence (the quoted messages or stderr). If the report
+/// has no evidence, counts up to the table of checks.
 fn count_lines_before_evidence(report: &str) -> usize {
     let is_message_table_header =
         |line: &str| line.trim_start().starts_with("op ") && line.contains("from → to");

@@ -172,7 +172,8 @@ impl TestEnv {
     }
 }
 
-/// Masks timestamps, durations, hashes and table rules, which depend on the machine.
+/// Replaces timestamps, durations, hashes and the horizontal lines of tables with `#`, because they
+/// vary between runs.
 fn mask_volatile(text: &str) -> String {
     let varying = Regex::new(r"\d{8}T\d{6}(-(0x\w+|\d+))+|\b\d+(\.\d+)?\s+m?s\b|blake3:\w+|─+");
     varying
@@ -189,7 +190,8 @@ fn find_missing_part(printed: &str, expected: &str) -> Option<String> {
         words.map(|word| format!(" {word}")).collect()
     };
     let mut rest = &*words(printed);
-    // The length of a truncated cell depends on the width of the durations beside it.
+    // Treat a line that ends in `…` as a prefix. The point at which a table cell is truncated
+    // depends on the width of the other columns, which varies between runs.
     let lines = expected.lines().map(|line| line.trim_end_matches('…'));
     for (index, part) in lines.flat_map(|line| line.split("...").map(words).enumerate()) {
         // A wildcard can end in the middle of a word.

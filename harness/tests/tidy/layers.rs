@@ -6,8 +6,8 @@ use regex::Regex;
 use super::assert_no_violations;
 use super::sources::{SourceFile, rust_sources};
 
-/// The top-level modules of each crate, lowest layer first. A module may import only from the
-/// modules before it. Tests may import from any module.
+/// Pairs of a crate's directory and its top-level modules, separated by spaces, lowest layer first.
+/// A module may import only from the modules before it. Tests may import from any module.
 const LAYERS: &[(&str, &str)] = &[
     (
         "checker",
@@ -87,7 +87,8 @@ fn modules_import_only_from_lower_layers() {
                 violations.push(format!("{}: add `{top}` to LAYERS", file.path));
                 continue;
             };
-            // A re-export of the crate root has no rank, because it would hide its layer.
+            // Also reject names that are not in `LAYERS`. They are re-exports from the crate root,
+            // which would hide the layer that an item comes from.
             let mut imports = root_imports(file.without_tests(), module.split('/').count());
             imports.retain(|name| rank(name).is_none_or(|other| other > own));
             if !imports.is_empty() && !is_test_only(file, &all) {

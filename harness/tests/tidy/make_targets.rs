@@ -1,4 +1,4 @@
-//! Checks that the gate or the nightly job runs every target of the Makefile.
+//! Checks that every Makefile target is run by the CI script (`.ci/run`) or by the nightly job.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +13,9 @@ fn prerequisites<'a>(makefile: &'a str, target: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn every_target_is_run_by_the_gate_or_the_nightly_job() {
-    let (makefile, gate) = (read_repo_file("Makefile"), read_repo_file(".ci/run"));
-    let steps = gate.lines().filter_map(|l| l.strip_prefix("step make "));
+fn every_target_is_run_by_ci_or_nightly_job() {
+    let (makefile, ci_script) = (read_repo_file("Makefile"), read_repo_file(".ci/run"));
+    let steps = ci_script.lines().filter_map(|l| l.strip_prefix("step make "));
     let mut pending: Vec<&str> = steps.chain(["nightly"]).collect();
     let mut reached = BTreeSet::new();
     while let Some(target) = pending.pop() {

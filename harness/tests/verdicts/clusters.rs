@@ -1,5 +1,5 @@
-//! Tests the cluster suites. Every item must have a requirement and must fail a program that
-//! violates it.
+//! Tests the cluster suites. Every item must enforce a documented requirement, and a program that
+//! violates the requirement must fail the item.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,8 @@ fn load_suite(name: &str) -> Suite {
     built_in(name).expect("built in").parse().expect("a suite")
 }
 
-/// Returns, for each bug, the text replacements that inject it into a correct program.
+/// Returns a map from each bug's name to the `(old, new)` text replacements that inject it into a
+/// correct program.
 fn load_bugs() -> BTreeMap<String, Vec<(String, String)>> {
     toml::from_str(include_str!("programs/cluster_bugs.toml")).expect("valid TOML")
 }
@@ -88,7 +89,8 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
             assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);
         }
         for requirement in &suite.requirements {
-            // Bugs from the zoo are covered by the `cluster` tests.
+            // Bugs that are built into the reference replica (`QUORUM_BUGS`) are covered in
+            // `tests/cluster`.
             let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(bug.name)) else {
                 continue;
             };

@@ -1,5 +1,5 @@
-//! Tests the `raft`, `leader-election` and `rate-limiter` exercises with programs from outside the
-//! zoo.
+//! Tests the `raft`, `leader-election` and `rate-limiter` exercises with the handwritten programs
+//! in `programs/`.
 
 use super::PROGRAMS_DIR;
 use crate::support::test_env::TestEnv;

@@ -1,6 +1,5 @@
-//! Tests verdicts for programs outside the zoo. Programs that cut corners must lose points, unusual
-//! but correct programs must keep them, and explanations must be accurate. The programs are in
-//! `programs/`.
+//! Tests verdicts for the handwritten programs in `programs/`. Programs that cut corners must lose
+//! points, unusual but correct programs must keep them, and explanations must be accurate.
 
 mod availability;
 mod basic_suites;

@@ -1,5 +1,6 @@
-//! Tests mutation testing with `check-suite`. The built-in suites must have no unexplained results,
-//! and a weak or unfair suite must be reported.
+//! Tests mutation testing with `check-suite`. The built-in suites must catch every broken variant
+//! and pass every correct one, apart from documented exceptions. A suite that is too weak or too
+//! strict must be reported.
 
 use serde_json::{Value, json};
 
@@ -21,7 +22,8 @@ fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
     (output.status.code(), outcomes.collect())
 }
 
-/// Runs `check-suite` on a built-in suite and compares the outcomes with the published table.
+/// Runs `check-suite` on a built-in suite and compares the outcomes with those recorded in
+/// `tests/generated_docs/suite_mutation`.
 fn assert_matches_table(suite: &str) {
     let Some(env) = TestEnv::new() else { return };
     assert_program_matches_table(&env, suite, "");

@@ -40,7 +40,7 @@ fn replay_uses_recorded_environment_without_storing_secrets() {
     assert_eq!(
         status_and_first_line(&env, replay).0,
         Some(2),
-        "tampering must invalidate the seal"
+        "tampering must invalidate the MAC of the environment"
     );
 }
 
@@ -53,7 +53,7 @@ fn node_directory_is_stable_across_concurrent_runs() {
     if run["sandbox"] != "full" {
         return crate::support::skip::report("without namespaces, nodes see their slot");
     }
-    // Both replays have the same plan, so they compete for the same directory slot.
+    // Both replays have the same plan, so they compete for the same working directory on the host.
     let both = "splitbrain replay first --out a & splitbrain replay first --out b && wait $!";
     let (code, first) = status_and_first_line(&env, both);
     assert_eq!(code, Some(0), "{first}");

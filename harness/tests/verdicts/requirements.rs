@@ -16,9 +16,10 @@ const MAX_SEEDS: u64 = 5;
 /// would enforce them.
 const NORMATIVE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
 
-/// Requirements whose bug cannot fail their check without failing another check of the workload.
+/// The `(workload, requirement)` pairs whose bug cannot fail the requirement's check without also
+/// failing another check of the workload.
 const OVERLAPPING_REQUIREMENTS: &[(&str, &str)] = &[
-    // The wrong entry also affects the final reads or the count that a merge returns.
+    // A wrongly stored entry also affects the final reads or the count that a merge returns.
     ("lww-kv", "exact-keys"),
     ("lww-kv", "merge-keeps-newer"),
     ("lww-kv", "merge-keeps-timestamp"),
@@ -65,7 +66,8 @@ fn graded_runs(workload: &Workload) -> Vec<RunOptions> {
     }
 }
 
-/// Returns whether a run has the check, the primary fault and enough nodes to expose `bug`.
+/// Returns whether `run` could expose `bug`: it enables `check`, has enough nodes, and injects the
+/// first fault in `bug.nemesis`.
 fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
     run.is_check_enabled(check)
         && run.node_count >= bug.node_count
@@ -139,8 +141,9 @@ fn every_requirement_has_a_distinct_bug() {
     }
 }
 
-/// Only the bugs of the Rust reference nodes are run here. The `exercises` tests run those of the
-/// Python programs and verify their `fails` key.
+/// Only the bugs of the Rust reference nodes are run here. For the Python programs, this checks
+/// only that the bug's `fails` key names the requirement's check. The `exercises` tests run those
+/// programs.
 #[test]
 fn suites_catch_every_requirement_bug() {
     let mut undetected = Vec::new();

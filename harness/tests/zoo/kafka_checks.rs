@@ -216,17 +216,23 @@ fn checker_agrees_with_brute_force_oracle() {
 #[derive(Debug, Default)]
 struct RandomizedServer {
     first_offset: u64,
+    /// The difference between consecutive offsets.
     step: u64,
     /// The maximum number of messages per key in a poll response.
     max_batch_size: usize,
-    /// The value returned for a key without messages (`no_commit` is the same for commits). `None`
-    /// omits the key.
+    /// The value that a poll returns for a key without messages. `None` omits the key.
     no_messages: Option<Value>,
+    /// The committed offset that is listed for a key without commits. `None` omits the key.
     no_commit: Option<Value>,
+    /// Whether a commit may lower the committed offset.
     last_commit_wins: bool,
+    /// Whether each client has its own committed offsets.
     commits_by_client: bool,
+    /// Whether listing returns the committed offset plus one.
     lists_next_offset: bool,
     logs: BTreeMap<String, Vec<(u64, Value)>>,
+    /// The committed offset for each `(client slot, key)`. The slot is 0 unless `commits_by_client`
+    /// is set.
     commits: BTreeMap<(usize, String), u64>,
 }
 
@@ -249,9 +255,9 @@ impl RandomizedServer {
         }
     }
 
-    /// Executes a request and returns the response body. If `is_late` is set, a poll returns no
-    /// messages.
-    fn handle_request(&mut self, slot: usize, op: &GeneratedOp, is_late: bool) -> Value {
+    /// Executes a request from the client in `slot` and returns the response body. If `is_lagging`
+    /// is set, a poll returns no messages.
+    fn handle_request(&mut self, slot: usize, op: &GeneratedOp, is_lagging: bool) -> Value {
         let owner = if self.commits_by_client { slot } else { 0 };
         let mut entries = serde_json::Map::new();
         if let Some(key) = op.key.as_ref().and_then(Value::as_str) {
@@ -268,7 +274,7 @@ impl RandomizedServer {
                 continue;
             }
             let log = self.logs.get(key).into_iter().flatten();
-            let new = log.filter(|pair| pair.0 >= offset && !is_late);
+            let new = log.filter(|pair| pair.0 >= offset && !is_lagging);
             let pairs: Vec<_> = new.take(self.max_batch_size).collect();
             let pairs = (!pairs.is_empty()).then(|| json!(pairs));
             entries.extend(
@@ -298,7 +304,7 @@ impl RandomizedServer {
             .expect("built in")
             .generator(setup);
         let mut driver = CheckDriver::new(setup);
-        let view = |slot| ClientContext {
+        let context = |slot| ClientContext {
             slot,
             node: 0,
             nodes_communicate: false,
@@ -308,8 +314,8 @@ impl RandomizedServer {
             driver.is_final = step >= 300;
             let slot = if driver.is_final { 0 } else { step % 2 };
             let op = match driver.is_final {
-                true => clients.next_final_op(pass, round, view(slot)),
-                false => clients.next(view(slot), random),
+                true => clients.next_final_op(pass, round, context(slot)),
+                false => clients.next(context(slot), random),
             };
             round += u32::from(driver.is_final);
             let Some(op) = op else {
@@ -327,7 +333,7 @@ impl RandomizedServer {
                 roll => self.handle_request(slot, &op, roll < 6),
             };
             let reply = Reply::new(serde_json::from_value(body).expect("a body"));
-            let response = clients.interpret_response(view(slot), &op, &reply);
+            let response = clients.interpret_response(context(slot), &op, &reply);
             assert!(!matches!(response, OpOutcome::Malformed(_)), "{response:?}");
             driver.record(slot, op.f, op.key, op.value, response);
         }

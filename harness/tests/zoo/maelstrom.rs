@@ -21,8 +21,8 @@ const MISSED_BY_MAELSTROM: [(&str, &str, Verdict); 11] = [
     ("txn-rw-register", "missing-is-zero", Verdict::Unknown),
 ];
 
-/// Runs a buggy node. Returns the verdict and whether the report notes that Maelstrom would pass
-/// it.
+/// Runs a buggy node. Returns the verdict, and whether the report notes that Maelstrom would pass
+/// the run.
 fn run_bug(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
     let bugs = super::trial::workload_bugs(workload);
     let bug = bugs.iter().find(|other| other.name == bug).expect(bug);

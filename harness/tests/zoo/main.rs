@@ -1,4 +1,5 @@
-//! Checks, over many seeds, that every buggy node is detected and every correct node passes.
+//! Tests the bug zoo: over many seeds, every deliberately buggy node must be detected and every
+//! correct node must pass.
 //!
 //! Most tests run the nodes in process with a simulated clock, so hundreds of runs take seconds.
 //! The `processes` module runs the same nodes as real processes in virtual time.
@@ -62,8 +63,8 @@ fn fault_sets(node_count: usize) -> Vec<Vec<Fault>> {
 }
 
 fn assert_reference_passes(node: &str) {
-    // The Raft checks need messages between nodes, so a single Raft node is tested as `lin-kv`. Two
-    // nodes are skipped, because they cannot keep a majority under faults.
+    // The Raft checks need messages between nodes, so a single Raft node is tested as `lin-kv`.
+    // Two-node clusters are skipped, because they cannot keep a majority under faults.
     let node_counts: &[usize] = match node {
         "raft" => &[3, 5],
         "lin-kv" => &[1, 4],

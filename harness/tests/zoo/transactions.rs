@@ -21,12 +21,13 @@ use super::trial::{run_trial, trial_options};
 /// The values written to each of two keys, in write order.
 type Store = [Vec<u64>; 2];
 
-/// A transaction. Each read stores the key's whole list, of which a register exposes only the last
-/// element.
+/// A transaction on a `Store`.
 #[derive(Debug, Clone)]
 struct Txn {
     /// The micro-operations, as (key, value). A value of `None` denotes a read.
     steps: Vec<(usize, Option<u64>)>,
+    /// The result of each read: the key's whole list. The register model exposes only the last
+    /// element.
     reads: Vec<Vec<u64>>,
     outcome: EventKind,
 }
@@ -194,8 +195,9 @@ fn executions_pass_at_their_own_isolation_level() {
     }
 }
 
-/// Decides serializability by brute force. Returns whether the committed transactions, plus some
-/// indeterminate ones, have a serial order that reproduces their reads.
+/// Decides serializability by brute force, starting from `store`. Returns whether the committed
+/// transactions in `rest`, plus some indeterminate ones, have a serial order that reproduces their
+/// reads.
 fn is_serializable(model: ModelKind, store: &Store, rest: &[&Txn]) -> bool {
     let can_be_next = |n: usize| {
         let (mut store, mut rest) = (store.clone(), rest.to_vec());

@@ -10,8 +10,8 @@ use workloads::{Bug, RunOptions, workload_by_name};
 /// The number of seeds to try for each bug. At least one must detect it.
 pub(crate) const SEEDS_PER_BUG: u64 = 5;
 
-/// Returns the bugs that the workload file lists. Asserts that they match those of the reference
-/// node.
+/// Returns the bugs that the workload file for `node` lists. Asserts that the reference node
+/// implements exactly these bugs.
 pub(crate) fn workload_bugs(node: &str) -> &'static [Bug] {
     let bugs = &workload_by_name(node).expect("built in").bugs;
     assert!(
@@ -56,12 +56,12 @@ pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
     Verdict::merge(report.checks.iter().map(|c| c.verdict))
 }
 
-/// Returns whether a run with `seed` detects `bug` through one of the anomalies that the zoo lists
-/// for it.
+/// Returns whether a run with `seed` detects `bug` through one of the anomalies in `bug.anomalies`.
 ///
 /// # Panics
 ///
-/// Panics if the run finds only unlisted anomalies, which means that the zoo's table is wrong.
+/// Panics if the run finds only other anomalies, which means that the list in the workload file is
+/// wrong.
 pub(crate) fn detects_bug(bug: &Bug, seed: u64) -> bool {
     let options = trial_options(bug.node, bug.node_count, &bug.nemesis);
     let report = run_trial(bug.node, Some(bug.name), seed, options);

@@ -95,6 +95,7 @@ fn build_command(argv: &[String]) -> Command {
 struct Network {
     rng_state: u64,
     sent: u64,
+    /// Lines in flight: `(delivery time in ns, sequence number)` to `(destination node, line)`.
     queue: BTreeMap<(u64, u64), (usize, Vec<u8>)>,
     partial_lines: Vec<Vec<u8>>,
     hash: DefaultHasher,

@@ -1,7 +1,7 @@
 //! Tracing features that the host supports.
 
-/// The tracing features available on this host. A run is fully deterministic only with the first
-/// three.
+/// The tracing features available on this host. A run is fully deterministic only if all of the
+/// `can_*` fields are true.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HostCapabilities {
     /// Whether ASLR can be disabled, so that addresses are the same in every run.

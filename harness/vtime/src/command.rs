@@ -10,7 +10,7 @@ use bytes::Bytes;
 /// Virtual time in nanoseconds since the world started.
 pub type TimeNs = u64;
 
-/// Configuration of a world.
+/// Configuration of a `World`.
 #[derive(Debug, Clone)]
 pub struct Settings {
     /// Seed for all randomness that programs receive.
@@ -25,9 +25,9 @@ pub struct Settings {
     /// Maximum time, in nanoseconds, that a process that never blocks may run ahead of the world's
     /// clock.
     pub lookahead_ns: TimeNs,
-    /// Starts nodes at least a millisecond apart, and gives each node's clocks a seeded offset
-    /// below a microsecond. Without it, programs that seed a generator from the clock all get the
-    /// same seed.
+    /// Whether to start nodes at least a millisecond apart, and to give each node's clocks a seeded
+    /// offset below a microsecond. Otherwise, programs that seed a generator from the clock all get
+    /// the same seed.
     pub stagger_nodes: bool,
 }
 

@@ -48,10 +48,10 @@ impl World {
     /// # Errors
     /// [`Error::Unavailable`] if the host does not support virtual time.
     pub fn new(settings: Settings, nodes: usize) -> Result<Self, Error> {
-        let abilities = probe()?;
+        let capabilities = probe()?;
         let force_injected_polls = settings.force_injected_polls;
         let mut world = Self::new_unprobed(settings, nodes)?;
-        world.capabilities = abilities;
+        world.capabilities = capabilities;
         world.capabilities.has_pidfd_getfd &= !force_injected_polls;
         Ok(world)
     }

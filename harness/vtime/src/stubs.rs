@@ -1,4 +1,5 @@
-//! Stub files that tracees open in place of the real ones.
+//! Stub files with deterministic contents, which tracees open in place of host files such as
+//! `/proc/cpuinfo`.
 
 use std::fs;
 use std::os::unix::ffi::OsStringExt;

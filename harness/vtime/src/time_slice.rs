@@ -1,4 +1,5 @@
-//! A time slice during which a thread does nothing but run a world.
+//! A short period of real time during which the calling thread only runs a `World`, which makes
+//! ptrace stops cheaper.
 
 use crate::arch::tracer_traps::TrapGuard;
 use crate::sys::watchdog::coarse_time_ms;
@@ -14,7 +15,7 @@ const DURATION_MS: u64 = 50;
 #[derive(Debug)]
 pub struct TimeSlice {
     deadline_ms: u64,
-    _faults: TrapGuard,
+    _trap_guard: TrapGuard,
 }
 
 impl TimeSlice {
@@ -23,7 +24,7 @@ impl TimeSlice {
     pub fn start() -> Self {
         Self {
             deadline_ms: coarse_time_ms() + DURATION_MS,
-            _faults: TrapGuard::new(),
+            _trap_guard: TrapGuard::new(),
         }
     }
 

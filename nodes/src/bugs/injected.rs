@@ -3,7 +3,7 @@
 /// An injectable bug. The reference nodes check for these values to decide when to misbehave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Bug {
-    // Any node.
+    // Shared by several nodes.
     ForgetsOnKill,
     NoGossip,
     NoRetry,
@@ -42,7 +42,7 @@ pub(crate) enum Bug {
     ReadsNull,
     MissesKeys,
     RefusesCas,
-    // Proxies of services.
+    // Nodes that forward requests to a built-in service.
     AsksLwwKv,
     DropsWrites,
     // raft
@@ -67,7 +67,8 @@ pub(crate) enum Bug {
     HidesLast,
     OneLog,
     OffsetIsMessage,
-    /// Also applies to the transaction nodes.
+    /// Reports an abort for a request that has already taken effect. Used by kafka and the
+    /// transaction nodes.
     AbortsTooLate,
     // txn-list-append
     BuffersAppends,
@@ -89,7 +90,8 @@ pub(crate) enum Bug {
     DigitsAreNumbers,
     CountsWrites,
     FirstWriteWins,
-    /// Also applies to anti-entropy.
+    /// Reports how many entries were received instead of how many were accepted. Used by lww-kv and
+    /// anti-entropy.
     CountsOffered,
     // vector-kv
     LastWriteWins,

@@ -1,7 +1,7 @@
 //! The catalog of bugs that can be injected into the reference nodes to test the checkers.
 //!
-//! Each bug is an enum variant that a node tests for at the line that the bug breaks. The node's
-//! workload file describes the bug and the tests that expose it.
+//! Each bug is a variant of `Bug`. A reference node checks for the variant wherever the bug changes
+//! its behavior. The node's workload file describes the bug and the tests that expose it.
 
 mod injected;
 

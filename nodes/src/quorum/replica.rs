@@ -29,13 +29,13 @@ pub enum Effect {
 /// A request to a peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutboundRequest {
-    /// Identifies the request.
+    /// The ID to pass to `Replica::on_response` with the response.
     pub call: CallId,
     /// The key to read or store.
     pub key: String,
     /// The request.
     pub request: Request,
-    /// The delay before sending. Always 0 unless a bug is injected.
+    /// The delay before sending, in milliseconds. Always 0 unless a bug is injected.
     pub delay_ms: u64,
 }
 
@@ -54,6 +54,7 @@ pub struct Replica {
     peers: BTreeSet<String>,
     bug: Option<BugKind>,
     entries: BTreeMap<String, Entry>,
+    /// The rounds in progress, by round ID.
     rounds: BTreeMap<u64, Round>,
     last_round_id: u64,
 }
@@ -147,8 +148,8 @@ impl Replica {
         self.start_round(round, &Request::Read, 0)
     }
 
-    /// Stores an entry locally and on a quorum, then replies. `holders` are the replicas known to
-    /// have it already.
+    /// Stores an entry locally and on a quorum, then sends `reply` to the client of `operation`.
+    /// `holders` are the replicas known to have the entry already.
     fn replicate(
         &mut self,
         (operation, reply): (u64, Reply),

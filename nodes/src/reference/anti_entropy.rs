@@ -22,7 +22,9 @@ const OFFER: &str = "offer";
 pub(super) struct AntiEntropy {
     bugs: InjectedBug,
     set: BTreeSet<Element>,
+    /// The elements in order of arrival. Filled only with `Bug::DigestOfOrder`.
     arrival_order: Vec<Element>,
+    /// The number of elements received, including duplicates. Read only with `Bug::CountsOffered`.
     received_count: usize,
 }
 
@@ -43,8 +45,8 @@ struct Offer {
     digest: String,
 }
 
-/// A peer message that carries elements. If `wanted` is set, the receiver sends back the elements
-/// that are missing from it.
+/// A peer message that carries elements. If `wanted` is set, the receiver sends back those of its
+/// own elements that are not in `messages`.
 #[derive(Serialize, Deserialize)]
 struct StateMessage {
     messages: BTreeSet<Element>,
@@ -90,7 +92,8 @@ impl AntiEntropy {
         self.set.insert(element);
     }
 
-    /// Handles a client's sync. A `remote_messages` of null is an empty set.
+    /// Handles a client's `digest_sync` request and returns the body of the reply. A null
+    /// `remote_messages` is treated as an empty set.
     fn sync(&mut self, ctx: &mut Context, sync: SyncRequest) -> Value {
         let remote = sync.remote_messages.unwrap_or_default();
         let same = sync.remote_digest.as_str() == Some(&self.digest());

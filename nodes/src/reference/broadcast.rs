@@ -30,9 +30,10 @@ pub(super) struct Broadcast {
     is_g_set: bool,
     topology: Topology,
     seen: BTreeSet<Element>,
+    /// Repeated elements that reads also return. Filled only by injected bugs.
     duplicates: Vec<Element>,
-    /// The last element added by a client, with its arrival time in nanoseconds. Used only by an
-    /// injected bug.
+    /// The last element added by a client, with its arrival time in nanoseconds. Used only by
+    /// `Bug::ShowsOnlyLastAdd`.
     last_add: Option<(Element, u64)>,
     outbox: Outbox<Element>,
 }
@@ -58,6 +59,8 @@ impl Broadcast {
         }
     }
 
+    /// Persists a new element and queues it for the neighbours. `from` is the peer that sent it, or
+    /// empty if it came from a client.
     fn accept(&mut self, ctx: &mut Context, element: Element, from: &str) {
         self.outbox.mark_delivered(from, &element);
         if self.seen.contains(&element) {

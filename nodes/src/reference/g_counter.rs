@@ -16,7 +16,8 @@ use crate::runtime::outbox::Outbox;
 pub(super) struct Counter {
     bugs: InjectedBug,
     is_grow_only: bool,
-    /// The totals by node ID. The key of a decrement total starts with `DECREMENT_PREFIX`.
+    /// The totals of increments and of decrements, by node ID. For decrements, the node ID is
+    /// prefixed with `DECREMENT_PREFIX`.
     totals: BTreeMap<String, i128>,
     outbox: Outbox<String>,
     /// The number of client requests. This and the following fields are used only by injected bugs.
@@ -70,8 +71,8 @@ impl Counter {
             true => "all".to_owned(),
             false => ctx.node_id().to_owned(),
         };
-        let has_one_total = self.bugs.has(Bug::NetTotals);
-        let (owner, delta) = match delta < 0 && !has_one_total {
+        let uses_net_total = self.bugs.has(Bug::NetTotals);
+        let (owner, delta) = match delta < 0 && !uses_net_total {
             true => (format!("{DECREMENT_PREFIX}{owner}"), -i128::from(delta)),
             false => (owner, i128::from(delta)),
         };

@@ -150,7 +150,7 @@ pub enum BuildNodeError {
 pub fn build(
     name: &str,
     bug: Option<&str>,
-    setup: InstanceConfig,
+    config: InstanceConfig,
 ) -> Result<Instance, BuildNodeError> {
     let unknown = || BuildNodeError::UnknownNode(name.to_owned());
     let def = NODES.iter().find(|n| n.name == name).ok_or_else(unknown)?;
@@ -158,18 +158,18 @@ pub fn build(
         None => InjectedBug::default(),
         Some(bug) => find_bug(def, bug)?,
     };
-    let setup = InstanceConfig {
+    let config = InstanceConfig {
         storage: match bugs.has(Bug::ForgetsOnKill) {
             true => &[],
-            false => setup.storage,
+            false => config.storage,
         },
-        ..setup
+        ..config
     };
     let mut node = (def.new)(bugs);
     if bugs.has(Bug::NeedsPeers) {
         node = Box::new(needs_peers::NeedsPeers::new(node));
     }
-    Ok(Instance::new(node, setup))
+    Ok(Instance::new(node, config))
 }
 
 fn find_bug(def: &NodeDef, bug: &str) -> Result<InjectedBug, BuildNodeError> {

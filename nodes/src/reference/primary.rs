@@ -1,5 +1,5 @@
-//! Runs a state machine on a single primary. It is linearizable, and available while the primary is
-//! reachable.
+//! Runs a state machine on a single primary node. The service is linearizable, and available while
+//! the primary is reachable.
 
 use std::collections::BTreeMap;
 

@@ -17,7 +17,8 @@ pub(super) struct Proxy {
     service: Service,
     /// The client, message ID and key of each forwarded request, by call ID.
     pending: BTreeMap<u64, (String, Box<RawValue>, String)>,
-    /// The first `read_ok` or `ts_ok` response for each key.
+    /// The fields of the first `read_ok` or `ts_ok` response for each key, by the key's JSON
+    /// encoding.
     first_responses: BTreeMap<String, Map<String, Value>>,
     requests: u64,
 }
@@ -88,11 +89,12 @@ impl Node for Proxy {
             return;
         };
         let fields = payload_fields(reply);
-        let is_missing = fields.get("code").is_some_and(|code| code == 20);
+        let is_key_missing = fields.get("code").is_some_and(|code| code == 20);
         match self.first_responses.get(&key) {
-            // One lww-kv replica may still lack a key that the other has already returned.
+            // The lww-kv service has two replicas, and one may lack a key that the other has
+            // already returned. Reply with the earlier value instead of "key does not exist".
             Some(found)
-                if is_missing && self.service == Service::LwwKv && self.bugs.0.is_none() =>
+                if is_key_missing && self.service == Service::LwwKv && self.bugs.0.is_none() =>
             {
                 return ctx.reply_to(&client, &msg_id, "read_ok", found);
             }

@@ -24,7 +24,7 @@ pub(super) struct Registers {
     outbox: Outbox<String>,
 }
 
-/// Versions indexed by the JSON encoding of their key.
+/// The latest version of each register, by the JSON encoding of its key.
 type Versions = BTreeMap<String, Version>;
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -50,7 +50,8 @@ impl Registers {
         }
     }
 
-    /// Fills in the values of reads, and returns the writes.
+    /// Executes `txn` on the local replica without committing it. Fills in the results of its
+    /// reads, and returns its writes.
     fn execute(&self, node: &str, txn: &mut [MicroOp<'_>]) -> Writes {
         let mut writes = Versions::new();
         for micro_op in txn {

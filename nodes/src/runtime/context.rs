@@ -12,11 +12,12 @@ use crate::runtime::message::Message;
 use crate::runtime::node::ErrorReply;
 use crate::runtime::rpc::PendingCalls;
 
-/// The storage line that marks a new incarnation. It is not valid JSON, so it cannot be confused
-/// with a record.
+/// The storage line that marks a new incarnation, which is one run of a node from a start to the
+/// next kill. It is not valid JSON, so it cannot be confused with a record.
 pub(crate) const INCARNATION_MARKER: &str = "life";
 
-/// A node's interface to its environment. Collects the node's effects for the driver to execute.
+/// A node's interface to its environment. Collects the messages, storage records and log lines that
+/// the node produces, which `Instance` then returns as `Outputs`.
 ///
 /// A message body can be any value that serializes to a JSON object. Pass `()` for a body without
 /// additional fields.
@@ -27,6 +28,7 @@ pub struct Context {
     pub(crate) now_ns: u64,
     pub(crate) wall_offset_ns: i64,
     pub(crate) out: Outputs,
+    /// The deadline of each timer in monotonic nanoseconds, by name.
     pub(crate) timers: BTreeMap<&'static str, u64>,
     pub(crate) calls: PendingCalls,
     rng: ChaCha8Rng,
@@ -92,8 +94,9 @@ impl Context {
     }
 
     /// Returns the incarnation number, which starts at 1 and is unique across restarts of the node.
-    /// The first call appends a marker to storage. An incarnation that never calls this method is
-    /// not counted.
+    ///
+    /// The first call after each start appends a marker to storage. Starts during which this method
+    /// is never called are not counted.
     pub fn incarnation(&mut self) -> u64 {
         if let Some(incarnation) = self.incarnation {
             return incarnation;
@@ -106,10 +109,11 @@ impl Context {
     }
 
     /// Appends a record to storage. After a restart, it is passed to
-    /// [`Node::recover`](crate::Node::recover). The record is durable before any message from this
-    /// step leaves the node.
+    /// [`Node::recover`](crate::Node::recover). The record is durable before any message from the
+    /// current handler leaves the node.
     pub fn store(&mut self, record: &impl Serialize) {
-        // Writing to memory cannot fail, and all keys of records are valid in JSON.
+        // Writing to memory cannot fail, and records contain no map keys that JSON cannot
+        // represent.
         let _ = serde_json::to_writer(&mut self.out.stored, record);
         self.out.stored.push(b'\n');
     }
@@ -176,19 +180,19 @@ impl Context {
     }
 
     /// Replies to a request with an error.
-    pub fn reply_error(&mut self, request: &Message, failure: &ErrorReply) {
+    pub fn reply_error(&mut self, request: &Message, error: &ErrorReply) {
         #[derive(Serialize)]
         struct Body<'a> {
             code: i64,
             text: &'a str,
         }
-        let ErrorReply { code, text } = failure;
+        let ErrorReply { code, text } = error;
         self.reply(request, "error", Body { code: *code, text });
     }
 
     /// Sends an RPC to a peer, and resends it every `retry_ns` nanoseconds until the peer sends a
     /// reply that is not an error. Returns the call ID, which is passed to
-    /// [`Node::on_reply`](crate::Node::on_reply) exactly once.
+    /// [`Node::on_reply`](crate::Node::on_reply) with the first such reply.
     ///
     /// This tolerates lost, duplicated and reordered messages, and restarts of the peer. The peer
     /// may receive the request several times, even after it has replied.
@@ -208,7 +212,8 @@ impl Context {
 
     /// Sends a request with the next call ID, and returns the serialized line.
     fn send_request(&mut self, dest: &str, kind: &str, body: &impl Serialize) -> Vec<u8> {
-        // A reply to a call of an earlier incarnation must not match a call of this one.
+        // The upper 32 bits of a call ID are the incarnation, so a reply to a call from before a
+        // restart cannot match a new call.
         self.last_call_id = self.last_call_id.max(self.incarnation() << 32) + 1;
         let head = BodyHeader {
             kind,
@@ -252,13 +257,13 @@ fn write_line(out: &mut Vec<u8>, src: &str, dest: &str, head: &BodyHeader, body:
         out.extend_from_slice(b",\"in_reply_to\":");
         out.extend_from_slice(id.get().as_bytes());
     }
-    let fields = out.len();
+    let body_start = out.len();
     let _ = serde_json::to_writer(&mut *out, body);
-    match &out[fields..] {
+    match &out[body_start..] {
         // Replace the body's opening brace with a comma, to merge its fields with the header.
-        [b'{', b'"', ..] => out[fields] = b',',
+        [b'{', b'"', ..] => out[body_start] = b',',
         _ => {
-            out.truncate(fields);
+            out.truncate(body_start);
             out.push(b'}');
         }
     }

@@ -19,7 +19,8 @@ pub struct InstanceConfig<'a> {
     pub storage: &'a [u8],
 }
 
-/// The outputs of one step. `stored` must be durable before `stdout` leaves the node.
+/// The outputs from handling one input line or timer event. `stored` must be durable before
+/// `stdout` leaves the node.
 #[derive(Debug, Default)]
 pub struct Outputs {
     /// Bytes to append to the node's storage.
@@ -121,19 +122,19 @@ impl Instance {
             return;
         }
         if self.ctx.node_ids.iter().any(|id| *id == message.src) {
-            if let Err(failure) = self.node.on_peer_message(&mut self.ctx, message) {
+            if let Err(error) = self.node.on_peer_message(&mut self.ctx, message) {
                 let Message { kind, src, .. } = message;
-                let text = format!("Ignored {kind} from {src}: {}", failure.text);
+                let text = format!("Ignored {kind} from {src}: {}", error.text);
                 self.ctx.log(&text);
             }
-        } else if let Err(failure) = self.node.on_request(&mut self.ctx, message) {
-            self.ctx.reply_error(message, &failure);
+        } else if let Err(error) = self.node.on_request(&mut self.ctx, message) {
+            self.ctx.reply_error(message, &error);
         }
     }
 
     fn on_init(&mut self, message: &Message) {
         match self.set_ids(message) {
-            Err(failure) => self.ctx.reply_error(message, &failure),
+            Err(error) => self.ctx.reply_error(message, &error),
             Ok(first) => {
                 self.ctx.reply(message, "init_ok", ());
                 if first {
@@ -175,13 +176,13 @@ mod tests {
     /// A node that calls n1 when a client sends `go`, and notifies the client of the reply.
     #[derive(Default)]
     struct Caller {
-        lives: usize,
+        recovered_records: usize,
     }
 
     impl Node for Caller {
         fn recover(&mut self, record: &str) {
             assert_eq!(record, r#""gone""#);
-            self.lives += 1;
+            self.recovered_records += 1;
         }
 
         fn on_request(
@@ -193,7 +194,7 @@ mod tests {
                 return Err(ErrorReply::not_supported(&message.kind));
             }
             ctx.store(&"gone");
-            ctx.call("n1", "hello", json!({"lives": self.lives}), 100);
+            ctx.call("n1", "hello", json!({"lives": self.recovered_records}), 100);
             ctx.set_timer("tick", 30);
             Ok(())
         }

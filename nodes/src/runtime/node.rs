@@ -7,11 +7,11 @@ use crate::runtime::message::Message;
 
 /// A node as a state machine.
 ///
-/// All effects go through the [`Context`]. Records that a step appends to storage are durable
-/// before any message from that step is visible to others.
+/// All effects go through the [`Context`]. Records that a handler appends to storage are durable
+/// before any message from that handler is visible to others.
 pub trait Node {
-    /// Restores one record that an earlier incarnation appended to storage. Called once per record,
-    /// in order, before any other method.
+    /// Restores one record that the node appended to storage before a restart. Called once per
+    /// record, in order, before any other method.
     fn recover(&mut self, _record: &str) {}
 
     /// Called once, after `init`, when the node ids are known.
@@ -47,7 +47,7 @@ pub type HandlerResult = Result<(), ErrorReply>;
 /// The code and description of an `error` reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ErrorReply {
-    /// One of the codes in [`protocol::ERRORS`].
+    /// One of the codes in [`protocol::ERROR_CODES`].
     pub code: i64,
     /// A human-readable description.
     pub text: String,

@@ -36,6 +36,7 @@ pub(crate) struct Outbox<T> {
 #[derive(Debug)]
 struct PeerQueue<T> {
     pending: BTreeSet<T>,
+    /// The call IDs of the batches that have not been acknowledged.
     in_flight: BTreeSet<u64>,
     next_send_ns: u64,
 }
@@ -121,8 +122,8 @@ impl<T: Ord + Clone> Outbox<T> {
                 queue.next_send_ns = now_ns + BATCH_INTERVAL_NS;
             }
         }
-        // Queues that are empty or have a full window are checked again after the next item or
-        // reply.
+        // Queues that are empty or have `MAX_IN_FLIGHT` unacknowledged batches need no timer. The
+        // node flushes again after the next item or reply.
         let sendable = self.queues.values().filter(|queue| queue.can_send());
         if let Some(at_ns) = sendable.map(|queue| queue.next_send_ns).min() {
             ctx.set_timer(Self::FLUSH_TIMER, at_ns - now_ns);
@@ -131,7 +132,7 @@ impl<T: Ord + Clone> Outbox<T> {
 }
 
 impl<T: Ord> PeerQueue<T> {
-    /// Returns whether items are pending and the window is not full.
+    /// Returns whether items are pending and fewer than `MAX_IN_FLIGHT` batches are in flight.
     fn can_send(&self) -> bool {
         !self.pending.is_empty() && self.in_flight.len() < MAX_IN_FLIGHT
     }

@@ -4,8 +4,11 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::path::Path;
 
-/// Reads the storage file and opens it for appending, truncating a torn last line. Returns no data
-/// and `None` if the file does not exist, which is the case until the first record is written.
+/// Reads the storage file and opens it for appending. Returns its complete lines and the open file.
+/// An incomplete last line, left by a torn write, is removed from the file.
+///
+/// Returns no data and `None` if the file does not exist, which is the case until the first record
+/// is written.
 pub(crate) fn open(path: &Path) -> io::Result<(Vec<u8>, Option<File>)> {
     let mut storage = match std::fs::read(path) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok((Vec::new(), None)),

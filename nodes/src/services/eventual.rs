@@ -9,17 +9,17 @@ use serde_json::Value;
 use super::CommandOutcome;
 use crate::state_machine::kv::{command_key, eval_register_command};
 
-/// An eventually consistent store with the same random behaviour as Maelstrom's. Before each
-/// command, one random replica is merged into another, possibly itself. The command then runs on a
-/// third random choice of replica. Reads can therefore go back in time, and an acknowledged write
-/// can lose to an earlier one.
+/// An eventually consistent store with the same random behavior as Maelstrom's `lww-kv`. Before
+/// each command, one random replica is merged into another, possibly itself. The command then runs
+/// on an independently chosen replica. Reads can therefore go back in time, and an acknowledged
+/// write can lose to an earlier one.
 #[derive(Debug)]
 pub(super) struct EventualKv {
     rng: ChaCha8Rng,
     replicas: [Replica; 2],
 }
 
-/// A Lamport timestamp, and the replica that breaks ties.
+/// A Lamport timestamp, and the index of the writing replica, which breaks ties.
 type Timestamp = (u64, usize);
 
 #[derive(Debug, Default)]

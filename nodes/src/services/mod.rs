@@ -55,7 +55,7 @@ impl Services {
         }
     }
 
-    /// Executes the request `body`. `session` is the `src` of the request. Takes amortised
+    /// Executes the request `body`. `session` is the `src` of the request. Takes amortized
     /// `O(log n)` time for n keys and versions.
     pub fn execute(&mut self, service: Service, session: &str, body: &RawValue) -> ServiceReply {
         let command = parse_command(body);
@@ -70,8 +70,8 @@ impl Services {
 
     /// Builds an error reply to the request `body` without executing it.
     #[must_use]
-    pub fn error_reply(body: &RawValue, failure: ErrorReply) -> ServiceReply {
-        build_reply(&parse_command(body), (Err(failure), None))
+    pub fn error_reply(body: &RawValue, error: ErrorReply) -> ServiceReply {
+        build_reply(&parse_command(body), (Err(error), None))
     }
 }
 

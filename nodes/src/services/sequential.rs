@@ -9,7 +9,8 @@ use serde_json::Value;
 use super::CommandOutcome;
 use crate::state_machine::kv::{command_key, eval_register_command};
 
-/// Maximum size of all overwritten versions together, as JSON.
+/// Maximum total size in bytes of the overwritten versions that are kept for stale reads. Values
+/// count with the length of their JSON encoding.
 pub(super) const MAX_OVERWRITTEN_BYTES: usize = 4 << 20;
 /// The estimated memory overhead of a version, in addition to its key and JSON value.
 const VERSION_OVERHEAD_BYTES: usize = 100;
@@ -25,14 +26,17 @@ const VERSION_OVERHEAD_BYTES: usize = 100;
 #[derive(Debug)]
 pub(super) struct SequentialKv {
     rng: ChaCha8Rng,
-    /// The versions of each key, each with the first state that contains it.
+    /// The versions of each key, oldest first, as `(first state that contains it, value)`. State i
+    /// is the store after i writes.
     versions: BTreeMap<String, VecDeque<(u64, Value)>>,
-    /// The last state that each session has seen.
+    /// The number of the last state that each session has seen.
     seen: BTreeMap<String, u64>,
+    /// The number of the newest state, which equals the number of writes.
     newest: u64,
-    /// The oldest state that is still complete.
+    /// The number of the oldest state from which no version has been evicted.
     oldest: u64,
-    /// For each overwritten version: the state that replaced it, its key, and its size.
+    /// The overwritten versions in eviction order, as `(state that overwrote it, key, size in
+    /// bytes)`.
     overwritten: VecDeque<(u64, String, usize)>,
     overwritten_bytes: usize,
 }

@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 
+/// Executes a request, and returns the reply body and whether it was based on a stale value.
 fn call(services: &mut Services, service: Service, session: &str, body: &Value) -> (Value, bool) {
     let body = serde_json::value::to_raw_value(body).unwrap();
     let reply = services.execute(service, session, &body);

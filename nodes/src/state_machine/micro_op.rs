@@ -6,7 +6,8 @@ use serde_json::Value;
 use super::{command_type, parse_field};
 use crate::runtime::node::ErrorReply;
 
-/// One step of a transaction: function, key and value. The response to a read fills in the value.
+/// One step of a transaction, as `(function, key, value)`. For a read, the value is null in the
+/// request and holds the result in the response.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct MicroOp<'a>(&'a str, Value, pub(crate) Value);
 
@@ -21,17 +22,17 @@ impl MicroOp<'_> {
     }
 }
 
-/// Parses the micro-operations of a `txn` command. The only functions allowed are `r` and the one
-/// named by `write`.
+/// Parses the micro-operations of a `txn` command. The only functions allowed are `r` and
+/// `write_function`, which is `w` for registers and `append` for lists.
 pub(crate) fn parse_micro_ops<'a>(
     command: &'a Value,
-    write: &str,
+    write_function: &str,
 ) -> Result<Vec<MicroOp<'a>>, ErrorReply> {
     if command_type(command) != "txn" {
         return Err(ErrorReply::not_supported(command_type(command)));
     }
     let txn: Vec<MicroOp<'a>> = parse_field(command, "txn")?;
-    match txn.iter().find(|op| !op.is_read() && op.0 != write) {
+    match txn.iter().find(|op| !op.is_read() && op.0 != write_function) {
         Some(MicroOp(other, ..)) => Err(ErrorReply::malformed(&format!(
             "unknown function {other:?}"
         ))),

@@ -48,10 +48,10 @@ pub(crate) struct Response {
 }
 
 impl Response {
-    /// Builds the `*_ok` or `error` response to a request whose type is `request`.
-    pub(crate) fn new(request: &str, result: Result<Value, ErrorReply>) -> Self {
+    /// Builds the `*_ok` or `error` response to a request of type `request_type`.
+    pub(crate) fn new(request_type: &str, result: Result<Value, ErrorReply>) -> Self {
         let (kind, fields) = match result {
-            Ok(fields) => (format!("{request}_ok"), fields),
+            Ok(fields) => (format!("{request_type}_ok"), fields),
             Err(ErrorReply { code, text }) => ("error".into(), json!({"code": code, "text": text})),
         };
         Self { kind, fields }

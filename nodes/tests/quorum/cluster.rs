@@ -12,7 +12,7 @@ use nodes::quorum::RESULT_FILE;
 use serde_json::Value;
 
 /// The environment variable that makes a child process act as a replica or a client. Without it,
-/// the entry-point tests do nothing.
+/// the tests `a_replica` and `a_client` in `processes.rs` do nothing.
 pub(crate) const ROLE_ENV: &str = "QUORUM_TEST_ROLE";
 /// The environment variable that names the bug to inject into a replica.
 pub(crate) const BUG_ENV: &str = "QUORUM_TEST_BUG";
@@ -53,7 +53,7 @@ pub(crate) struct Cluster {
 /// A replica or client implementation.
 #[derive(Debug, Clone)]
 pub(crate) enum Program {
-    /// This test binary, running only the named entry-point test.
+    /// This test binary, running only the named test from `processes.rs`, which acts as its `main`.
     TestBinary(&'static str),
     /// An executable at the given path.
     External(PathBuf),
@@ -174,11 +174,13 @@ impl Cluster {
         Ok((status.parse().expect("the status code is a number"), body))
     }
 
+    /// Writes a key through a replica, and returns the status code and the new version.
     pub(crate) fn put(&self, index: usize, key: &str, value: &str) -> (u16, Value) {
         let (status, mut body) = self.request(index, "PUT", &format!("/kv/{key}"), value);
         (status, body["version"].take())
     }
 
+    /// Reads a key through a replica, and returns the status code and the value.
     pub(crate) fn get(&self, index: usize, key: &str) -> (u16, Value) {
         let (status, mut body) = self.request(index, "GET", &format!("/kv/{key}"), "");
         (status, body["value"].take())

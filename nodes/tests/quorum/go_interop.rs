@@ -20,7 +20,7 @@ fn run_go_tool(program: &str, tool: &str, arguments: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Compiles a program.
+/// Compiles the Go program in the subdirectory `program` of `PROGRAMS_DIR`.
 fn build_program(program: &str) -> Program {
     let to = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("quorum-go-{program}"));
     let path = to.to_str().expect("UTF-8");

@@ -18,6 +18,7 @@ pub(crate) struct Operation {
     pub(crate) key: String,
     pub(crate) kind: OpKind,
     pub(crate) invoked_at: u64,
+    /// The completion time and the reply, or `None` if no reply arrived.
     pub(crate) returned: Option<(u64, Reply)>,
 }
 
@@ -42,7 +43,8 @@ impl Operation {
     }
 }
 
-/// The violation that clients can observe from values alone, without looking at versions.
+/// The name of the violation that clients can observe from values alone, without looking at
+/// versions.
 pub(crate) const NOT_LINEARIZABLE: &str = "not linearizable";
 
 /// Returns the names of all violations in a history.

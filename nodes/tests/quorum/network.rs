@@ -23,7 +23,8 @@ struct Machine {
 enum Event {
     /// A request arrives at a peer.
     Request(Rpc),
-    /// A replica sends a request that it had delayed.
+    /// A replica sends a request that it had delayed. The fields are the sender's index, its
+    /// incarnation and the request.
     DelayedSend(usize, u32, OutboundRequest),
     /// A response arrives. `None` means that the request failed or timed out.
     Response(Rpc, Option<PeerResponse>),
@@ -56,13 +57,14 @@ pub(crate) struct FaultConfig {
 pub(crate) struct Network {
     bug: Option<&'static str>,
     machines: Vec<Machine>,
+    /// The scheduled events, keyed by `(time in milliseconds, sequence number)`.
     events: BTreeMap<(u64, u64), Event>,
     last_id: u64,
     pending_rpcs: BTreeSet<u64>,
     pub(crate) now_ms: u64,
     pub(crate) faults: FaultConfig,
-    /// Fixed latencies by (caller, callee), which apply to both request and response. `None` cuts
-    /// the link.
+    /// Fixed latencies in milliseconds by (caller, callee), which apply to both request and
+    /// response. `None` cuts the link.
     pub(crate) links: BTreeMap<(usize, usize), Option<u64>>,
     pub(crate) rng: ChaCha8Rng,
     pub(crate) history: Vec<Operation>,
@@ -147,11 +149,11 @@ impl Network {
             let incarnation = self.machines[index].incarnation;
             match effect {
                 Effect::Append(line) => self.machines[index].disk.push(line),
-                Effect::Send(ask) if ask.delay_ms == 0 => {
-                    self.send_request(index, incarnation, ask)
+                Effect::Send(request) if request.delay_ms == 0 => {
+                    self.send_request(index, incarnation, request)
                 }
-                Effect::Send(ask) => {
-                    self.schedule(ask.delay_ms, Event::DelayedSend(index, incarnation, ask))
+                Effect::Send(request) => {
+                    self.schedule(request.delay_ms, Event::DelayedSend(index, incarnation, request))
                 }
                 Effect::Reply { operation, reply } => {
                     let operation = &mut self.history[operation as usize];
@@ -167,11 +169,11 @@ impl Network {
         }
     }
 
-    fn send_request(&mut self, from: usize, incarnation: u32, ask: OutboundRequest) {
+    fn send_request(&mut self, from: usize, incarnation: u32, request: OutboundRequest) {
         let peers = 0..self.machines.len();
         let to = peers
             .into_iter()
-            .find(|i| replica_name(*i) == ask.call.peer)
+            .find(|i| replica_name(*i) == request.call.peer)
             .expect("the peer exists");
         self.last_id += 1;
         let rpc = Rpc {
@@ -179,7 +181,7 @@ impl Network {
             from,
             incarnation,
             to,
-            outbound: ask,
+            outbound: request,
             response_delay_ms: self.sample_latency(from, to),
         };
         self.pending_rpcs.insert(rpc.id);
@@ -198,10 +200,10 @@ impl Network {
         match event {
             Event::Request(rpc) => self.on_request(rpc),
             Event::Response(rpc, response) => self.on_response(&rpc, response),
-            Event::DelayedSend(at, incarnation, ask) => {
+            Event::DelayedSend(at, incarnation, request) => {
                 let machine = &self.machines[at];
                 if machine.incarnation == incarnation && machine.replica.is_some() {
-                    self.send_request(at, incarnation, ask);
+                    self.send_request(at, incarnation, request);
                 }
             }
             Event::Restart(at) => self.start(at),
@@ -223,14 +225,14 @@ impl Network {
         }
     }
 
-    fn on_response(&mut self, rpc: &Rpc, answer: Option<PeerResponse>) {
+    fn on_response(&mut self, rpc: &Rpc, response: Option<PeerResponse>) {
         let call: &CallId = &rpc.outbound.call;
         let machine = &mut self.machines[rpc.from];
         if !self.pending_rpcs.remove(&rpc.id) || machine.incarnation != rpc.incarnation {
             return;
         }
         if let Some(replica) = &mut machine.replica {
-            let effects = replica.on_response(call, answer);
+            let effects = replica.on_response(call, response);
             self.apply_effects(rpc.from, effects);
         }
     }

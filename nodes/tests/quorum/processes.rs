@@ -45,7 +45,7 @@ fn cluster_is_consistent_and_durable() {
     assert_eq!(cluster.put(0, "a/b%20c", "without it").0, 404);
     assert_eq!(cluster.put(0, "a%2Fb%20c", "with \"two\"\n").0, 200);
     assert_eq!(cluster.get(1, "a%2Fb%20c"), (200, "with \"two\"\n".into()));
-    // One replica does not.
+    // A single replica is not a quorum.
     cluster.kill(1);
     let (status, body) = cluster.request(0, "GET", "/kv/x", "");
     assert_eq!(status, 503);
@@ -149,7 +149,7 @@ const BUG_CASES: [BugCase; 6] = [
         "v",
         "nobody wrote this key",
     ),
-    ("no-read-repair", get_and_kill, "v", "nobody wrote this key"),
+    ("no-read-repair", get_before_and_after_kill, "v", "nobody wrote this key"),
 ];
 
 /// Returns the first of `error`, `value` and `version` that a response contains.
@@ -185,7 +185,7 @@ fn get_after_killing_writer(cluster: &mut Cluster) -> Value {
 
 /// Simulates a PUT that reached only one replica. Reads it there, kills that replica, and reads
 /// from another.
-fn get_and_kill(cluster: &mut Cluster) -> Value {
+fn get_before_and_after_kill(cluster: &mut Cluster) -> Value {
     let dir = cluster.dir.join("peer0");
     std::fs::create_dir_all(&dir).expect("create the directory");
     let line = r#"{"key":"k","value":"v","version":"1-peer0"}"#;

@@ -17,7 +17,7 @@ const MAX_RECORDS_BYTES: u64 = 4 << 30;
 pub const MANIFEST_FILE: &str = "manifest.json";
 /// The name of the JSON Lines file with one record per completed run.
 pub const RECORDS_FILE: &str = "results.jsonl";
-/// The name of the file that holds the campaign's verdict.
+/// The name of the file that holds the campaign's `CampaignDocument`.
 pub const CAMPAIGN_FILE: &str = "campaign.json";
 /// The name of the directory that contains the run directories, each named after its run ID.
 pub const RUNS_DIR: &str = "runs";
@@ -102,9 +102,9 @@ impl CampaignDir<'_> {
     }
 
     /// Returns the result of the most recent earlier campaign in the same parent directory that has
-    /// the same name and shard as `own` and has finished.
+    /// the same name and shard as `manifest` and is not missing any shards.
     #[must_use]
-    pub fn previous_result(self, own: &Manifest) -> Option<CampaignDocument> {
+    pub fn previous_result(self, manifest: &Manifest) -> Option<CampaignDocument> {
         let path = self.0.canonicalize().ok()?;
         let mut earlier: Vec<PathBuf> = fs::read_dir(path.parent()?)
             .ok()?
@@ -114,7 +114,7 @@ impl CampaignDir<'_> {
         earlier.retain(|other| *other < path);
         earlier.sort_unstable();
         let is_comparable = |other: Manifest| {
-            (&other.name, other.shard) == (&own.name, own.shard)
+            (&other.name, other.shard) == (&manifest.name, manifest.shard)
                 && other.missing_shards().is_empty()
         };
         let last = earlier

@@ -86,8 +86,8 @@ impl CampaignDocument {
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/campaign/1";
 
-    /// Computes the verdict of a campaign. A shard is evaluated on its own runs only. Takes time
-    /// linear in the number of planned runs.
+    /// Computes the verdict of a campaign. If `records` holds a single shard, only the runs of that
+    /// shard count. Takes time linear in the number of planned runs.
     #[must_use]
     pub fn from_records(records: &Records) -> Self {
         let manifest = &records.manifest;
@@ -186,6 +186,7 @@ fn incomplete_reason(
     }
 }
 
+/// Evaluates the self-check cells, grouped by workload, expected verdict and program.
 fn control_results(cells: &[CellResult]) -> Vec<ControlResult> {
     let mut groups: BTreeMap<_, Vec<&CellResult>> = BTreeMap::new();
     for result in cells {
@@ -217,9 +218,9 @@ fn control_results(cells: &[CellResult]) -> Vec<ControlResult> {
 }
 
 impl CellResult {
-    fn from_records(records: &Records, number: usize) -> Self {
-        let (manifest, all) = (&records.manifest, records.cell_runs(number));
-        let cell = manifest.cells[number].clone();
+    fn from_records(records: &Records, cell_index: usize) -> Self {
+        let (manifest, all) = (&records.manifest, records.cell_runs(cell_index));
+        let cell = manifest.cells[cell_index].clone();
         let with_verdict = |verdict| all.clone().filter(move |run| run.verdict == verdict);
         let (runs, invalid, unknown) = (
             all.clone().count(),
@@ -231,7 +232,7 @@ impl CellResult {
         for run in 0..cell.planned {
             match not_done.last_mut() {
                 _ if done.next_if(|done| done.number == run).is_some() => in_gap = false,
-                _ if !manifest.shard.contains(number, run) => {}
+                _ if !manifest.shard.contains(cell_index, run) => {}
                 Some([_, last]) if in_gap => *last = run + 1,
                 _ => {
                     not_done.push([run + 1; 2]);
@@ -258,8 +259,8 @@ impl CellResult {
                 });
             }
         }
-        // Apply the rate to all planned runs, so that a shard fails only if the whole campaign must
-        // fail.
+        // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
+        // campaign must fail. With a time budget, only the completed runs count.
         let total = if manifest.is_timed {
             runs
         } else {

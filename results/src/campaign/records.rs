@@ -17,7 +17,8 @@ pub struct Manifest {
     pub plan_hash: String,
     /// Whether the campaign has a time budget, in which case planned runs may be skipped.
     pub is_timed: bool,
-    /// The cells. Run records refer to them by index.
+    /// The cells, each of which is one program with one set of options. Run records refer to them
+    /// by index.
     pub cells: Vec<Cell>,
     /// The shard that this directory holds. After a merge, this is the whole campaign.
     pub shard: Shard,
@@ -113,8 +114,8 @@ impl From<Shard> for String {
 }
 
 impl Manifest {
-    /// Returns the shards that have not finished. If the finished shards have different counts,
-    /// uses the count with the fewest missing shards.
+    /// Returns the shards that have not finished. If the finished shards come from different
+    /// splits, such as `1/2` and `1/8`, uses the split with the fewest missing shards.
     #[must_use]
     pub fn missing_shards(&self) -> Vec<Shard> {
         if self.ended.contains(&self.shard) {
@@ -129,8 +130,8 @@ impl Manifest {
     }
 }
 
-/// The result of one campaign run. Of two records for the same run, the greater one wins, which is
-/// the one with the worse verdict.
+/// The result of one campaign run. When two records describe the same run, the greater one by `Ord`
+/// is kept, which is the one with the worse verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RunRecord {
     /// The index of the run's cell in the manifest.
@@ -155,7 +156,7 @@ pub struct RunRecord {
     pub summary: String,
     /// The hash of the journal, if the run is deterministic.
     pub journal_hash: String,
-    /// The wall-clock duration of the run.
+    /// The wall-clock duration of the run, in milliseconds.
     pub wall_ms: u64,
 }
 
@@ -169,8 +170,8 @@ pub struct Records {
 }
 
 impl Records {
-    /// Inserts a record. Ignores it if its ID is invalid, the run was not planned, or a greater
-    /// record for the run exists.
+    /// Inserts a record. Ignores it if its ID is not hexadecimal, the run was not planned, or a
+    /// greater record for the run exists (see `RunRecord`).
     pub fn insert(&mut self, record: RunRecord) {
         let (cell, key) = (
             self.manifest.cells.get(record.cell),

@@ -86,13 +86,13 @@ impl ClassDocument {
         for Submission { name, grade } in &self.submissions {
             let items = grade.items.iter().flat_map(ItemResult::leaves);
             for example in items.filter(|item| item.verdict != Verdict::Valid) {
-                let fresh = FailureGroup {
+                let empty_group = FailureGroup {
                     example,
                     names: Vec::new(),
                 };
                 let names = &mut by_cause
                     .entry(example.failure_kind())
-                    .or_insert(fresh)
+                    .or_insert(empty_group)
                     .names;
                 if names.last() != Some(&name.as_str()) {
                     names.push(name);

@@ -93,11 +93,11 @@ impl EnvironmentDocument {
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/environment/1";
 
-    /// Returns whether the contents of the program, or of a file argument, differ in `now`.
+    /// Returns whether the contents of the program, or of a file argument, differ in `current`.
     /// Interpreters are ignored.
     #[must_use]
-    pub fn has_program_changed(&self, now: &Self) -> bool {
-        let [old, new] = [self, now].map(|environment| {
+    pub fn has_program_changed(&self, current: &Self) -> bool {
+        let [old, new] = [self, current].map(|environment| {
             let files = environment.program.iter();
             files
                 .filter(|file| file.role != FileRole::Interpreter)
@@ -106,39 +106,39 @@ impl EnvironmentDocument {
         old.ne(new)
     }
 
-    /// Describes each difference from the environment `now`, as a sentence without a final period.
-    /// The changes most likely to affect the outcome come first.
+    /// Describes each difference from the environment `current`, as a sentence without a final
+    /// period. The changes most likely to affect the outcome come first.
     #[must_use]
-    pub fn diff(&self, now: &Self) -> Vec<String> {
-        let mut changes = file_changes(&self.program, &now.program);
-        changes.extend(variable_changes(&self.variables, &now.variables));
-        if self.harness != now.harness {
+    pub fn diff(&self, current: &Self) -> Vec<String> {
+        let mut changes = file_changes(&self.program, &current.program);
+        changes.extend(variable_changes(&self.variables, &current.variables));
+        if self.harness != current.harness {
             changes.push(describe_change(
                 "Splitbrain",
                 &self.harness.describe(),
-                &now.harness.describe(),
+                &current.harness.describe(),
             ));
         }
         let facts = [
-            ("the clock", &self.time, &now.time),
-            ("the kernel", &self.kernel, &now.kernel),
-            ("the CPU", &self.processor.model, &now.processor.model),
+            ("the clock", &self.time, &current.time),
+            ("the kernel", &self.kernel, &current.kernel),
+            ("the CPU", &self.processor.model, &current.processor.model),
         ];
         for (subject, old, new) in facts {
             if old != new {
                 changes.push(describe_change(subject, old, new));
             }
         }
-        let (old, new) = (&self.processor.features, &now.processor.features);
+        let (old, new) = (&self.processor.features, &current.processor.features);
         changes.extend(describe_difference("the CPU now supports", new, old));
         changes.extend(describe_difference("the CPU no longer supports", old, new));
-        if self.visible_cpus != now.visible_cpus {
-            let (old, new) = (self.visible_cpus, now.visible_cpus);
+        if self.visible_cpus != current.visible_cpus {
+            let (old, new) = (self.visible_cpus, current.visible_cpus);
             let subject = "the number of visible CPUs";
             changes.push(describe_change(subject, &old.to_string(), &new.to_string()));
         }
-        if self.rights != now.rights {
-            let (old, new) = (self.rights.join(", "), now.rights.join(", "));
+        if self.rights != current.rights {
+            let (old, new) = (self.rights.join(", "), current.rights.join(", "));
             changes.push(describe_change("the process privileges", &old, &new));
         }
         changes
@@ -170,7 +170,8 @@ fn short_hash(hash: &str) -> &str {
     digits.get(..12).unwrap_or("unknown")
 }
 
-/// Compares files by role, in order.
+/// Describes the changed, added and removed files. Files are paired by role and by position within
+/// that role.
 fn file_changes(old: &[ProgramFile], new: &[ProgramFile]) -> Vec<String> {
     let mut changes = Vec::new();
     for role in [FileRole::Program, FileRole::Interpreter, FileRole::Argument] {

@@ -262,8 +262,8 @@ fn message(id: u64, src: &str, dest: &str, body: &str) -> EvidenceMessage {
     }
 }
 
-/// Returns a grade with three items: a weak transcript that passed, a failed transcript and a
-/// failed run.
+/// Returns a grade with three items: a passed transcript that is marked as `weak`, a failed
+/// transcript and a failed run.
 pub(crate) fn grade() -> GradeDocument {
     let bin = ["./node.py".to_owned()];
     let weak = ItemResult {

@@ -1,4 +1,5 @@
-//! `splitbrain/suite-check/1`: the result of mutation testing for a suite.
+//! `splitbrain/suite-check/1`: the result of mutation testing for a suite. The suite grades a
+//! correct program and variants of it, each of which is either broken or still correct.
 
 use checker::Verdict;
 use serde::Serialize;
@@ -12,22 +13,23 @@ pub struct SuiteCheckDocument {
     pub schema: &'static str,
     /// The name of the suite.
     pub suite: String,
-    /// Valid if the correct program passes and every variant has the expected result or a recorded
-    /// exception.
+    /// Valid if the correct program passes and every variant has the expected result or an
+    /// exception, which is a reason recorded in the suite or workload file.
     pub verdict: Verdict,
     /// The seed used to grade every program.
     pub seed: String,
     /// The directory that contains the runs: `0` for the correct program, and `1` onwards for the
     /// variants.
     pub record: String,
-    /// True if every default variant was graded by every item that it affects. Only then does an
-    /// empty `catches` mean that the item catches nothing.
+    /// Whether every default variant was graded by every item that it affects. Only then does an
+    /// empty `ItemCoverage::catches` mean that the item detects no bug.
     pub exhaustive: bool,
     /// The items, in the order of the suite. An item of a nested suite has the id `OUTER/INNER`.
     pub items: Vec<ItemCoverage>,
-    /// The derived variants, the workload's bugs, and the programs of `--broken`.
+    /// The results of the automatically derived variants, the workload's injected bugs, and the
+    /// programs passed to `--broken`.
     pub variants: Vec<VariantResult>,
-    /// The broken variants that no item catches and no exception explains.
+    /// The names of the broken variants that fail no item and have no recorded exception.
     pub survivors: Vec<String>,
 }
 
@@ -40,9 +42,9 @@ pub struct ItemCoverage {
     pub right: Verdict,
     /// The reason why the correct program did not pass, if it did not.
     pub note: String,
-    /// The broken variants that fail the item, while the correct program does not.
+    /// The names of the broken variants that fail this item, while the correct program does not.
     pub catches: Vec<String>,
-    /// A description of the bugs that a transcript cannot catch.
+    /// A description of the bugs that this item cannot catch, if it is a transcript.
     pub blind_spots: Option<String>,
 }
 
@@ -69,7 +71,8 @@ pub struct VariantResult {
     pub outcome: VariantOutcome,
     /// The items that the variant fails. For `unknown`, the items without a verdict.
     pub items: Vec<String>,
-    /// The recorded exception, the evidence for `not-applicable`, or the note of the first item.
+    /// The explanation of the outcome: the recorded exception, the evidence for `not-applicable`,
+    /// or the note of the first of `items`.
     pub reason: String,
     /// The directory that contains the variant's runs, if there are any.
     pub record: Option<String>,
@@ -81,15 +84,17 @@ pub struct VariantResult {
 pub enum VariantOutcome {
     /// A broken variant failed an item.
     Caught,
-    /// A broken variant failed no item, and no exception explains that.
+    /// A broken variant failed no item, and the suite records no exception for it.
     Survived,
-    /// A broken variant failed no item, and the task allows it.
+    /// A broken variant failed no item, and the suite records that the assignment allows its
+    /// behavior.
     Allowed,
     /// A correct variant kept every point.
     Passed,
-    /// A correct variant lost points, and no exception explains that.
+    /// A correct variant lost points, and the suite records no exception for it.
     Failed,
-    /// A correct variant lost points, and the task forbids it.
+    /// A correct variant lost points, and the suite records that the assignment forbids its
+    /// behavior.
     Forbidden,
     /// The variant cannot differ from the correct program.
     NotApplicable,
@@ -125,7 +130,8 @@ impl VariantOutcome {
 }
 
 impl SuiteCheckDocument {
-    /// Combines the results, and fills in the catches of each item.
+    /// Creates the document, and fills in each item's `catches` from `variants`. The caller sets
+    /// `seed`, `record` and `exhaustive`.
     #[must_use]
     pub fn new(suite: &str, mut items: Vec<ItemCoverage>, variants: Vec<VariantResult>) -> Self {
         let with_outcome = |outcome| {

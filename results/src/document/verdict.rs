@@ -72,9 +72,9 @@ pub struct VerdictDocument {
 }
 
 impl VerdictDocument {
-    /// Returns a label for the cause of the failure: the type of the primary failure's first
-    /// anomaly, or else that check's name. Returns an empty string if the run passed, and
-    /// `undecided` if no check explains the verdict.
+    /// Returns a label for the cause of the failure: the type of the first anomaly in the check
+    /// that `primary_failure` selects, or that check's name if it has no anomalies. Returns an
+    /// empty string if the run passed, and `undecided` if no check explains the verdict.
     #[must_use]
     pub fn cause(&self) -> &str {
         match Self::primary_failure(&self.checks) {
@@ -120,7 +120,8 @@ impl VerdictDocument {
         failed.min_by_key(|check| check.name != "crash")
     }
 
-    /// Returns the summary of the primary failure, or a message that all checks passed.
+    /// Returns the summary of the check that `primary_failure` selects, or a message that all
+    /// checks passed.
     #[must_use]
     pub fn summarize(checks: &[CheckResult]) -> String {
         match (Self::primary_failure(checks), checks.len()) {

@@ -5,9 +5,9 @@ use checker::{Level, Verdict};
 
 use crate::document::check::{AnomalyView, LevelVerdict, StalenessStats, UndecidedObject};
 use crate::document::{CheckDocument, WitnessOp};
-use crate::quote::truncate_middle;
+use crate::quote::escape_and_truncate_middle;
 
-/// The maximum length of a message, which may quote untrusted text.
+/// The maximum length in characters of a summary, step or error, which may quote untrusted text.
 const MAX_MESSAGE_CHARS: usize = 600;
 /// Maximum number of steps shown per violation.
 const MAX_STEPS: usize = 16;
@@ -17,12 +17,13 @@ const MAX_OPERATION_CHARS: usize = 160;
 /// The column titles of the table of consistency levels.
 pub(super) const LEVEL_COLUMNS: [&str; 3] = ["consistency level", "result", "details"];
 
-/// Returns the headline, and whether it is the document's overall summary. A read error without
-/// violations, or the violation of a single-object history, is used instead of the summary.
+/// Returns the headline, and whether it is `check.summary`. Two cases use other text: a read error
+/// without violations uses the error, and a violation in a single-object history uses its own
+/// summary.
 pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
     match (&check.broken_off, &check.violations[..]) {
-        (Some(error), []) => (truncate_message(error), false),
-        (_, [only]) if check.objects == 1 => (truncate_message(&only.summary), false),
+        (Some(error), []) => (escape_and_truncate_message(error), false),
+        (_, [only]) if check.objects == 1 => (escape_and_truncate_message(&only.summary), false),
         _ => (check.summary.clone(), true),
     }
 }
@@ -31,7 +32,7 @@ pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
 pub(super) fn explanation_steps(steps: &[impl AsRef<str>]) -> Vec<String> {
     let more = steps.len().saturating_sub(MAX_STEPS);
     let steps = steps.iter().take(MAX_STEPS);
-    let mut steps: Vec<String> = steps.map(|step| truncate_message(step.as_ref())).collect();
+    let mut steps: Vec<String> = steps.map(|step| escape_and_truncate_message(step.as_ref())).collect();
     if more > 0 {
         let more = pluralize(more, "more step");
         steps.push(format!("Use --format json to see {more}."));
@@ -40,8 +41,8 @@ pub(super) fn explanation_steps(steps: &[impl AsRef<str>]) -> Vec<String> {
 }
 
 /// Truncates a message to `MAX_MESSAGE_CHARS` and escapes control characters.
-pub(super) fn truncate_message(message: &str) -> String {
-    truncate_middle(message, MAX_MESSAGE_CHARS)
+pub(super) fn escape_and_truncate_message(message: &str) -> String {
+    escape_and_truncate_middle(message, MAX_MESSAGE_CHARS)
 }
 
 /// Maximum length of a key in characters.
@@ -54,7 +55,7 @@ fn object_name(key: &str) -> String {
     } else {
         "key "
     };
-    format!("{noun}{}", truncate_middle(key, MAX_KEY_CHARS))
+    format!("{noun}{}", escape_and_truncate_middle(key, MAX_KEY_CHARS))
 }
 
 /// Returns a suffix such as ` on key "x"`, or an empty string if there is no key.
@@ -69,7 +70,7 @@ pub(super) fn describe_operation(op: &WitnessOp) -> String {
         Some(_) if op.has_failed => " (failed)",
         Some(_) => "",
     };
-    truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome
+    escape_and_truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome
 }
 
 /// Returns one `explain` command for each kind of violation.
@@ -114,7 +115,7 @@ pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelV
                 .map_or("", Level::description)
                 .to_owned(),
             _ if is_same => "same as above".to_owned(),
-            _ => truncate_message(&row.why),
+            _ => escape_and_truncate_message(&row.why),
         };
         (row, details)
     })

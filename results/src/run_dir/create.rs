@@ -16,8 +16,8 @@ const LATEST_LINK: &str = "latest";
 
 /// Names of all files and directories that a run can create in its directory.
 ///
-/// They are removed in this order. The verdict comes first, so that a kill cannot leave a stale
-/// verdict next to newer files.
+/// `remove_previous_run` removes them in this order. The verdict comes first, so that a kill cannot
+/// leave a stale verdict next to newer files.
 pub(crate) const RUN_FILES: &[&str] = &[
     VERDICT_FILE,
     REPORT_FILE,

@@ -13,7 +13,8 @@ const MAX_LINES: usize = 5;
 const MAX_LOG_BYTES: u64 = 4 << 20;
 /// Maximum time after a request in which a line is attributed to that request.
 const MAX_HANDLING_NS: u64 = 50_000_000;
-/// Time before and after a message in which a line is attributed to sending it.
+/// The tolerance for attributing a line to an event. It extends the time window after a request,
+/// and both before and after the sending of a message.
 const MARGIN_NS: u64 = 1_000_000;
 
 /// Returns the lines that a node wrote while it handled the last operation of the anomaly. For an

@@ -1,8 +1,8 @@
 //! Encodes and decodes the journal lines that record faults.
 //!
-//! The journal format is frozen, and it has some facts only in the `why` field: the sides of a
-//! partition, and everything about the faults of a cluster run. This module is the only place that
-//! decodes that field.
+//! The journal format cannot change, and it records some facts only as text in the `why` field: the
+//! sides of a partition, and everything about the faults of a cluster run. This module is the only
+//! place that decodes that field.
 
 use serde::Deserialize;
 

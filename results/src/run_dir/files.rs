@@ -14,8 +14,8 @@ use super::{RunDirError, create};
 /// quotes a few hundred messages.
 const MAX_DOCUMENT_BYTES: u64 = 256 << 20;
 
-/// Maximum size of a journal, a history or a log.
-pub(crate) const MAX_RECORD_BYTES: u64 = 16 << 30;
+/// Maximum size of a journal, history or log file that will be opened.
+pub(crate) const MAX_LOG_FILE_BYTES: u64 = 16 << 30;
 
 /// Maximum length of a line in a journal or a history. Legitimate lines are a few megabytes at
 /// most.

@@ -9,7 +9,8 @@ use checker::history::HistoryLine;
 use super::RunDirError;
 use super::files::read_line;
 
-/// Interval between flushes, on the run's clock. It is checked only when a line is written.
+/// Interval between flushes, measured by the timestamps of the lines rather than by real time. It
+/// is checked only when a line is written.
 pub(super) const FLUSH_INTERVAL_NS: u64 = 200_000_000;
 
 /// A buffered writer for `history.jsonl`.
@@ -37,8 +38,8 @@ impl HistoryWriter {
         Self::create(&self.path)
     }
 
-    /// Appends a line, and flushes if at least 200 ms have passed on the run's clock since the last
-    /// flush.
+    /// Appends a line, and flushes if its timestamp is at least 200 ms after that of the last
+    /// periodic flush.
     pub fn write(&mut self, line: &HistoryLine) -> Result<(), RunDirError> {
         serde_json::to_writer(&mut self.file, line)
             .map_err(std::io::Error::from)
@@ -68,7 +69,7 @@ pub struct HistoryReader {
 
 impl HistoryReader {
     pub(super) fn open(path: &Path) -> Result<Self, RunDirError> {
-        let file = super::open_regular_file(path, super::MAX_RECORD_BYTES)
+        let file = super::open_regular_file(path, super::MAX_LOG_FILE_BYTES)
             .map_err(RunDirError::read(path))?;
         Ok(Self {
             path: path.to_owned(),

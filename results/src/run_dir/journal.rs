@@ -46,8 +46,8 @@ impl JournalWriter {
         })
     }
 
-    /// Appends a line, and flushes if at least 200 ms have passed on the run's clock since the last
-    /// flush.
+    /// Appends a line, and flushes if its timestamp is at least 200 ms after that of the last
+    /// periodic flush.
     pub fn write(&mut self, line: &JournalLine<'_>) -> Result<(), RunDirError> {
         line.write_to(&mut self.block);
         self.maybe_flush(line.time)
@@ -126,7 +126,7 @@ struct BoundedDecoder {
 
 impl BoundedDecoder {
     fn open(path: &Path) -> io::Result<Self> {
-        let file = super::open_regular_file(path, super::MAX_RECORD_BYTES)?;
+        let file = super::open_regular_file(path, super::MAX_LOG_FILE_BYTES)?;
         Ok(Self {
             compressed_bytes: file.metadata()?.len(),
             decoder: Decoder::new(file)?,

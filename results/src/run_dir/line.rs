@@ -122,15 +122,15 @@ impl<'a> JournalLine<'a> {
     }
 }
 
-fn write_number_field(out: &mut Vec<u8>, name: &str, number: u64) {
-    out.extend_from_slice(name.as_bytes());
+fn write_number_field(out: &mut Vec<u8>, prefix: &str, number: u64) {
+    out.extend_from_slice(prefix.as_bytes());
     // Writing to a vector cannot fail.
     let _ = write!(out, "{number}");
 }
 
-fn write_string_field(out: &mut Vec<u8>, name: &str, text: Option<&str>) {
+fn write_string_field(out: &mut Vec<u8>, prefix: &str, text: Option<&str>) {
     let Some(text) = text else { return };
-    out.extend_from_slice(name.as_bytes());
+    out.extend_from_slice(prefix.as_bytes());
     let needs_escape = |b: u8| b < 0x20 || b == b'"' || b == b'\\';
     if text.bytes().any(needs_escape) {
         // Serializing a string to a vector cannot fail.

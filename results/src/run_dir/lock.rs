@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use super::RunDirError;
 
-/// Maximum number of retries while only shared locks block a directory.
+/// Maximum number of retries when locking fails only because `DirLock::is_locked` briefly holds a
+/// shared lock.
 const MAX_RETRIES: u32 = 500;
 /// The delay before each retry.
 const RETRY_DELAY: Duration = Duration::from_millis(10);

@@ -14,14 +14,15 @@ use super::{JournalLine, RunDir, RunDirError};
 use crate::document::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, VerdictDocument,
 };
-use crate::quote::truncate_middle;
+use crate::quote::escape_and_truncate_middle;
 
-/// Maximum length of a quoted body or value, in characters.
-const MAX_QUOTE_CHARS: usize = 200;
+/// Maximum length of a message body, value or error that is copied into the evidence, in
+/// characters.
+const MAX_EXCERPT_CHARS: usize = 200;
 
-/// Maximum number of anomalies quoted per check.
+/// Maximum number of anomalies per check for which evidence is collected.
 const MAX_ANOMALIES: usize = 5;
-/// Maximum number of operations quoted per anomaly, which may refer to thousands. The limit for
+/// Maximum number of operations collected per anomaly, which may refer to thousands. The limit for
 /// messages is twice as high.
 const MAX_OPS: usize = 12;
 
@@ -130,46 +131,46 @@ fn collect_ops(dir: &RunDir, query: &EvidenceQuery) -> Result<Vec<EvidenceOp>, R
             continue;
         };
         match completed.and_then(|position| ops.get_mut(position)) {
-            Some(op) => op.end = Some(quote_completion(&line)),
+            Some(op) => op.end = Some(to_evidence_completion(&line)),
             None => {
                 pending.insert(header.process, ops.len());
-                ops.push(quote_invocation(line));
+                ops.push(to_evidence_op(line));
             }
         }
     }
     Ok(ops)
 }
 
-fn quote_invocation(line: HistoryLine) -> EvidenceOp {
+fn to_evidence_op(line: HistoryLine) -> EvidenceOp {
     EvidenceOp {
         index: line.index,
         time: line.time,
         process: line.process,
         node: line.node,
         f: line.f,
-        key: line.key.as_ref().map(quote_value),
-        value: quote_value(&line.value),
+        key: line.key.as_ref().map(format_value),
+        value: format_value(&line.value),
         message: line.message,
         is_final: line.is_final,
         end: None,
     }
 }
 
-fn quote_completion(line: &HistoryLine) -> EvidenceCompletion {
+fn to_evidence_completion(line: &HistoryLine) -> EvidenceCompletion {
     EvidenceCompletion {
         time: line.time,
         kind: line.kind,
-        value: quote_value(&line.value),
+        value: format_value(&line.value),
         message: line.message,
-        error: line.error.as_ref().map(quote_error),
+        error: line.error.as_ref().map(format_error),
     }
 }
 
-fn quote_value(value: &Value) -> String {
-    truncate_middle(&value.to_string(), MAX_QUOTE_CHARS)
+fn format_value(value: &Value) -> String {
+    escape_and_truncate_middle(&value.to_string(), MAX_EXCERPT_CHARS)
 }
 
-fn quote_error(error: &OpError) -> String {
+fn format_error(error: &OpError) -> String {
     let name = match error.code {
         Some(code) => format!("error {code} ({})", error.name),
         None => error.name.clone(),
@@ -181,7 +182,7 @@ fn quote_error(error: &OpError) -> String {
     } else {
         format!("{name}: {}", error.text)
     };
-    truncate_middle(&text, MAX_QUOTE_CHARS)
+    escape_and_truncate_middle(&text, MAX_EXCERPT_CHARS)
 }
 
 fn collect_messages(
@@ -202,13 +203,13 @@ fn collect_messages(
             continue;
         }
         if let Ok(line) = JournalLine::parse(bytes) {
-            add_step(&mut messages, id, &line);
+            add_message_event(&mut messages, id, &line);
         }
     }
     Ok(messages.into_values().collect())
 }
 
-fn add_step(messages: &mut BTreeMap<u64, EvidenceMessage>, id: u64, line: &JournalLine<'_>) {
+fn add_message_event(messages: &mut BTreeMap<u64, EvidenceMessage>, id: u64, line: &JournalLine<'_>) {
     let message = messages.entry(id).or_insert_with(|| EvidenceMessage {
         id,
         src: line.src.as_deref().unwrap_or_default().to_owned(),
@@ -217,7 +218,7 @@ fn add_step(messages: &mut BTreeMap<u64, EvidenceMessage>, id: u64, line: &Journ
         steps: Vec::new(),
     });
     if let Some(body) = line.body {
-        message.body = truncate_middle(body.get(), MAX_QUOTE_CHARS);
+        message.body = escape_and_truncate_middle(body.get(), MAX_EXCERPT_CHARS);
     }
     message.steps.push(EvidenceEvent {
         time: line.time,

@@ -28,7 +28,7 @@ use serde::Serialize;
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use fault_record::FaultRecord;
-pub(crate) use files::MAX_RECORD_BYTES;
+pub(crate) use files::MAX_LOG_FILE_BYTES;
 use files::read_text;
 pub use files::{open_regular_file, read_json, write_atomically, write_json};
 pub use history::{HistoryReader, HistoryWriter};

@@ -3,10 +3,11 @@
 use std::io::Read;
 use std::path::Path;
 
-use super::{MAX_RECORD_BYTES, open_regular_file};
-use crate::quote::{strip_ansi, truncate_middle_bytes};
+use super::{MAX_LOG_FILE_BYTES, open_regular_file};
+use crate::quote::{strip_ansi, escape_and_truncate_bytes};
 
-/// Size budget shared by the logs of all nodes.
+/// Maximum number of bytes of stderr that a report reads, summed over all nodes. Also limits the
+/// bytes read from each `.times` file.
 pub(crate) const MAX_TOTAL_LOG_BYTES: u64 = 4 << 20;
 
 /// Reads the first `max_bytes` of a log as `(time_us, line)` pairs. The times come from the
@@ -15,7 +16,7 @@ pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, Str
     let read = |path: &Path, max_bytes: u64| {
         let mut bytes = Vec::new();
         // An unreadable file is treated as empty.
-        let _ = open_regular_file(path, MAX_RECORD_BYTES)
+        let _ = open_regular_file(path, MAX_LOG_FILE_BYTES)
             .and_then(|file| file.take(max_bytes).read_to_end(&mut bytes));
         bytes
     };
@@ -38,7 +39,7 @@ pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, Str
         }
         offset += line.len();
         let line = strip_ansi(&String::from_utf8_lossy(line.trim_ascii_end()));
-        lines.push((time_us, truncate_middle_bytes(line.as_bytes(), 1000)));
+        lines.push((time_us, escape_and_truncate_bytes(line.as_bytes(), 1000)));
     }
     if log.len() as u64 == max_bytes {
         lines.push((

@@ -119,6 +119,7 @@ fn line(n: u64) -> Vec<u8> {
     bytes
 }
 
+/// Returns the complete lines of the journal, and whether it is truncated.
 fn journal_lines(dir: &RunDir) -> (Vec<Vec<u8>>, bool) {
     let mut reader = dir.read_journal().expect("open file");
     let mut lines = Vec::new();

@@ -25,8 +25,8 @@ const SCHEMA: &str = "
 const FILTER_SQL: &str = "FROM runs WHERE time_s >= ?1 AND coalesce(workload = ?2, 1)
     AND coalesce(instr(program, ?3), 1) AND coalesce(verdict = ?4, 1)
     AND coalesce(cause = ?5, 1) AND coalesce(seed = ?6, 1)";
-/// Maximum directory depth to search. The deepest runs belong to nested suites in the grading of a
-/// class.
+/// Maximum directory depth to search. The deepest runs are those of nested suites under
+/// `grade --all`.
 const MAX_DEPTH: usize = 12;
 
 /// Criteria for listing runs. A field that is `None` matches every run.
@@ -143,8 +143,8 @@ fn query(mut db: Connection, root: &Path, filter: &RunFilter) -> Result<(Vec<Ind
 struct Indexer<'a> {
     db: &'a Connection,
     root: &'a Path,
-    /// The indexed directories that have not been visited yet, each with a fingerprint of its
-    /// modification time and size.
+    /// The indexed directories that have not been visited yet. Each maps to a fingerprint of the
+    /// modification time and size of its verdict, records or plan file.
     unseen: BTreeMap<String, i64>,
 }
 

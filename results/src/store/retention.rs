@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The result directory of one command: a run, a grading, a class or a campaign.
+/// The result directory of one command, such as a run, a graded suite or a campaign.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StoreEntry {
     /// The start time, in seconds since the Unix epoch.
@@ -65,7 +65,7 @@ pub struct RetentionPolicy {
     pub since_s: Option<i64>,
     /// Maximum number of entries.
     pub max_count: Option<usize>,
-    /// Maximum total size of all entries.
+    /// Maximum total size of all entries, in bytes.
     pub max_bytes: Option<u64>,
 }
 

@@ -45,6 +45,9 @@ impl Trace {
         (messages, related)
     }
 
+    /// Returns the IDs of the messages that first carried `value` to each node, followed by dropped
+    /// ones to nodes that it never reached. `request` is the ID of the client request that wrote
+    /// it.
     fn trace_propagation(&self, value: &str, request: Option<u64>) -> Vec<u64> {
         let (mut reached, mut path) = (BTreeSet::new(), Vec::new());
         let mut dropped: BTreeMap<usize, Vec<u64>> = BTreeMap::new();

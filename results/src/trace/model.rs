@@ -24,8 +24,8 @@ pub struct Trace {
     pub(crate) messages: Vec<Message>,
     /// The events, in journal order.
     pub(crate) events: Vec<TraceEvent>,
-    /// The positions of node events in `events`, by node index and the name of the reported
-    /// problem, if any.
+    /// The indices in `events` of the node events, keyed by node index and the name of the reported
+    /// problem, such as `not-json`, if any.
     pub(crate) node_events: BTreeMap<(usize, Option<String>), Vec<usize>>,
     pub(crate) faults: Vec<Fault>,
     /// The stderr lines of each node, with their timestamps in microseconds.
@@ -34,7 +34,8 @@ pub struct Trace {
     pub(crate) omitted_messages: u64,
     /// The operations, in order of invocation.
     pub ops: Vec<Op>,
-    /// The anomalies that the checks found. They identify an operation by its line minus 1.
+    /// The anomalies that the checks found. They refer to an operation by its 0-based history
+    /// index, which is `Op::line - 1`.
     pub anomalies: Vec<Anomaly>,
 }
 
@@ -80,7 +81,7 @@ pub struct Op {
     pub line: u64,
     /// The history line and the type of the completion, if there is one.
     pub end: Option<(u64, EventKind)>,
-    /// The times of the invocation and the completion.
+    /// The times of the invocation and the completion, in nanoseconds since the start of the run.
     pub times_ns: [u64; 2],
     /// The message IDs of the request and the response.
     pub messages: [Option<u64>; 2],
@@ -92,8 +93,8 @@ pub struct Op {
     pub f: String,
     /// The argument and the result (or error), as display strings.
     pub values: [String; 2],
-    /// The 1-based position in the longest linearization of the key. It is -1 for the operation
-    /// that cannot be linearized, and 0 if the operation has no position.
+    /// The 1-based position in the longest partial linearization of the operations on this key. It
+    /// is -1 for the operation that cannot be linearized, and 0 if the operation has no position.
     pub order: i32,
 }
 

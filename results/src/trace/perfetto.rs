@@ -65,7 +65,9 @@ const INSTANT: u32 = 3;
 
 #[derive(Default)]
 struct PerfettoWriter {
+    /// The UUID of each track, by name.
     tracks: BTreeMap<String, u64>,
+    /// The events, each with its time in nanoseconds.
     events: Vec<(u64, TrackEvent)>,
 }
 

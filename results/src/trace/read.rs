@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 
 use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
-use crate::quote::truncate_middle_bytes;
+use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
     FaultRecord, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
     read_timestamped_log,
@@ -17,8 +17,8 @@ use crate::run_dir::{
 
 /// Size budget shared by the bodies of all messages.
 const MAX_TOTAL_BODY_BYTES: u64 = 16 << 20;
-/// Maximum size of one message body. Messages that are evidence get this much regardless of the
-/// shared budget.
+/// Maximum size of one message body. Messages that an anomaly refers to get this much regardless of
+/// `MAX_TOTAL_BODY_BYTES`.
 const MAX_BODY_BYTES: usize = 20_000;
 /// Maximum length of an operation's key or value.
 const MAX_VALUE_CHARS: usize = 60;
@@ -50,8 +50,8 @@ struct RawOpLine<'a> {
     message: Option<u64>,
 }
 
-/// The ranges of message IDs to keep: those around the evidence, and at the start and end of the
-/// run.
+/// The ranges of message IDs to keep: those around the messages that anomalies refer to, and at the
+/// start and end of the run.
 struct MessageWindows {
     centers: BTreeSet<u64>,
     radius: u64,
@@ -152,7 +152,7 @@ impl Trace {
         Ok(trace)
     }
 
-    /// Returns the positions of the node events that report `anomaly`.
+    /// Returns the indices in `events` of the node events that report `anomaly`.
     pub(crate) fn find_node_events(&self, anomaly: &Anomaly) -> Vec<usize> {
         // A cluster run records only failures as node events, and does not name their kind. In
         // other runs, an anomaly describes the first occurrence of a problem.
@@ -257,7 +257,7 @@ impl Trace {
         windows: &MessageWindows,
     ) {
         let abbreviate =
-            |value: &RawValue| truncate_middle_bytes(value.get().as_bytes(), MAX_VALUE_CHARS);
+            |value: &RawValue| escape_and_truncate_bytes(value.get().as_bytes(), MAX_VALUE_CHARS);
         if line.kind != EventKind::Invoke {
             if let Some(op) = pending.remove(&line.process).map(|at| &mut self.ops[at]) {
                 op.end = Some((line.index + 1, line.kind));
@@ -280,9 +280,10 @@ impl Trace {
     }
 }
 
-/// Rewords and truncates a description from the journal.
+/// Converts a description from the journal to its current wording with `display_text`, then escapes
+/// and truncates it.
 fn display_description(recorded: &str) -> String {
-    truncate_middle_bytes(checker::report::display_text(recorded).as_bytes(), 300)
+    escape_and_truncate_bytes(checker::report::display_text(recorded).as_bytes(), 300)
 }
 
 fn parse_message_type(body: &str) -> String {
@@ -292,6 +293,6 @@ fn parse_message_type(body: &str) -> String {
     }
     serde_json::from_str::<BodyHeader>(body).map_or_else(
         |_| "?".to_owned(),
-        |head| truncate_middle_bytes(head.r#type.as_bytes(), 40),
+        |head| escape_and_truncate_bytes(head.r#type.as_bytes(), 40),
     )
 }

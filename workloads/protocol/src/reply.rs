@@ -78,7 +78,8 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the field has another type, returns a phrase that completes "expected ...".
+    /// If the field has another type, returns a description of the expected value, such as "a list
+    /// in `x`".
     pub fn get_list(&self, field: &'static str) -> Result<&[Value], String> {
         let (encoding, items) = match self.body.get(field) {
             Some(Value::Array(items)) if items.iter().any(number::is_float) => {
@@ -98,7 +99,8 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the field has another type, returns a phrase that completes "expected ...".
+    /// If the field has another type, returns a description of the expected value, such as "an
+    /// object in `x`".
     pub fn get_map(
         &self,
         field: &'static str,
@@ -117,7 +119,8 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the conversion fails, returns a phrase that completes "expected ...".
+    /// If the conversion fails, returns a description of the expected value, such as "a whole
+    /// number in `x`".
     pub fn get_integer<T: Default>(
         &self,
         field: &'static str,
@@ -137,7 +140,8 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the field has another type, returns a phrase that completes "expected ...".
+    /// If the field has another type, returns a description of the expected value, such as "true or
+    /// false in `x`".
     pub fn get_bool(&self, field: &'static str) -> Result<bool, String> {
         let (encoding, value) = match self.body.get(field) {
             None => (FieldEncoding::Omitted, false),

@@ -21,17 +21,18 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
 const KEY_DOES_NOT_EXIST: i64 = 20;
 const PRECONDITION_FAILED: i64 = 22;
 
-/// A `(client, key, value)` triple, with the key and value as canonical JSON. The client is set
-/// only for sequential consistency, which orders only each client's own operations.
+/// A `(client, key, value)` triple that states that a key held a value, with the key and value as
+/// canonical JSON. The client is set only for sequential consistency, which orders only each
+/// client's own operations.
 type RegisterState = (Option<u64>, String, String);
 
 #[derive(Default)]
 struct CasMonitor {
     is_per_client: bool,
-    /// For each state, the first operation that proved that the key held the value.
+    /// For each key and value, the first operation that proved that the key held the value.
     first_seen: FxHashMap<RegisterState, Operation>,
-    /// For each state, the first rejected `cas` from that value that started after the value was
-    /// seen.
+    /// For each key and value, the first rejected `cas` from that value that started after the
+    /// value was seen.
     rejected: FxHashMap<RegisterState, Operation>,
     anomalies: AnomalyCollector,
 }
@@ -65,8 +66,8 @@ impl CasMonitor {
             .push_with(|| anomaly().with_op(before).with_op(op));
     }
 
-    /// Handles an operation that observed `state`. Reports an anomaly if a `cas` from it was
-    /// rejected since it was first seen.
+    /// Handles an operation that observed the key and value in `state`. Reports an anomaly if a
+    /// `cas` from that value was rejected between the first observation and this one.
     fn on_observation(&mut self, state: &RegisterState, op: &Operation) {
         if let (Some(before), Some(cas)) = (self.first_seen.get(state), self.rejected.get(state))
             && cas.completion.index < op.invocation.index

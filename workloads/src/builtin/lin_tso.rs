@@ -16,8 +16,8 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
 #[derive(Debug, Default)]
 struct MonotonicityCheck {
     greatest: Option<Operation>,
-    /// For each pending operation, the operation that had returned the greatest timestamp when it
-    /// was invoked.
+    /// Maps the history index of each pending operation to the operation that had returned the
+    /// greatest timestamp at the time of its invocation.
     lower_bounds: FxHashMap<u64, Operation>,
     compared: u64,
     anomalies: AnomalyCollector,

@@ -32,7 +32,7 @@ struct TxnGenerator {
     written_keys: BTreeSet<u64>,
     /// The number of clients that read in the final phase.
     reader_count: usize,
-    /// The progress of each of those clients. Empty until the final phase starts.
+    /// The progress of each client that reads in the final phase. Empty until that phase starts.
     readers: Vec<FinalReader>,
 }
 

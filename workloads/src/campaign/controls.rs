@@ -1,5 +1,6 @@
-//! The default controls of a campaign. For each workload, these are the reference node, which must
-//! pass, and a buggy node that must fail even without faults.
+//! The default controls of a campaign: programs with a known verdict that serve as a self-check.
+//! For each workload, these are the reference node, which must pass, and a buggy node that must
+//! fail even without faults.
 
 use checker::Verdict;
 
@@ -35,8 +36,8 @@ pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'sta
         .filter(|bug| workload_by_name(bug.node).is_ok_and(|own| own.bugs.contains(bug)))
 }
 
-/// Returns the default control for runs with the `given` options, which must reach the `expected`
-/// verdict.
+/// Returns the default control for runs with the `given` options. A control is a built-in program
+/// that must reach the `expected` verdict.
 ///
 /// A workload without a reference node falls back to `echo`, which still shows that correct and
 /// buggy programs are distinguished on this machine.

@@ -18,7 +18,7 @@ pub struct Campaign {
     pub name: String,
     /// The seed of the first run of each cell.
     pub seed: Seed,
-    /// The time limit. No further run is started after it has passed.
+    /// The time limit. After it has passed, only runs of controls are started.
     pub time_limit_minutes: Option<f64>,
     /// Whether failing runs are shrunk.
     pub shrink_failures: bool,
@@ -96,9 +96,9 @@ impl MatrixCell {
 impl Campaign {
     /// Returns the run with index `number` in the cell with index `cell`.
     ///
-    /// With swarm testing, each fault is enabled in half of the runs, because faults can mask each
-    /// other's bugs (Groce et al., *Swarm Testing*, 2012). All programs get the same faults for the
-    /// same seed.
+    /// With swarm testing, each run enables a random subset of the faults, because faults can mask
+    /// each other's bugs (Groce et al., *Swarm Testing*, 2012). All programs get the same faults
+    /// for the same seed.
     ///
     /// # Panics
     ///
@@ -107,7 +107,8 @@ impl Campaign {
     pub fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
         let (cell, seed) = (&self.cells[cell], self.seed.nth(number.into()));
         let mut options = cell.options.clone();
-        // A uniform density makes every number of faults equally likely. Some bugs appear only with
+        // `density` is the probability that each fault is enabled. Sampling it uniformly makes
+        // every number of faults equally likely, which matters because some bugs appear only with
         // zero or one.
         let density = seed.stream("swarm").next_f64();
         options.nemesis.retain(|fault| {

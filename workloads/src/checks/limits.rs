@@ -112,14 +112,14 @@ impl Limit {
 
     fn describe(&self) -> String {
         let Self {
-            label: what,
+            label: name,
             unit,
             allowed,
             ..
         } = self;
         match self.measured {
-            Some(measured) => format!("{what}: {measured:.1}{unit} (limit: {allowed}{unit})"),
-            None => format!("{what}: not measured (limit: {allowed}{unit})"),
+            Some(measured) => format!("{name}: {measured:.1}{unit} (limit: {allowed}{unit})"),
+            None => format!("{name}: not measured (limit: {allowed}{unit})"),
         }
     }
 }

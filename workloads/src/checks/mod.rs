@@ -47,7 +47,7 @@ pub struct RunChecks {
     rules: PanicGuard<Vec<CheckResult>>,
     side_channel: Option<PanicGuard<SideChannelResult>>,
     causes: Option<CauseAnalyzer>,
-    stale_answers: StaleResponses,
+    stale_responses: StaleResponses,
     deadline: RecoveryDeadline,
     stats: StatsCollector,
     options: RunOptions,
@@ -103,7 +103,7 @@ impl RunChecks {
                 .filter(|_| options.is_check_enabled(SIDE_CHANNEL))
                 .map(|monitor| PanicGuard::new(Box::new(monitor))),
             causes: CauseAnalyzer::new(workload, setup),
-            stale_answers: StaleResponses::default(),
+            stale_responses: StaleResponses::default(),
             deadline: RecoveryDeadline::new(options),
             stats: StatsCollector::default(),
             options: options.clone(),
@@ -114,7 +114,7 @@ impl RunChecks {
     /// Passes the next event to all checks.
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
-        self.stale_answers.on_event(event);
+        self.stale_responses.on_event(event);
         self.deadline.on_event(event);
         if let Some(causes) = &mut self.causes {
             causes.on_event(event);
@@ -183,7 +183,7 @@ impl RunChecks {
         }
         // Skip `protocol`, `crash` and `progress`, whose failures a stale response cannot explain.
         for check in &mut checks[3..] {
-            self.stale_answers.explain(check);
+            self.stale_responses.explain(check);
         }
         for check in &mut checks {
             self.deadline.explain(check);

@@ -113,7 +113,8 @@ fn as_problem(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
 pub(super) struct ProblemCheck {
     name: &'static str,
     log: ProblemLog,
-    /// The number of occurrences of each kind of note. Only the `protocol` check collects notes.
+    /// The number of occurrences of each problem in the `Note` category, which is mentioned in the
+    /// summary but does not fail the check. Only the `protocol` check collects these.
     notes: BTreeMap<Problem, u64>,
 }
 

@@ -34,8 +34,8 @@ pub(super) struct ProgressCheck {
     inter_node_messages: u64,
 }
 
-/// The number of inter-node messages per operation from which overload is suggested as the cause of
-/// missing responses.
+/// The number of inter-node messages per operation at or above which the report suggests overload
+/// as the cause of missing responses.
 const OVERLOAD_MESSAGES_PER_OP: u64 = 500;
 
 /// The outcome counts for the operations of one function.
@@ -53,8 +53,9 @@ struct FunctionTally {
 struct FinalTally {
     completed: u64,
     ok: u64,
-    /// The last final operation of each client since the node last responded. Includes the error if
-    /// the node reported that it is temporarily unavailable.
+    /// The last final operation of each client since the node last responded. Maps the process ID
+    /// to the history index and, if the node reported that it is temporarily unavailable, the
+    /// error.
     unanswered: BTreeMap<u64, (u64, Option<OpError>)>,
     last_op: u64,
 }

@@ -33,11 +33,13 @@ const MAX_QUOTED_CHARS: usize = 60;
 pub(super) struct StaleResponses {
     /// The request that a service is currently handling.
     request: Option<MessageEvent>,
-    /// The in-flight responses of weakly consistent services, keyed by message ID.
+    /// The in-flight responses of weakly consistent services, keyed by message ID. The exchange is
+    /// `None` if the response is not stale.
     in_flight: FxHashMap<u64, (ServiceKey, Option<StaleExchange>)>,
     nodes: FxHashMap<Arc<str>, StaleKeys>,
-    /// For each operation, whether it is final and the stale responses since its invocation. If
-    /// there are none, holds the last one before the invocation.
+    /// Maps the history index of each operation to whether it is final and the stale responses that
+    /// its node received while it was pending. If there are none, holds the last one before the
+    /// invocation.
     by_op: FxHashMap<u64, (bool, Vec<StaleExchange>)>,
 }
 

@@ -79,7 +79,8 @@ impl StatsCollector {
         }
     }
 
-    /// Counts all pending operations in `during_faults` if a fault is active.
+    /// If a fault is active, adds the pending operations that have not been counted yet to
+    /// `during_faults`.
     fn count_fault_overlaps(&mut self) {
         if self.active_faults > 0 {
             self.during_faults += self.unaffected.drain().count() as u64;

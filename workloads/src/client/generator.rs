@@ -91,8 +91,8 @@ pub enum OpOutcome {
 }
 
 impl OpOutcome {
-    /// Builds the error that is recorded for a malformed response. `expected` completes "expected
-    /// ...".
+    /// Builds the error that is recorded for a malformed response. `expected` describes a valid
+    /// response, such as "a field `ts` with a number".
     #[must_use]
     pub fn malformed_error(expected: &str) -> OpError {
         OpError {
@@ -137,7 +137,8 @@ pub trait Generator: Send {
         Vec::new()
     }
 
-    /// Returns a client's next operation in the main phase, or `None` to skip this turn.
+    /// Returns a client's next operation in the main phase, or `None` if it has nothing to send
+    /// right now.
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp>;
 
     /// Returns a client's operation for one round of the final phase, which starts after all faults

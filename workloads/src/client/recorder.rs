@@ -31,7 +31,8 @@ impl OpRecorder {
         (self.allocate_index(), self.processes[client])
     }
 
-    /// Records the completion of a client's operation and returns the full operation.
+    /// Records the completion of a client's operation and returns the full operation. `message` is
+    /// the message ID of the response, if there was one.
     pub fn complete(
         &mut self,
         client: usize,

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 
 use crate::random::RandomStream;
 
-/// Numbers are permuted within blocks of 2^16.
+/// Generated numbers are permuted within blocks of `2^BLOCK_BITS` consecutive values.
 const BLOCK_BITS: u32 = 16;
 const BLOCK_MASK: u64 = (1 << BLOCK_BITS) - 1;
 

@@ -68,7 +68,8 @@ pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
     }
 }
 
-/// Returns the error codes with which a correct node may refuse an operation.
+/// Returns the error codes with which a correct node may refuse an operation. Maelstrom's code 20
+/// is `key-does-not-exist`, 21 is `key-already-exists` and 22 is `precondition-failed`.
 fn default_refusals(op: &OpDef) -> Vec<i64> {
     match op.function.map(|function| function.f) {
         // Unconditional updates cannot be refused.

@@ -7,7 +7,7 @@ use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, unique_ids, vec
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
 use crate::rules::{Rule, parse_allowlist_rule};
-use crate::syntax::toml_file::{TableCursor, TomlFile, leak_unwrapped};
+use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
 use crate::workload::{CheckDef, CheckKind, GuaranteeSpec};
 
 /// The names of the checks that are available for every workload.
@@ -47,7 +47,7 @@ pub(super) fn build_checks(
         let ops = operations.ops.iter().filter(|op| op.model == Some(model));
         checks.push(CheckDef {
             name: model.as_str(),
-            doc: leak_unwrapped(&format!("The {} is {}.", model.as_str(), level.adjective())),
+            doc: leak_single_line(&format!("The {} is {}.", model.as_str(), level.adjective())),
             kind: CheckKind::Guarantee(GuaranteeSpec {
                 guarantee: Guarantee { model, level },
                 functions: ops
@@ -83,7 +83,7 @@ pub(super) fn apply_check_tables(
     ];
     for (name, check) in file.tables_in_order("check", &raw.check) {
         let at = &mut file.cursor(&format!("check.{name}"));
-        let (name, doc) = (leak_unwrapped(name), leak_unwrapped(&check.doc));
+        let (name, doc) = (leak_single_line(name), leak_single_line(&check.doc));
         match (&check.model, &check.monitor) {
             (Some(model), None) => {
                 if let Some(index) = at.lookup("model", model, &models) {
@@ -138,8 +138,8 @@ fn parse_level(at: &mut TableCursor<'_, '_>, name: Option<&str>, model: ModelKin
 /// Adds a check for `between_nodes` and for each `[rule.NAME]` table.
 pub(super) fn add_rules(file: &mut TomlFile<'_>, raw: &WorkloadFile, checks: &mut Vec<CheckDef>) {
     let check = |name: &str, rule: Rule| CheckDef {
-        name: leak_unwrapped(name),
-        doc: leak_unwrapped(&format!("{}.", rule.title)),
+        name: leak_single_line(name),
+        doc: leak_single_line(&format!("{}.", rule.title)),
         kind: CheckKind::Rule(Box::leak(Box::new(rule))),
     };
     if let Some(messages) = &raw.workload.between_nodes {

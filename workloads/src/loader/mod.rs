@@ -20,7 +20,7 @@ use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv};
 use crate::client::generator::GeneratorFactory;
 use crate::client::operations::Operations;
 use crate::options::{Concurrency, RunOptions};
-use crate::syntax::toml_file::{FileErrors, TomlFile, leak_unwrapped, strict_schema};
+use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, strict_schema};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Workload, variant};
 use raw::WorkloadFile;
@@ -33,7 +33,7 @@ pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, St
 const CUSTOM_GENERATORS: [(&str, GeneratorFactory); 4] = [
     ("kafka", kafka::GENERATOR),
     ("lww-kv", lww_kv::GENERATOR),
-    ("vector-kv", vector_kv::NEW_GENERATOR),
+    ("vector-kv", vector_kv::GENERATOR),
     ("anti-entropy", anti_entropy::GENERATOR),
 ];
 
@@ -71,13 +71,13 @@ pub(crate) fn parse(
             Some(base) => extend_base(file, base, &raw),
             None => build_standalone(file, name, &raw),
         };
-        workload.name = leak_unwrapped(name);
+        workload.name = leak_single_line(name);
         workload.text = text.to_owned().leak();
         workload.title = header
             .title
             .as_deref()
-            .map_or(workload.title, leak_unwrapped);
-        workload.doc = header.doc.as_deref().map_or(workload.doc, leak_unwrapped);
+            .map_or(workload.title, leak_single_line);
+        workload.doc = header.doc.as_deref().map_or(workload.doc, leak_single_line);
         checks::add_rules(file, &raw, &mut workload.checks);
         workload.availability = raw
             .availability
@@ -96,8 +96,8 @@ pub(crate) fn parse(
             }
             let (node, name, doc) = (
                 workload.name,
-                leak_unwrapped(name),
-                leak_unwrapped(&bug.doc).to_owned(),
+                leak_single_line(name),
+                leak_single_line(&bug.doc).to_owned(),
             );
             workload.bugs.push(Bug {
                 node,
@@ -145,7 +145,7 @@ fn resolve_base(
 
 /// Returns a copy of `base` with the monitors of the extending file. These come first, because they
 /// find the causes of the failures that the base checks report. A file that lists bugs has its own
-/// reference program, so it does not inherit any.
+/// reference program, so it does not inherit the bugs of `base`.
 fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> Workload {
     let mut workload = base.clone();
     let mut monitors = Vec::new();
@@ -177,13 +177,13 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
     Workload {
         name: "",
         text: "",
-        title: leak_unwrapped(name),
+        title: leak_single_line(name),
         doc: "",
         // Use enough clients that requests often overlap, even with a single node.
         options: RunOptions {
             concurrency: match operations.peer_clients.len() {
                 0 => Concurrency::PerNode(2),
-                players => Concurrency::Total(players + 1),
+                peer_count => Concurrency::Total(peer_count + 1),
             },
             rate: 50.0,
             time_limit: 10.0,
@@ -206,7 +206,7 @@ fn validate_http(file: &mut TomlFile<'_>, workload: &Workload) {
     let has = |f| {
         let mut registers = ops
             .iter()
-            .filter(|op| op.model.is_some_and(|model| model.has_levels()));
+            .filter(|op| op.model.is_some_and(|model| model.is_plain_register()));
         registers.any(|op| op.f == f && op.exchange.is_http() && op.has_key())
     };
     if !(has("write") && has("read") && ops.len() == 2) || file.cursor("").contains_key("rule") {

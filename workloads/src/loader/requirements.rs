@@ -3,7 +3,7 @@
 
 use super::checks::COMMON_CHECKS;
 use super::raw::WorkloadFile;
-use crate::syntax::toml_file::{TomlFile, leak_unwrapped};
+use crate::syntax::toml_file::{TomlFile, leak_single_line};
 use crate::workload::{Requirement, Workload};
 
 /// Adds the `[requirement.NAME]` tables to a workload whose checks and bugs are complete. A
@@ -27,8 +27,8 @@ pub(super) fn add_requirements(
         let bug = bug.and_then(|bug| at.lookup("bug", bug, &bugs));
         workload.requirements.retain(|other| other.name != name);
         workload.requirements.extend(check.map(|check| Requirement {
-            name: leak_unwrapped(name),
-            text: leak_unwrapped(&requirement.text),
+            name: leak_single_line(name),
+            text: leak_single_line(&requirement.text),
             check,
             bug: bug.cloned(),
         }));

@@ -34,11 +34,11 @@ impl FromStr for ConsistencyModels {
 
     /// Parses a comma-separated list, dropping levels that another listed level implies.
     fn from_str(text: &str) -> Result<Self, String> {
-        let level = |word: &str| {
+        let level = |name: &str| {
             let known = Level::ISOLATION.iter().map(|level| level.as_str());
-            Level::from_name(word)
+            Level::from_name(name)
                 .filter(|level| level.is_isolation())
-                .ok_or_else(|| unknown_name_message("consistency model", word, known))
+                .ok_or_else(|| unknown_name_message("consistency model", name, known))
         };
         let requested = text.split(',').map(str::trim).map(level);
         let requested = requested.collect::<Result<Vec<_>, _>>()?;
@@ -55,18 +55,18 @@ impl TryFrom<Value> for ConsistencyModels {
     type Error = String;
 
     fn try_from(raw: Value) -> Result<Self, String> {
-        let word = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
+        let to_text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
         match &raw {
-            Value::Array(all) => all.iter().map(word).collect::<Vec<_>>().join(",").parse(),
-            one => word(one).parse(),
+            Value::Array(all) => all.iter().map(to_text).collect::<Vec<_>>().join(",").parse(),
+            one => to_text(one).parse(),
         }
     }
 }
 
 impl From<ConsistencyModels> for String {
     fn from(models: ConsistencyModels) -> Self {
-        let words: Vec<&str> = models.0.iter().map(|level| level.as_str()).collect();
-        words.join(",")
+        let names: Vec<&str> = models.0.iter().map(|level| level.as_str()).collect();
+        names.join(",")
     }
 }
 
@@ -76,14 +76,14 @@ impl JsonSchema for ConsistencyModels {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let words: Vec<&str> = Level::ISOLATION
+        let names: Vec<&str> = Level::ISOLATION
             .iter()
             .map(|level| level.as_str())
             .collect();
         json_schema!({
             "description": "Isolation levels, as a list or a comma-separated string.",
             "anyOf": [
-                {"type": "string", "examples": words},
+                {"type": "string", "examples": names},
                 {"type": "array", "items": {"type": "string"}, "minItems": 1},
             ],
         })

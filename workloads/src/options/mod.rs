@@ -326,14 +326,14 @@ pub fn unknown_name_message<'a>(
 pub fn similar_names<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
     let mut scored: Vec<(f64, &str)> = known
         .iter()
-        .map(|word| (strsim::jaro_winkler(text, word), *word))
+        .map(|name| (strsim::jaro_winkler(text, name), *name))
         .collect();
     scored.sort_by(|a, b| b.0.total_cmp(&a.0));
     scored
         .into_iter()
         .filter(|(score, _)| *score > 0.75)
         .take(3)
-        .map(|(_, word)| word)
+        .map(|(_, name)| name)
         .collect()
 }
 

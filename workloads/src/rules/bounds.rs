@@ -15,6 +15,7 @@ const EPSILON: f64 = 1e-6;
 /// Checks an upper bound on the number of messages or the sum of a variable.
 pub(super) struct AtMost {
     pub(super) limit: u64,
+    /// The variable to sum, or `None` to count messages.
     pub(super) sum: Option<VarName>,
     pub(super) groups: GroupMap<GroupTotal>,
 }
@@ -31,6 +32,7 @@ pub(super) struct GroupTotal {
     excesses: Vec<Excess>,
 }
 
+/// A message that took the total of its group above the limit.
 struct Excess {
     total: f64,
     message: MessageMeta,
@@ -48,11 +50,11 @@ impl AtMost {
     fn report(&self, excess: &Excess, context: &RuleContext, status: &mut RuleStatus) {
         let Excess {
             total,
-            message: wrong,
+            message: offending,
             before,
             group,
         } = excess;
-        status.record_violation(context, wrong.src, before.iter().chain([wrong]), |rule| {
+        status.record_violation(context, offending.src, before.iter().chain([offending]), |rule| {
             let within = rule
                 .within_ns
                 .map(|ns| format!(" within {} s", ns as f64 / 1e9));

@@ -35,6 +35,8 @@ pub(super) struct RuleContext {
 struct NodeState {
     /// The start and end of the node's last pause. The end is `u64::MAX` while it is paused.
     pause_ns: Option<(u64, u64)>,
+    /// The delivered messages that the node may not have read yet, each with its sender's entry of
+    /// `read_clocks` at the time of sending.
     unread: VecDeque<(MessageMeta, Option<VectorClock>)>,
 }
 

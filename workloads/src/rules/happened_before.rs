@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use super::message::{MessageMeta, ParticipantId};
 
-/// A vector clock, indexed by participant. All of a participant's messages with a lower ID than its
-/// entry happened before. Messages share their sender's clock until it changes (copy on write).
+/// A vector clock, indexed by participant. An entry `n` means that every message that the
+/// participant sent with an ID below `n` is in the causal past. Messages share their sender's clock
+/// until it changes (copy on write).
 pub(super) type VectorClock = Arc<Vec<u64>>;
 
 /// The vector clocks of all participants.

@@ -16,9 +16,9 @@ pub(super) struct RuleIndex {
     fallback: Interest,
     /// The field names in each `in_reply_to` request pattern.
     requests: Vec<Vec<VarName>>,
-    /// Whether each set of vector clocks in [`RuleContext`](super::context::RuleContext) must be
-    /// maintained.
+    /// Whether some rule needs `RuleContext::delivered_clocks` to be maintained.
     pub(super) needs_delivered: bool,
+    /// Whether some rule needs `RuleContext::read_clocks` to be maintained.
     pub(super) needs_read: bool,
 }
 

@@ -76,7 +76,7 @@ impl<'a> RawFields<'a> {
     }
 
     /// Returns an ID field such as `msg_id` or `in_reply_to`. Nodes may use any JSON value as an ID
-    /// among themselves, so other values than unsigned integers are hashed.
+    /// among themselves, so values other than unsigned integers are hashed.
     pub(crate) fn get_id(&self, name: &str) -> Option<u64> {
         let text = self.get(name)?;
         let parse_as_json = || number::to_u64(&serde_json::from_str(text).ok()?);

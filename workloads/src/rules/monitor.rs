@@ -44,7 +44,8 @@ pub(crate) struct RulesMonitor {
 
 struct InFlight {
     sent: MessageMeta,
-    /// The sender's delivered and read clocks at the time of sending.
+    /// The sender's `delivered_clocks` and `read_clocks` entries at the time of sending, in that
+    /// order.
     clocks: [Option<VectorClock>; 2],
     /// The `msg_id`, if a rule may need this message as a request.
     msg_id: Option<u64>,
@@ -61,8 +62,8 @@ fn new_property(condition: RuleCondition) -> Box<dyn Property> {
             last: GroupMap::default(),
         }),
         RuleCondition::Lamport(name) => Box::new(Lamport(name, Default::default())),
-        RuleCondition::AtMost { limit: most, sum } => Box::new(AtMost {
-            limit: most,
+        RuleCondition::AtMost { limit: max, sum } => Box::new(AtMost {
+            limit: max,
             sum,
             groups: GroupMap::default(),
         }),
@@ -151,7 +152,7 @@ impl RulesMonitor {
             mut sent,
             clocks: [delivered, read],
             msg_id,
-            needs_delivery: is_awaited,
+            needs_delivery: should_dispatch,
         }) = self.in_flight.remove(&event.id)
         else {
             return;
@@ -173,7 +174,7 @@ impl RulesMonitor {
             self.requests
                 .insert(key, (sent.id, Arc::clone(&event.body)));
         }
-        if is_awaited {
+        if should_dispatch {
             let raw = RawFields::from_body(&event.body);
             self.dispatch(event, sent, &raw, &raw.message_type());
         }
@@ -245,8 +246,8 @@ impl RulesMonitor {
         let RuleStatus {
             rule,
             checked_count: tested,
-            anomalies: findings,
-            unknown_reason: doubt,
+            anomalies: violations,
+            unknown_reason: inconclusive_reason,
         } = status;
         let is_absence = matches!(
             rule.condition,
@@ -268,9 +269,9 @@ impl RulesMonitor {
                 types.join(", ")
             )
         };
-        let result = match doubt.or_else(|| (!is_tested).then(not_tested)) {
-            Some(reason) if findings.is_empty() => CheckResult::unknown(name, reason),
-            _ => findings.into_result(name, &format!("{}.", rule.title)),
+        let result = match inconclusive_reason.or_else(|| (!is_tested).then(not_tested)) {
+            Some(reason) if violations.is_empty() => CheckResult::unknown(name, reason),
+            _ => violations.into_result(name, &format!("{}.", rule.title)),
         };
         result.with_stat("messages", tested)
     }

@@ -157,9 +157,9 @@ impl RawRule {
         match (&self.by, self.by.as_ref().and_then(Value::as_u64)) {
             (None, _) => Quorum::Messages(self.at_least.unwrap_or(1)),
             (_, Some(nodes @ 1..)) => Quorum::Nodes(nodes as usize),
-            (Some(word), _) if word == "majority" => Quorum::Majority,
-            (Some(word), _) => {
-                if word != "all" {
+            (Some(value), _) if value == "majority" => Quorum::Majority,
+            (Some(value), _) => {
+                if value != "all" {
                     at.error("by", "expected \"majority\", \"all\", or a number of nodes");
                 }
                 Quorum::All
@@ -212,8 +212,8 @@ fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<M
             "an empty list matches no message: add at least one pattern",
         );
     }
-    let patterns = one_or_many(raw).iter().map(|written| {
-        let message = parse_message(at, key, written);
+    let patterns = one_or_many(raw).iter().map(|value| {
+        let message = parse_message(at, key, value);
         let parsed = MessagePattern::new(parse_pattern(at, key, message));
         if matches!(&parsed.pattern, Pattern::Map(all) if all.len() > parsed.pattern.fields().count()) {
             at.error(

@@ -20,9 +20,9 @@ pub(super) struct Precedence {
     /// The quorum for `needs`, or `None` for `never_after`.
     quorum: Option<Quorum>,
     earlier: GroupMap<VecDeque<MessageMeta>>,
-    /// Scratch buffers for the current message: its matching predecessors, and the distinct nodes
-    /// or messages that count toward the quorum.
+    /// Scratch buffer for the earlier messages that match the message being checked.
     found: Vec<MessageMeta>,
+    /// Scratch buffer for the distinct node indices or message IDs that count toward the quorum.
     counted: Vec<u64>,
 }
 
@@ -50,9 +50,9 @@ impl Precedence {
                 .earlier
                 .get_or_insert(index, &rule.related[index].shared, bindings);
             if let Some(within_ns) = rule.within_ns {
-                let begins =
+                let window_starts =
                     (0..context.node_count()).map(|node| context.window_start_ns(node, within_ns));
-                let begin_ns = begins.min().unwrap_or(0);
+                let begin_ns = window_starts.min().unwrap_or(0);
                 while group.pop_front_if(|old| old.time_ns < begin_ns).is_some() {}
             } else {
                 let mut on_link = group

@@ -55,12 +55,12 @@ fn run_script(rule: &str, script: &str) -> CheckResult {
             "resume" => node(NodeEventKind::Resumed),
             "kill" => node(NodeEventKind::Killed),
             "fault" => {
-                let (fault, what, nodes) = (Fault::Loss, String::new(), Vec::new());
+                let (fault, text, nodes) = (Fault::Loss, String::new(), Vec::new());
                 Event::Fault(FaultEvent {
                     time_ns,
                     fault,
                     is_start: true,
-                    description: what,
+                    description: text,
                     nodes,
                 })
             }

@@ -12,7 +12,8 @@ use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
 use crate::syntax::pattern::{VarName, compare_values};
 
-/// Checks a `one` rule by comparing each value with the first one in its group.
+/// Checks a `one` rule by comparing each value with the first one in its group. Holds the variable
+/// to compare, and the first message and value of each group.
 pub(super) struct SameValue(
     pub(super) VarName,
     pub(super) GroupMap<Option<(MessageMeta, Value)>>,
@@ -95,7 +96,8 @@ impl Property for Monotonic {
     }
 }
 
-/// Checks Lamport's clock condition by tracking the timestamps that each node has received.
+/// Checks Lamport's clock condition. Holds the variable that carries the timestamp, and the
+/// timestamps that each node has received.
 pub(super) struct Lamport(
     pub(super) VarName,
     pub(super) FxHashMap<ParticipantId, ReceivedTimestamps>,

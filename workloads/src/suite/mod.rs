@@ -45,7 +45,8 @@ pub struct Suite {
     pub notes: Option<String>,
     /// The items, in file order.
     pub items: Vec<Item>,
-    /// The exceptions and delays for `check-suite`.
+    /// The `[variant.NAME]` tables, which adjust the expectations of `splitbrain check-suite` for
+    /// variants of the reference program.
     pub variants: VariantTables,
     /// The requirements of a cluster suite. The `check` field of each is the ID of the item that
     /// enforces it.
@@ -206,7 +207,7 @@ impl Suite {
         if checks.is_empty() {
             checks.push(("answers", "Every response matches the workload file"));
         }
-        // Faults excuse failed requests, so availability needs a run without them.
+        // Requests may fail while a fault is active, so availability needs a run without faults.
         let rule = &workload.availability;
         if !workload.options.nemesis.is_empty() && !rule.under_faults && rule.threshold > 0.0 {
             checks.push((

@@ -12,7 +12,7 @@ use crate::loader::registry::{canonical_workload_name, load_workload, resolve_wo
 use crate::options::MAX_POINTS;
 use crate::rules::RawRule;
 use crate::suite::transcript::RawCase;
-use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, leak_unwrapped};
+use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, leak_single_line};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Requirement, variant};
 
@@ -156,12 +156,12 @@ fn resolve_requirements(
         let at = &mut file.cursor(&format!("requirement.{name}"));
         let item = at.lookup("check", &table.check, &ids);
         requirements.extend(item.map(|item| Requirement {
-            name: leak_unwrapped(name),
-            text: leak_unwrapped(&table.text),
-            check: leak_unwrapped(item),
+            name: leak_single_line(name),
+            text: leak_single_line(&table.text),
+            check: leak_single_line(item),
             bug: table.bug.as_deref().map(|name| Bug {
                 node: "",
-                name: leak_unwrapped(name),
+                name: leak_single_line(name),
                 doc: String::new(),
                 fails: None,
                 anomalies: Vec::new(),

@@ -38,8 +38,8 @@ pub struct Workload {
     pub bugs: Vec<Bug>,
     /// The requirements that a program must meet, in file order.
     pub requirements: Vec<Requirement>,
-    /// The exceptions and delays for `check-suite`. A file that extends this workload does not
-    /// inherit them.
+    /// The `[variant.NAME]` tables, which adjust the expectations of `splitbrain check-suite` for
+    /// variants of the reference program. A file that extends this workload does not inherit them.
     pub variants: VariantTables,
     /// The requests that nodes must complete.
     pub availability: AvailabilityRule,
@@ -73,7 +73,8 @@ impl Workload {
         self.operations.required_ops()
     }
 
-    /// Returns the types of the read-only requests, or of the updates, in file order.
+    /// Returns the message types of the read-only requests if `is_read_only` is set, and of the
+    /// updates otherwise, in file order.
     #[must_use]
     pub fn request_types(&self, is_read_only: bool) -> Vec<&'static str> {
         self.operations.request_types(is_read_only)
@@ -119,7 +120,7 @@ impl Workload {
     pub fn converges_without_reads(&self) -> bool {
         self.checks.iter().any(|check| match &check.kind {
             CheckKind::Guarantee(GuaranteeSpec { guarantee, .. }) => {
-                guarantee.level == Level::Eventual && !guarantee.model.has_levels()
+                guarantee.level == Level::Eventual && !guarantee.model.is_plain_register()
             }
             _ => false,
         })
@@ -183,8 +184,8 @@ impl AvailabilityRule {
         };
         let codes = self.refusals.get(op.invocation.f.as_str());
         match error.name.as_str() {
-            // A match of a `fail` pattern in the file, a stale put, or a lease that was granted too
-            // late.
+            // `refused` is a match of a `fail` pattern in the workload file, `rejected` is a stale
+            // `vector-kv` put, and `expired` is a lease that was granted too late.
             "refused" | "rejected" | "expired" => op.is_fail(),
             _ => codes
                 .zip(error.code)

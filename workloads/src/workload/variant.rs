@@ -8,7 +8,7 @@ use serde::Deserialize;
 use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
 use crate::options::unknown_name_message;
-use crate::syntax::toml_file::{TomlFile, leak_unwrapped};
+use crate::syntax::toml_file::{TomlFile, leak_single_line};
 
 /// A change to the behavior of a correct program, made at the protocol level.
 #[derive(
@@ -71,7 +71,8 @@ impl Variant {
         self.get_documentation().unwrap_or_default()
     }
 
-    /// Returns true if the variant must keep every point, false if it must lose some.
+    /// Returns whether the variant is still a correct program. A correct variant must keep its full
+    /// score, and an incorrect one must lose points.
     #[must_use]
     pub fn is_correct(self) -> bool {
         match self {
@@ -92,7 +93,7 @@ impl Variant {
     }
 }
 
-/// The error for a name that is not in the catalogue.
+/// The error for a name that is not the name of a `Variant`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", unknown_name_message("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
 pub struct UnknownVariantError(String);
@@ -176,7 +177,7 @@ pub(crate) fn resolve(
             );
         }
         for reason in table.allowed.iter_mut().chain(&mut table.forbidden) {
-            *reason = leak_unwrapped(reason).to_owned();
+            *reason = leak_single_line(reason).to_owned();
         }
     }
     tables

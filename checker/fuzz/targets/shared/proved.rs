@@ -69,8 +69,8 @@ impl FuzzCase {
     }
 }
 
-/// A wrapper that compares an object's fast path with the search. It does not forward `reads` or
-/// `precheck`, so the search always runs.
+/// A wrapper that compares an object's fast path with the search. It does not forward `read_values`
+/// or `precheck`, so the search always runs.
 struct CrossChecker<'a, O> {
     object: O,
     text: &'a str,
@@ -91,9 +91,9 @@ impl<O: Object> Object for CrossChecker<'_, O> {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ObjectOp<O>>,
+        sink: &mut OpSink<'_, ObjectOp<O>>,
     ) -> Result<(), String> {
-        self.object.parse(history, recorded, intake)
+        self.object.parse(history, recorded, sink)
     }
 
     fn describe_op(&self, op: &ObjectOp<O>, values: &ValueTable) -> String {

@@ -1,4 +1,5 @@
-//! Persistent vector clocks, with one counter per chain of operations.
+//! Persistent vector clocks, with one counter per chain. A chain is a session or a single
+//! indeterminate write.
 //!
 //! A clock is a fixed-height trie, and clocks share equal subtrees. A join reuses the other clock's
 //! subtrees where it can, so the entries of long-finished sessions soon become shared by all

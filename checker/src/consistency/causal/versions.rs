@@ -6,11 +6,12 @@ use super::clock::VectorClock;
 use super::walk::Visit;
 use crate::consistency::dependency_graph::{DependencyGraph, INITIAL, NONE};
 
-/// If more chains than this wrote a key, only writes newer than the session's last access to the
-/// key are compared.
+/// If more chains than this wrote a key, `collect_newest` examines only the writes that are newer
+/// than the session's last access to the key.
 const MAX_CHAINS_FOR_FULL_SCAN: usize = 64;
 
-/// An index of all writes, grouped by key and then by chain.
+/// An index of all writes, grouped by key and then by chain (a session, or a single indeterminate
+/// write).
 pub(in crate::consistency) struct VersionIndex {
     /// The index of each key's first group. A group holds one chain's writes to one key.
     key_starts: Vec<u32>,
@@ -19,7 +20,8 @@ pub(in crate::consistency) struct VersionIndex {
     /// The index in `writes` of each group's first write.
     group_starts: Vec<u32>,
     writes: Vec<u32>,
-    /// For each session and key, the version last read or written and its vector clock.
+    /// Maps `(session, key)` to the node of the write that the session last read or made, and the
+    /// vector clock of that write.
     last_access: FxHashMap<(u32, u32), (u32, VectorClock)>,
     scratch: Vec<(u32, u32, u32)>,
 }
@@ -55,9 +57,9 @@ impl VersionIndex {
         }
     }
 
-    /// Appends to `out` each chain's last write to the operation's key within its causal past.
-    /// Omits the write that the operation read and that write's causal past. May also omit writes
-    /// that happen before another appended write.
+    /// Appends to `out`, for each chain, the last write in the visited operation's causal past that
+    /// has the operation's key. Omits the write that the operation read and that write's causal
+    /// past. May also omit writes that happen before another appended write.
     pub(in crate::consistency) fn collect_newest(
         &mut self,
         graph: &DependencyGraph,

@@ -56,9 +56,9 @@ pub(in crate::consistency) fn walk(
         });
         walk.finish(node, past);
         count += 1;
-        walk.visited += 1;
+        walk.uncharged_visits += 1;
         if count % BUDGET_CHECK_INTERVAL == 0 || walk.ready.is_empty() {
-            let steps = VISIT_COST * std::mem::take(&mut walk.visited);
+            let steps = VISIT_COST * std::mem::take(&mut walk.uncharged_visits);
             if let Some(exhausted) = budget.spend(steps, walk.memory_bytes()) {
                 return Err(exhausted);
             }
@@ -81,11 +81,13 @@ struct Walker<'a> {
     /// The clock of each visited node that has unvisited successors, and the number of those
     /// successors.
     clocks: FxHashMap<u32, (VectorClock, u32)>,
-    /// Nodes whose predecessors have all been visited, in history order.
+    /// The nodes whose predecessors have all been visited, as `(index in the history, node)`. The
+    /// earliest operation is popped first.
     ready: BinaryHeap<Reverse<(u32, u32)>>,
     /// A scratch buffer for the predecessors of the current node.
     predecessors: Vec<u32>,
-    visited: u64,
+    /// The number of operations and clock nodes visited since the budget was last charged.
+    uncharged_visits: u64,
 }
 
 impl<'a> Walker<'a> {
@@ -104,7 +106,7 @@ impl<'a> Walker<'a> {
             clocks: FxHashMap::default(),
             ready: BinaryHeap::new(),
             predecessors: Vec::new(),
-            visited: 0,
+            uncharged_visits: 0,
         };
         for at in 0..count as u32 {
             let node = graph.node(at);
@@ -153,13 +155,13 @@ impl<'a> Walker<'a> {
             .extend(predecessors(self.graph, self.order, at));
         self.predecessors
             .sort_unstable_by_key(|predecessor| Reverse(self.graph.node(*predecessor).op));
-        self.visited += self.predecessors.len() as u64 / LOOKUPS_PER_VISIT;
+        self.uncharged_visits += self.predecessors.len() as u64 / LOOKUPS_PER_VISIT;
         for predecessor in &self.predecessors {
             let (chain, position) = self.graph.chain_position(*predecessor);
             if clock.get(chain) < position
                 && let Some((known, _)) = self.clocks.get(predecessor)
             {
-                clock.join(known, &mut self.visited);
+                clock.join(known, &mut self.uncharged_visits);
             }
         }
         clock
@@ -170,7 +172,7 @@ impl<'a> Walker<'a> {
         let (chain, position) = self.graph.chain_position(at);
         clock.set(chain, position);
         for predecessor in predecessors(self.graph, self.order, at) {
-            self.release(predecessor);
+            self.release_clock(predecessor);
         }
         let (start, end) = (
             self.successor_starts[at as usize],
@@ -197,7 +199,7 @@ impl<'a> Walker<'a> {
         }
     }
 
-    fn release(&mut self, at: u32) {
+    fn release_clock(&mut self, at: u32) {
         if let Some((_, left)) = self.clocks.get_mut(&at) {
             *left -= 1;
             if *left == 0 {

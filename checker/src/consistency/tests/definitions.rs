@@ -56,7 +56,7 @@ impl BruteForceOracle {
         let mut causes = vec![vec![false; n]; n];
         for (a, causes) in causes.iter_mut().enumerate() {
             for (b, is_cause) in causes.iter_mut().enumerate() {
-                *is_cause = oracle.is_before(a, b) || oracle.source(b) == Some(a);
+                *is_cause = oracle.precedes_in_session(a, b) || oracle.source(b) == Some(a);
             }
         }
         for via in 0..n {
@@ -79,12 +79,12 @@ impl BruteForceOracle {
     }
 
     /// Returns whether `a` precedes `b` in session order.
-    fn is_before(&self, a: usize, b: usize) -> bool {
+    fn precedes_in_session(&self, a: usize, b: usize) -> bool {
         a < b && self.ops[a].session == self.ops[b].session && !self.is_indeterminate(a)
     }
 
-    fn is_before_or_same(&self, a: usize, b: usize) -> bool {
-        a == b || self.is_before(a, b)
+    fn is_same_or_precedes_in_session(&self, a: usize, b: usize) -> bool {
+        a == b || self.precedes_in_session(a, b)
     }
 
     fn is_write(&self, a: usize) -> bool {
@@ -125,7 +125,7 @@ impl BruteForceOracle {
             Level::Linearizable => (0..2).all(|key| self.is_linearizable_key(key)),
             Level::Sequential => self.has_order(
                 &self.all_ops(),
-                &|a, b| self.is_before(a, b),
+                &|a, b| self.precedes_in_session(a, b),
                 &|order, at| self.reads_last_write(order, at, true),
             ),
             Level::Regular => n().filter(|a| self.is_read(*a)).all(|a| self.is_regular(a)),
@@ -256,36 +256,37 @@ impl BruteForceOracle {
         let own = |a: usize| self.ops[a].session == session && !self.is_indeterminate(a);
         let mut ops = self.all_ops();
         ops.retain(|a| own(*a) || self.is_write(*a));
-        self.has_order(&ops, &|a, b| self.is_before(a, b), &|order, at| {
+        self.has_order(&ops, &|a, b| self.precedes_in_session(a, b), &|order, at| {
             !own(order[at]) || self.reads_last_write(order, at, false)
         })
     }
 
-    /// Returns whether v < w as defined in `sessions`. `None` is the initial value.
+    /// Returns whether the write `v` is older than the write `w`: `v` is the initial value (`None`)
+    /// and `w` is not, or one session wrote `v` and later `w`.
     fn is_older(&self, v: Option<usize>, w: Option<usize>) -> bool {
         match (v, w) {
             (_, None) => false,
             (None, Some(_)) => true,
-            (Some(v), Some(w)) => self.is_before(v, w),
+            (Some(v), Some(w)) => self.precedes_in_session(v, w),
         }
     }
 
-    /// Returns whether a read violates read your writes.
+    /// Returns whether `read` violates the read-your-writes guarantee.
     fn violates_read_your_writes(&self, read: usize) -> bool {
         let v = self.source(read);
         let same = |a: &usize| self.key(*a) == self.key(read);
         self.is_read(read)
             && (0..self.ops.len()).filter(same).any(|w| {
-                let is_own = self.is_write(w) && self.is_before(w, read);
+                let is_own = self.is_write(w) && self.precedes_in_session(w, read);
                 let had_read = |r: usize| {
                     let u = self.source(r);
                     self.is_read(r)
-                        && self.is_before_or_same(r, w)
+                        && self.is_same_or_precedes_in_session(r, w)
                         && (v == u || self.is_older(v, u))
                 };
                 // Reading this write or a later write of the same session is allowed.
                 let is_own_last =
-                    v.is_some_and(|v| self.is_before_or_same(w, v) && self.is_before(v, read));
+                    v.is_some_and(|v| self.is_same_or_precedes_in_session(w, v) && self.precedes_in_session(v, read));
                 is_own
                     && !is_own_last
                     && (self.is_older(v, Some(w)) || (0..self.ops.len()).filter(same).any(had_read))
@@ -305,7 +306,7 @@ impl BruteForceOracle {
         if versions.is_empty() {
             return true;
         }
-        self.has_order(&versions, &|a, b| self.is_before(a, b), &|order, at| {
+        self.has_order(&versions, &|a, b| self.precedes_in_session(a, b), &|order, at| {
             let version_index = |read: usize| {
                 let version = self.source(read);
                 version.map_or(Some(0), |v| {
@@ -327,7 +328,7 @@ impl BruteForceOracle {
         let v = self.source(read);
         let is_observed = |w: usize| {
             let observes = |r: usize| self.is_read(r) && self.source(r) == Some(w);
-            n.clone().any(|r| observes(r) && self.is_before(r, read))
+            n.clone().any(|r| observes(r) && self.precedes_in_session(r, read))
         };
         self.is_read(read)
             && n.clone().any(|u| {
@@ -335,7 +336,7 @@ impl BruteForceOracle {
                     && self.key(u) == self.key(read)
                     && self.is_older(v, Some(u))
                     && n.clone().any(|w| {
-                        let is_later = self.is_before(u, w) || v.is_some() && u == w;
+                        let is_later = self.precedes_in_session(u, w) || v.is_some() && u == w;
                         is_later && self.is_write(w) && is_observed(w)
                     })
             })
@@ -347,7 +348,7 @@ impl BruteForceOracle {
         let same = |a: &usize| self.key(*a) == self.key(read);
         let observed: Vec<usize> = n
             .clone()
-            .filter(|r| self.is_read(*r) && self.is_before(*r, read))
+            .filter(|r| self.is_read(*r) && self.precedes_in_session(*r, read))
             .filter_map(|r| self.source(r))
             .collect();
         self.is_read(read)
@@ -356,10 +357,10 @@ impl BruteForceOracle {
                 .filter(|c| self.is_read(*c))
                 .any(|c| {
                     let u = self.source(c);
-                    let known = observed.iter().filter(|w| self.is_before_or_same(c, **w));
+                    let known = observed.iter().filter(|w| self.is_same_or_precedes_in_session(c, **w));
                     let wrote = |w: &usize| {
                         let is_between = |a: usize| {
-                            self.is_before_or_same(c, a) && self.is_before_or_same(a, *w)
+                            self.is_same_or_precedes_in_session(c, a) && self.is_same_or_precedes_in_session(a, *w)
                         };
                         n.clone()
                             .filter(same)

@@ -42,7 +42,8 @@ fn long_valid_histories_pass() {
     let mut ops = round_robin_history(50_000);
     let report_of = |ops: &[Op]| check_history(ops);
     assert_eq!(report_of(&ops).strongest(), [Level::Linearizable]);
-    // Delay the completions so that all operations overlap and only session order constrains them.
+    // Delay the completions so that all operations overlap. Real-time order then no longer applies,
+    // which leaves only session order.
     for op in &mut ops {
         op.timed.ret += 1_000_000;
     }

@@ -275,8 +275,8 @@ fn search_finds_sequential_violation() {
 
 #[test]
 fn search_backtracks_after_wrong_first_choice() {
-    // The first session's write can be scheduled immediately, but must wait for the second
-    // session's.
+    // Try both invocation orders of the two writes of x. The search first assumes that writes took
+    // effect in invocation order, and must still find a sequential order.
     for calls in [[0, 1], [1, 0]] {
         let mut ops = anti_dependency_history(&["w x 1", "w x 2"]);
         let times = [ops[0].timed, ops[1].timed];

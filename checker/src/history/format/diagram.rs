@@ -152,7 +152,7 @@ mod tests {
             1:      |-- write 2 --...   |- cas [1,2] -x
             ",
         );
-        // The process continues after an indeterminate operation.
+        // It is not an error that process 1 invokes another operation after an indeterminate one.
         assert!(error.is_none(), "{error:?}");
         let actual: Vec<_> = history
             .ops

@@ -12,7 +12,7 @@ use crate::history::{Event, HistoryBuilder, Origin, ReadError, Val, ValueTable};
 /// The error message for a form that exceeds the nesting limit.
 pub(super) const TOO_DEEP_MESSAGE: &str = "Lists and maps are nested more than 127 levels deep.";
 
-/// The source text of a form and the line on which it starts.
+/// The source text of a form (a top-level EDN value) and the line on which it starts.
 struct FormSource<'a> {
     text: &'a str,
     line: u32,
@@ -35,8 +35,8 @@ impl FormSource<'_> {
     }
 }
 
-/// Parses `form`, which starts on `line`, and adds its event to `builder`. Returns `false` if the
-/// whole form is discarded with `#_`.
+/// Parses `form`, one top-level EDN value that starts on `line`, and adds its event to `builder`.
+/// Returns `false` if the whole form is discarded with `#_`.
 ///
 /// # Errors
 ///

@@ -16,12 +16,12 @@ use crate::history::{
 #[derive(Debug, Default)]
 pub struct EdnReader {
     builder: HistoryBuilder,
-    /// The form being read, without leading whitespace and comments.
+    /// The form (top-level EDN value) being read, without leading whitespace and comments.
     form: Vec<u8>,
     /// The line on which `form` starts.
     form_line: u32,
     /// The number of complete lines read.
-    lines: u32,
+    line_count: u32,
     state: LexState,
     /// The number of unclosed brackets, including that of the outer vector.
     depth: usize,
@@ -61,7 +61,7 @@ impl EdnReader {
                 return;
             }
             self.scan_byte(*byte);
-            self.lines += u32::from(*byte == b'\n');
+            self.line_count += u32::from(*byte == b'\n');
         }
     }
 
@@ -154,7 +154,7 @@ impl EdnReader {
             if is_comment || byte.is_ascii_whitespace() || byte == b',' {
                 return;
             }
-            self.form_line = self.lines + 1;
+            self.form_line = self.line_count + 1;
             if self.outer_vector == OuterVector::Unknown {
                 self.outer_vector = OuterVector::None;
             }
@@ -181,7 +181,7 @@ impl EdnReader {
         let line = self.form.split(|byte| *byte == b'\n').next();
         self.error = Some(ReadError {
             line: if self.form.is_empty() {
-                self.lines + 1
+                self.line_count + 1
             } else {
                 self.form_line
             },

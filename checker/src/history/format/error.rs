@@ -130,7 +130,8 @@ fn strip_location(message: &str) -> &str {
     message.split(" at line ").next().unwrap_or(message)
 }
 
-/// Returns up to 120 characters of `text` for an error message, with control characters replaced.
+/// Returns up to 120 characters of `text` for an error message. Control characters other than tab
+/// become U+FFFD.
 pub(super) fn format_excerpt(text: &[u8]) -> String {
     const MAX_CHARS: usize = 120;
     // A UTF-8 character is at most four bytes long.

@@ -167,7 +167,7 @@ mod tests {
         line: &JsonEvent<'_>,
         values: &mut ValueTable,
     ) -> impl PartialEq + std::fmt::Debug + use<> {
-        let mut intern = |datum| match datum {
+        let mut intern = |field| match field {
             FieldValue::Inline(value) => value,
             FieldValue::Json(json) => values.intern_json(json).expect("the field is valid JSON"),
         };

@@ -27,7 +27,7 @@ pub struct JsonLinesReader {
     /// The start of a line whose newline has not arrived yet.
     partial_line: Vec<u8>,
     /// The number of complete lines read.
-    lines: u32,
+    line_count: u32,
     error: Option<ReadError>,
 }
 
@@ -109,10 +109,10 @@ impl JsonLinesReader {
             if self.is_done() {
                 return;
             }
-            if self.lines == u32::MAX {
+            if self.line_count == u32::MAX {
                 return self.fail(parsed.text, "The history has more than 4 billion lines.");
             }
-            self.lines += 1;
+            self.line_count += 1;
             self.error = self.push(&parsed).err();
         }
     }
@@ -121,7 +121,7 @@ impl JsonLinesReader {
         let Some(line) = parsed
             .event
             .as_ref()
-            .map_err(|error| error.to_read_error(self.lines))?
+            .map_err(|error| error.to_read_error(self.line_count))?
         else {
             return Ok(());
         };
@@ -135,7 +135,7 @@ impl JsonLinesReader {
             name @ FieldValue::Json(_) => self.intern(name, parsed.text)?,
         };
         let event = Event {
-            line: self.lines,
+            line: self.line_count,
             process,
             kind: line.kind,
             function: &line.f,
@@ -145,7 +145,7 @@ impl JsonLinesReader {
             origin: self.origin(line, parsed.text)?,
         };
         self.builder.push(&event).map_err(|error| ReadError {
-            line: self.lines,
+            line: self.line_count,
             column: None,
             excerpt: format_excerpt(parsed.text),
             message: error.to_string(),
@@ -163,10 +163,10 @@ impl JsonLinesReader {
         })
     }
 
-    /// Stops parsing with an error on the next line.
+    /// Stops parsing with an error about `line`, which is the line after those counted so far.
     fn fail(&mut self, line: &[u8], message: &str) {
         self.error = Some(ReadError {
-            line: self.lines.saturating_add(1),
+            line: self.line_count.saturating_add(1),
             column: None,
             excerpt: format_excerpt(line),
             message: message.to_owned(),
@@ -179,7 +179,7 @@ impl JsonLinesReader {
             FieldValue::Inline(value) => Ok(value),
             FieldValue::Json(json) => {
                 let result = self.builder.values_mut().intern_json(json);
-                result.map_err(|error| explain_value_error(line, &error).to_read_error(self.lines))
+                result.map_err(|error| explain_value_error(line, &error).to_read_error(self.line_count))
             }
         }
     }

@@ -162,7 +162,7 @@ fn corrupt_take(random: &mut SeededRng, ops: &mut [TimedOp<ContainerOp<u8>>]) {
 
 /// Asserts that a witness contains only unmodified operations and omits no put of a value that it
 /// takes. Returns `result` unchanged.
-pub(crate) fn assert_faithful_witness(
+pub(crate) fn assert_witness_is_subhistory(
     ops: &[TimedOp<ContainerOp<u8>>],
     result: Option<FastPathResult<ContainerOp<u8>>>,
 ) -> Option<FastPathResult<ContainerOp<u8>>> {

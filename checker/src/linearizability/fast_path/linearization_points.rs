@@ -9,10 +9,10 @@ pub(crate) struct LinearizationPoints {
 }
 
 impl LinearizationPoints {
-    /// Linearizes `op` just after `position`. Operations at the same position are ordered by the
-    /// second argument, a rank that must fit in 32 bits.
-    pub(crate) fn insert(&mut self, position: u32, place: usize, op: u32) {
-        let key = u64::from(position) << 32 | place as u64;
+    /// Linearizes `op` just after `position`. Operations at the same position are ordered by
+    /// `rank`, which must fit in 32 bits.
+    pub(crate) fn insert(&mut self, position: u32, rank: usize, op: u32) {
+        let key = u64::from(position) << 32 | rank as u64;
         self.points.push((key, op));
     }
 

@@ -38,6 +38,7 @@ pub struct Witness<O> {
     /// The indices of the operations involved. The conflicting operations come first.
     pub ops: Vec<u32>,
     /// A self-contained, non-linearizable history: these operations and those that they depend on.
-    /// Some operations may be less constrained than in the full history.
+    /// Some operations may be weakened. For example, a read of a log may have some of its values
+    /// left out.
     pub subhistory: Vec<TimedOp<O>>,
 }

@@ -18,28 +18,28 @@ pub(crate) enum SlotError {
     /// Every operation invoked in time for the slot is already assigned to an earlier one.
     NoCandidate,
     /// An operation completed before the slot's interval starts, and no earlier slot is available.
-    /// The first `full` slots ended before it was invoked, and the rest hold operations that also
-    /// completed too early for this slot.
+    /// The first `closed_slots` slots ended before it was invoked, and the rest hold operations
+    /// that also completed too early for this slot.
     DeadlineMissed {
         /// The operation that has no slot.
         op: u32,
         /// The number of leading slots that were already closed when the competing operations were
         /// invoked.
-        full: usize,
+        closed_slots: usize,
     },
 }
 
 /// Assigns to each slot the operation that completed first among the unassigned ones invoked in
 /// time (Glover, *Maximum matching in a convex bipartite graph*, 1967).
 ///
-/// `times` holds the `(after, before)` interval of each slot, and both bounds must be
-/// non-decreasing. `candidates` must be in invocation order. The assignment fails if one of the
-/// first `needed` slots cannot be filled, or if a completed operation misses its last possible
-/// slot.
-pub(crate) fn fill<O>(
+/// `intervals` holds the `(start, end)` positions of each slot, and both bounds must be
+/// non-decreasing. `candidates` are indices into `ops`, in invocation order. The assignment fails
+/// if one of the first `needed` slots cannot be filled, or if a completed operation misses its last
+/// possible slot.
+pub(crate) fn assign_slots<O>(
     ops: &[TimedOp<O>],
     candidates: &[u32],
-    times: &[(u32, u32)],
+    intervals: &[(u32, u32)],
     needed: usize,
 ) -> SlotAssignment {
     let mut candidates = candidates.iter().copied().peekable();
@@ -48,7 +48,7 @@ pub(crate) fn fill<O>(
         ops: Vec::new(),
         failure: None,
     };
-    for (slot, (after, before)) in times.iter().enumerate() {
+    for (slot, (after, before)) in intervals.iter().enumerate() {
         while let Some(op) = candidates.next_if(|op| ops[*op as usize].call < *before) {
             invoked.push(Reverse((ops[op as usize].ret, op)));
         }
@@ -62,7 +62,7 @@ pub(crate) fn fill<O>(
                     .iter()
                     .rposition(fits_slot)
                     .map_or(0, |last| last + 1);
-                assignment.failure = Some(SlotError::DeadlineMissed { op, full });
+                assignment.failure = Some(SlotError::DeadlineMissed { op, closed_slots: full });
                 break;
             }
             Some(op) if is_needed || !ops[op as usize].is_indeterminate() => {

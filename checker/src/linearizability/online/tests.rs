@@ -16,7 +16,7 @@ use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_lineariz
 /// An operation as a history records it: function, argument, response and completion type.
 type RecordedOp = (&'static str, Val, Val, EventKind);
 
-/// A kind of object to test.
+/// An object type under test, with functions that convert its model operations to history events.
 struct ObjectFixture<O: Object> {
     object: fn() -> O,
     record: fn(&ObjectOp<O>, &mut ValueTable) -> RecordedOp,

@@ -16,7 +16,7 @@ use super::trail::Trail;
 use super::{Hotspot, IncrementalSearch, SearchOutcome};
 use crate::linearizability::model::Role;
 
-/// A position is a hotspot if it took more than the total number of steps divided by this.
+/// A position is a hotspot if it took more than 1 / `HOTSPOT_DIVISOR` of all steps.
 const HOTSPOT_DIVISOR: u64 = 8;
 
 /// The state of a breadth-first search.
@@ -24,7 +24,8 @@ pub(crate) struct BreadthFirstSearch<'a, B> {
     successors: SuccessorGenerator<'a, B>,
     /// The reachable configurations, except those in `worklist`.
     frontier: Vec<Config<B>>,
-    /// Configurations to expand, because the returning operation is not yet satisfied in them.
+    /// Configurations in which the returning operation cannot return yet, so that more operations
+    /// must be linearized first.
     worklist: Vec<Config<B>>,
     visited: FxHashSet<Config<B>>,
     /// The operation whose return event is being processed.
@@ -53,8 +54,8 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
         }
     }
 
-    /// Returns the position that took the most steps, if they are a large share of the total. In
-    /// that case, the progress so far does not predict the remaining work.
+    /// Returns statistics on the position that took the most steps, if they are a large share of
+    /// the total. In that case, the progress so far does not predict the remaining work.
     pub(crate) fn hotspot(&self) -> Option<Hotspot> {
         let (steps, hotspot) = self.current_if_costliest().unwrap_or(self.costliest);
         (HOTSPOT_DIVISOR * steps > self.steps[0]).then_some(hotspot)
@@ -138,7 +139,7 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
         self.successors.pending.advance(self.successors.problem);
         for config in &mut self.frontier {
             config.release_slot(slot);
-            config.is_idle = false;
+            config.ends_in_unobserved_overwrite = false;
         }
         remove_subsumed(&mut self.frontier, &self.successors.usages);
         self.returning = None;

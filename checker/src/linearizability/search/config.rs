@@ -25,9 +25,9 @@ pub(crate) struct Config<B> {
     /// - overwrites that were pending when another overwrite was linearized, and so can be placed
     ///   just before it
     pub(crate) satisfied: B,
-    /// Whether the last step was an overwrite that satisfied no observer. See the `successors`
-    /// module.
-    pub(crate) is_idle: bool,
+    /// Whether the last step was an overwrite whose value no pending observer needed. Such a step
+    /// is never directly followed by another overwrite. See the `successors` module.
+    pub(crate) ends_in_unobserved_overwrite: bool,
     /// The trail index of the last step that led to this configuration.
     pub(crate) trail: u32,
 }
@@ -60,13 +60,13 @@ impl<B: SlotSet> PartialEq for Config<B> {
             self.usage,
             self.linearized,
             self.satisfied,
-            self.is_idle,
+            self.ends_in_unobserved_overwrite,
         ) == (
             other.state,
             other.usage,
             other.linearized,
             other.satisfied,
-            other.is_idle,
+            other.ends_in_unobserved_overwrite,
         )
     }
 }
@@ -80,7 +80,7 @@ impl<B: SlotSet> Hash for Config<B> {
             self.usage,
             self.linearized,
             self.satisfied,
-            self.is_idle,
+            self.ends_in_unobserved_overwrite,
         )
             .hash(hasher);
     }

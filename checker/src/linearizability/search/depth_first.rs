@@ -25,11 +25,11 @@ pub(crate) struct DepthFirstSearch<'a, B> {
     successors: SuccessorGenerator<'a, B>,
     /// Configurations still to explore, with their positions.
     stack: Vec<(u32, Config<B>)>,
-    /// Visited configurations, keyed by position and state.
+    /// Visited configurations, keyed by `(position, state ID)`.
     visited: FxHashMap<(u32, u32), Vec<Config<B>>>,
     visited_count: usize,
-    /// The furthest position at which a returning operation was not yet satisfied, and that
-    /// operation.
+    /// The furthest position at which an operation could not return without further steps, and the
+    /// index of that operation.
     furthest: Option<(usize, u32)>,
     next: Vec<Config<B>>,
 }
@@ -51,8 +51,8 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
         }
     }
 
-    /// Advances to the next return event whose operation is not satisfied, and returns that
-    /// operation. Returns `None` at the end of the history.
+    /// Advances to the next return event whose operation is not in `config.satisfied`, and returns
+    /// that operation. Returns `None` at the end of the history.
     fn advance_to_unsatisfied(&mut self, config: &mut Config<B>) -> Option<u32> {
         let problem = self.successors.problem;
         while self.successors.pending.position < problem.events.len() {
@@ -75,7 +75,7 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
                         .extend(alternative.map(|alternative| (position, alternative)));
                     self.successors.pending.advance(problem);
                     config.release_slot(slot);
-                    config.is_idle = false;
+                    config.ends_in_unobserved_overwrite = false;
                 }
             }
         }
@@ -83,9 +83,10 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
     }
 
     /// Returns whether a configuration visited at this position subsumes `config`. If none does,
-    /// records `config` as visited. Idle configurations are never cached.
+    /// records `config` as visited. A configuration that ends in an unobserved overwrite is never
+    /// cached.
     fn check_and_mark_visited(&mut self, config: &Config<B>) -> bool {
-        if config.is_idle {
+        if config.ends_in_unobserved_overwrite {
             return false;
         }
         let key = (self.successors.pending.position as u32, config.state);

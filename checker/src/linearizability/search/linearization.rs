@@ -64,8 +64,8 @@ pub fn verify<M: Model>(
 }
 
 /// Builds a linearization from the steps of a search, adding the operations that they leave
-/// implicit. Each observer is placed at the first state that matches its result. Each unused
-/// overwrite is placed just before a used one.
+/// implicit. Each observer is placed at the first state that matches its result. Each overwrite
+/// that has no step is placed just before one that has.
 pub(super) fn build_linearization(
     problem: &Problem,
     space: &mut StateSpace<'_>,

@@ -70,9 +70,9 @@ pub struct SearchProgress {
     /// The history position reached. All operations that returned before it can be linearized.
     pub position: u32,
     /// Number of events for which the breadth-first search enumerated all configurations.
-    pub explored: usize,
+    pub explored_events: usize,
     /// Total number of events in the history.
-    pub events: usize,
+    pub total_events: usize,
     /// The position that consumed a large share of the search steps, if any.
     pub hotspot: Option<Hotspot>,
     /// The resource that ran out.
@@ -116,8 +116,8 @@ fn solve(
     } else {
         SearchResult::Undecided(SearchProgress {
             position: 0,
-            explored: 0,
-            events: problem.events.len(),
+            explored_events: 0,
+            total_events: problem.events.len(),
             hotspot: None,
             exhausted: Exhausted::PendingOps,
         })
@@ -138,15 +138,17 @@ trait IncrementalSearch {
 
 /// The outcome of a finished search.
 enum SearchOutcome {
-    /// The history is linearizable. Holds the linearization if the trail is enabled.
+    /// The history is linearizable. Holds the linearization if it was requested.
     Linearizable(Vec<OpId>),
     /// The history is not linearizable. Holds the operation that could not return.
     NotLinearizable(OpId),
 }
 
-/// Maximum number of steps between budget checks. They take well under a millisecond.
+/// Maximum length of a slice, which is the number of steps that each search runs between two budget
+/// checks. A slice takes well under a millisecond.
 const MAX_SLICE_STEPS: u64 = 256;
-/// The slice is halved when memory usage grows by more than the memory budget divided by this.
+/// The number of steps between budget checks is halved when memory usage grows by more than
+/// `memory_bytes / MEMORY_GROWTH_DIVISOR` between two checks.
 const MEMORY_GROWTH_DIVISOR: usize = 64;
 /// Number of budget steps charged per search step.
 const STEP_COST: u64 = 32;
@@ -186,8 +188,8 @@ fn run_interleaved<'a, B: SlotSet>(
         let events = breadth.position().max(depth.position());
         return SearchResult::Undecided(SearchProgress {
             position: problem.event_position(events),
-            explored: breadth.position(),
-            events: problem.events.len(),
+            explored_events: breadth.position(),
+            total_events: problem.events.len(),
             hotspot: breadth.hotspot(),
             exhausted,
         });

@@ -8,8 +8,8 @@
 //!   while it is pending. Placed just before that one, it has no visible effect. It is then
 //!   *satisfied*, but can still be linearized later if its value is needed.
 //! - An overwrite is therefore useful only if its value is observed: it satisfies an observer, or
-//!   enables the update in the next step. An overwrite that satisfies no observer is *idle*, and is
-//!   never directly followed by another overwrite.
+//!   enables the update in the next step. An overwrite that satisfies no observer is *unobserved*,
+//!   and is never directly followed by another overwrite.
 //! - A returning overwrite is either already satisfied or is linearized now, after any other steps.
 //!   No other overwrite is tried just to satisfy it, because that one could equally well follow it.
 //! - Among identical operations, the one that returns first is linearized first.
@@ -67,7 +67,7 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             usage: UsageTable::EMPTY,
             linearized: B::default(),
             satisfied: B::default(),
-            is_idle: false,
+            ends_in_unobserved_overwrite: false,
             trail: Trail::ROOT,
         }
     }
@@ -97,14 +97,15 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
         })
     }
 
-    /// Appends the successors of a configuration in which the returning operation is not satisfied.
-    /// The most promising successors come last.
+    /// Appends to `out` the successors of a configuration in which the operation `returning` cannot
+    /// return yet. The successors that linearize `returning` itself come last, so that a
+    /// depth-first search tries them first.
     pub(crate) fn expand(&mut self, config: &Config<B>, returning: OpId, out: &mut Vec<Config<B>>) {
         self.returning = B::singleton(self.problem.slot(returning));
         self.linearize_indeterminate(config, out);
         let (mut last, candidates) = (None, self.pending.candidates(config.linearized));
         for slot in candidates.collect::<Vec<_>>() {
-            if config.is_idle && self.pending.overwrites.contains(slot) {
+            if config.ends_in_unobserved_overwrite && self.pending.overwrites.contains(slot) {
                 continue;
             }
             if self.returning.contains(slot) {
@@ -136,7 +137,7 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             let identical = &self.problem.indeterminate[kind as usize];
             let (id, instance_id) = (identical[0], identical[used as usize]);
             let overwrites = self.problem.role(id) == Role::Overwrite;
-            if overwrites && config.is_idle {
+            if overwrites && config.ends_in_unobserved_overwrite {
                 continue;
             }
             let mut base = *config;
@@ -169,8 +170,9 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             let mut config = *base;
             config.state = state;
             if overwrites {
-                // Exclude the returning overwrite. `unsatisfied_alternative` handles both of its
-                // cases.
+                // The other pending overwrites can be placed just before this one, so they may now
+                // return. The returning one is excluded, because `unsatisfied_alternative` decides
+                // whether it gets a step of its own.
                 config.satisfied = config
                     .satisfied
                     .union(self.pending.overwrites.difference(self.returning));
@@ -182,7 +184,7 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
                 self.newly_satisfied(&config)
             };
             config.satisfied = config.satisfied.union(newly_satisfied);
-            config.is_idle = overwrites && newly_satisfied == B::default();
+            config.ends_in_unobserved_overwrite = overwrites && newly_satisfied == B::default();
             config.trail = self
                 .trail
                 .push(base.trail, trail_id, self.pending.position, state);

@@ -287,8 +287,8 @@ fn supports_up_to_2048_pending_ops() {
     }
     let undecided = SearchResult::Undecided(SearchProgress {
         position: 0,
-        explored: 0,
-        events: 2 * 2_049,
+        explored_events: 0,
+        total_events: 2 * 2_049,
         hotspot: None,
         exhausted: Exhausted::PendingOps,
     });
@@ -312,15 +312,16 @@ fn sequential_writes(count: u32) -> Vec<TimedOp<RegisterOp<u8>>> {
 
 #[test]
 fn reports_progress_when_steps_are_exhausted() {
-    // The first slice has one step, and each later slice doubles it.
+    // The number of search steps between budget checks starts at 1 and doubles, so nine rounds run
+    // 511 steps of each search.
     let result = Budget::DEFAULT.with_step_limit(2 * 511 * STEP_COST - 1, |budget| {
         search(&REGISTER, &sequential_writes(1_000), budget, false)
     });
     let undecided = SearchResult::Undecided(SearchProgress {
         position: 1_021,
         // Each write takes four steps: invoke, start the return, linearize, finish the return.
-        explored: 255,
-        events: 2_000,
+        explored_events: 255,
+        total_events: 2_000,
         hotspot: None,
         exhausted: Exhausted::Steps,
     });
@@ -368,15 +369,15 @@ fn reports_hotspot_when_memory_is_exhausted() {
     let result = search(&Bag, &expensive_invalid_history(), &budget, false);
     let SearchResult::Undecided(SearchProgress {
         position,
-        explored,
+        explored_events: explored,
         hotspot: Some(hotspot),
-        exhausted: lacking,
+        exhausted: resource,
         ..
     }) = result
     else {
         panic!("{result:?} in 20 kB");
     };
-    assert_eq!((position, lacking), (201, Exhausted::Memory));
+    assert_eq!((position, resource), (201, Exhausted::Memory));
     // The breadth-first search stalls at the first return, where twelve operations are pending.
     assert_eq!((explored, hotspot.pending_ops), (12, 12));
     let result = search(&Bag, &expensive_invalid_history(), &Budget::DEFAULT, false);

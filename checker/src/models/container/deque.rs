@@ -84,7 +84,7 @@ impl Object for Deques {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, DequeOp>,
+        sink: &mut OpSink<'_, DequeOp>,
     ) -> Result<(), String> {
         let pop = |side| match recorded.outcome {
             EventKind::Ok => DequeOp::Pop(
@@ -93,7 +93,7 @@ impl Object for Deques {
             ),
             _ => DequeOp::PopUnknown(side),
         };
-        intake.push_by_outcome(match function_name(history, recorded) {
+        sink.push_by_outcome(match function_name(history, recorded) {
             "push_front" => DequeOp::Push(DequeEnd::Front, recorded.argument),
             "push_back" => DequeOp::Push(DequeEnd::Back, recorded.argument),
             "pop_front" => pop(DequeEnd::Front),

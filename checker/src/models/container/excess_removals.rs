@@ -48,9 +48,9 @@ pub(super) fn explain(explainer: &Explainer<'_, Op>, ops: &[u32]) -> Explanation
     let value = explainer.format_value(value);
     let mut steps = Vec::new();
     let counts = format!("{value} was added {put} but removed {taken}");
-    let until = explainer.op_name(last);
+    let until = explainer.op_label(last);
     let summary = if put_before.filter(is_same).count() > 0 {
-        let since = explainer.op_name(puts.first().copied().unwrap_or(last));
+        let since = explainer.op_label(puts.first().copied().unwrap_or(last));
         steps.push(
             format!("Before {since}, {value} had been removed as many times as it had been added.")
                 .into(),

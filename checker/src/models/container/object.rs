@@ -1,4 +1,4 @@
-//! Queues, stacks, priority queues and bags.
+//! Parses container operations from a history and explains their violations.
 
 use std::slice::from_ref;
 
@@ -49,15 +49,15 @@ impl Containers {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         match recorded.outcome {
             EventKind::Fail => {}
-            EventKind::Ok if recorded.response == Val::NULL => intake.push(ModelOp::ObserveEmpty),
-            EventKind::Ok => intake.push(ModelOp::Take(
+            EventKind::Ok if recorded.response == Val::NULL => sink.push(ModelOp::ObserveEmpty),
+            EventKind::Ok => sink.push(ModelOp::Take(
                 self.validate_value(history, recorded.response)?,
             )),
-            EventKind::Info | EventKind::Invoke => intake.push(ModelOp::TakeUnknown),
+            EventKind::Info | EventKind::Invoke => sink.push(ModelOp::TakeUnknown),
         }
         Ok(())
     }
@@ -66,7 +66,7 @@ impl Containers {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         match (
             recorded.outcome,
@@ -75,10 +75,10 @@ impl Containers {
             (EventKind::Fail, _) => {}
             (EventKind::Ok, Some(values)) => {
                 for value in values {
-                    intake.push(ModelOp::Take(self.validate_value(history, *value)?));
+                    sink.push(ModelOp::Take(self.validate_value(history, *value)?));
                 }
                 // A drain ends when the container is empty.
-                intake.push(ModelOp::ObserveEmpty);
+                sink.push(ModelOp::ObserveEmpty);
             }
             (EventKind::Ok, None) => {
                 let shown = history.values.display(recorded.response);
@@ -116,20 +116,20 @@ impl Object for Containers {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         match function_name(history, recorded) {
             "enqueue" | "push" | "insert" | "put" | "add" | "offer" => {
-                intake.push_by_outcome(ModelOp::Put(
+                sink.push_by_outcome(ModelOp::Put(
                     self.validate_value(history, recorded.argument)?,
                 ));
             }
             "dequeue" | "pop" | "take" | "poll" | "remove" => {
-                self.parse_removal(history, recorded, intake)?;
+                self.parse_removal(history, recorded, sink)?;
             }
-            "drain" => self.parse_drain(history, recorded, intake)?,
+            "drain" => self.parse_drain(history, recorded, sink)?,
             "peek" | "top" if recorded.outcome == EventKind::Ok => {
-                intake.push(match recorded.response {
+                sink.push(match recorded.response {
                     Val::NULL => ModelOp::ObserveEmpty,
                     value => ModelOp::Peek(self.validate_value(history, value)?),
                 })
@@ -254,11 +254,11 @@ impl Containers {
                 format!(
                     "{}, but that value was {added} only once ({}).",
                     // A single drain can return both duplicates.
-                    match explainer.op_name(*one) == explainer.op_name(*other) {
+                    match explainer.op_label(*one) == explainer.op_label(*other) {
                         true => format!("{} twice", explainer.describe(*one)),
                         false => explainer.describe_all(&[*one, *other]),
                     },
-                    explainer.op_name(*put)
+                    explainer.op_label(*put)
                 ),
                 Vec::new(),
             ),
@@ -266,7 +266,7 @@ impl Containers {
                 format!(
                     "{} before {} {added} it.",
                     explainer.describe(*take),
-                    explainer.op_name(*put)
+                    explainer.op_label(*put)
                 ),
                 vec![
                     explainer.describe_order(*take, *put),
@@ -354,7 +354,7 @@ fn explain_queue_order(
             "{} and completed before the enqueue of {} ({}) started.",
             explainer.describe_capitalized(*first),
             value(second),
-            explainer.op_name(*second)
+            explainer.op_label(*second)
         );
         explainer.real_time_step(*first, *second, text)
     };
@@ -373,7 +373,7 @@ fn explain_queue_order(
                     format!(
                         "{}, but started after {} completed.",
                         explainer.describe_capitalized(*late),
-                        explainer.op_name(*taken)
+                        explainer.op_label(*taken)
                     ),
                 ),
             ],
@@ -437,17 +437,18 @@ fn describe_lifetimes(
     messages.chain(more).map(Step::from).collect()
 }
 
-/// Describes the interval in which the value of `put` must have been in the container.
+/// Describes the interval in which the value of `put` must have been in the container. Looks for
+/// the matching take in `among`.
 fn describe_lifetime(explainer: &Explainer<'_, ModelOp>, put: u32, among: &[u32]) -> String {
     let ModelOp::Put(value) = explainer.op(put).op else {
         return String::new();
     };
     let takes = |op: &&u32| explainer.op(**op).op == ModelOp::Take(value);
-    let (value, put) = (explainer.format_value(value), explainer.op_name(put));
+    let (value, put) = (explainer.format_value(value), explainer.op_label(put));
     match among.iter().find(takes) {
         Some(take) => format!(
             "The value {value} was present from the completion of {put} until the start of {}.",
-            explainer.op_name(*take)
+            explainer.op_label(*take)
         ),
         None => format!("The value {value} was added by {put} and never removed."),
     }

@@ -78,9 +78,9 @@ pub(super) fn describe_wrong_values(
     messages.into_iter().flatten().collect()
 }
 
-/// Returns the history position before which every inserted value must have been removed, or else
-/// is lost. The evidence is a later operation that found the container empty, or that dequeued a
-/// newer value from a FIFO queue.
+/// Returns a history position such that every value inserted before it counts as lost if it is
+/// never removed. This is the latest invocation of an operation that found the container empty or,
+/// in a FIFO queue, of a put whose value was dequeued.
 fn loss_cutoff(ops: &[TimedOp<Op>], discipline: Discipline) -> u32 {
     let empty_results = ops.iter().filter(|timed| timed.op == Op::ObserveEmpty);
     let last_empty = empty_results.map(|timed| timed.call).max();

@@ -1,4 +1,4 @@
-//! Counters with add and read.
+//! Parses counter operations from a history and explains their violations.
 
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
@@ -41,14 +41,14 @@ impl Object for Counters {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, CounterOp>,
+        sink: &mut OpSink<'_, CounterOp>,
     ) -> Result<(), String> {
         let name = function_name(history, recorded);
         match name {
             "read" | "r" => {
                 if recorded.outcome == EventKind::Ok {
                     let found = Self::parse_integer(history, recorded.response)?;
-                    intake.push(CounterOp::Read(found));
+                    sink.push(CounterOp::Read(found));
                 }
             }
             "add" | "inc" | "dec" => {
@@ -57,7 +57,7 @@ impl Object for Counters {
                     value => Self::parse_integer(history, value)?,
                 };
                 let number = if name == "dec" { -number } else { number };
-                intake.push_by_outcome(CounterOp::Add(number));
+                sink.push_by_outcome(CounterOp::Add(number));
             }
             other => {
                 return Err(format!(

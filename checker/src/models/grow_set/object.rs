@@ -1,4 +1,4 @@
-//! Grow-only sets (G-Sets), whose reads return all elements.
+//! Parses grow-only set (G-Set) operations from a history and explains their violations.
 
 use rustc_hash::FxHashSet;
 
@@ -37,12 +37,12 @@ impl Object for GrowOnlySets {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         match function_name(history, recorded) {
-            "add" | "broadcast" => intake.push_by_outcome(ModelOp::Add(recorded.argument)),
+            "add" | "broadcast" => sink.push_by_outcome(ModelOp::Add(recorded.argument)),
             "read" | "r" if recorded.outcome == EventKind::Ok => {
-                intake.push(ModelOp::Read(parse_set(history, recorded.response)?));
+                sink.push(ModelOp::Read(parse_set(history, recorded.response)?));
             }
             "read" | "r" => {}
             other => {
@@ -142,9 +142,9 @@ fn explain_witness(explainer: &Explainer<'_, ModelOp>, witness: &Witness<ModelOp
             vec![
                 format!(
                     "Only {} contains {}, and only {} contains {}.",
-                    explainer.op_name(*one),
+                    explainer.op_label(*one),
                     first_difference(*one, *other).unwrap_or_default(),
-                    explainer.op_name(*other),
+                    explainer.op_label(*other),
                     first_difference(*other, *one).unwrap_or_default()
                 )
                 .into(),

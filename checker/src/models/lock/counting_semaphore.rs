@@ -68,7 +68,7 @@ impl Object for CountingSemaphores {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, SemaphoreOp>,
+        sink: &mut OpSink<'_, SemaphoreOp>,
     ) -> Result<(), String> {
         let op = match function_name(history, recorded) {
             "acquire" => SemaphoreOp::Acquire,
@@ -81,8 +81,8 @@ impl Object for CountingSemaphores {
         };
         // A `false` response means that the operation had no effect.
         match recorded.outcome {
-            EventKind::Ok if recorded.response == Val::FALSE => intake.push_failed(op),
-            _ => intake.push_by_outcome(op),
+            EventKind::Ok if recorded.response == Val::FALSE => sink.push_failed(op),
+            _ => sink.push_by_outcome(op),
         }
         Ok(())
     }

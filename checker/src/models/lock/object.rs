@@ -1,4 +1,4 @@
-//! Mutexes and semaphores.
+//! Parses mutex and semaphore operations from a history and explains their violations.
 
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
@@ -22,8 +22,8 @@ pub struct Locks {
 type ModelOp = LockOp<u32>;
 
 impl Locks {
-    /// Creates locks with `permits` permits. Reports call them mutexes if there is one permit, and
-    /// semaphores otherwise.
+    /// Creates locks with `permits` permits. The type name in reports is "mutex" if there is one
+    /// permit, and "semaphore" otherwise.
     #[must_use]
     pub fn new(permits: u32) -> Self {
         Self {
@@ -41,7 +41,7 @@ impl Locks {
         }
     }
 
-    /// Creates locks that reports call semaphores, even if there is only one permit.
+    /// Creates locks whose type name in reports is "semaphore", even if there is only one permit.
     #[must_use]
     pub fn semaphores(permits: u32) -> Self {
         Self {
@@ -83,13 +83,13 @@ impl Object for Locks {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         let by = recorded.process;
         // A `false` response means that the operation had no effect.
         let mut record = |op| match recorded.outcome {
-            EventKind::Ok if recorded.response == Val::FALSE => intake.push_failed(op),
-            _ => intake.push_by_outcome(op),
+            EventKind::Ok if recorded.response == Val::FALSE => sink.push_failed(op),
+            _ => sink.push_by_outcome(op),
         };
         match function_name(history, recorded) {
             "acquire" | "lock" => {
@@ -169,7 +169,7 @@ impl Object for Locks {
             capitalize(&format!(
                 "{} {description} ({}).",
                 explainer.process_name(op),
-                explainer.op_name(op)
+                explainer.op_label(op)
             ))
         };
         let steps = explainer.sorted_by_call(&witness.ops).into_iter().map(step);
@@ -196,14 +196,14 @@ impl Locks {
             "{} released the {} ({}) without holding it.",
             explainer.process_name(release),
             self.type_name,
-            explainer.op_name(release)
+            explainer.op_label(release)
         );
         let steps = match *earlier {
             [acquire, release] => vec![
                 format!(
                     "It had acquired the lock in {} and already released it in {}.",
-                    explainer.op_name(acquire),
-                    explainer.op_name(release)
+                    explainer.op_label(acquire),
+                    explainer.op_label(release)
                 )
                 .into(),
             ],
@@ -222,7 +222,7 @@ fn describe_token_regression(explainer: &Explainer<'_, ModelOp>, all: &[u32]) ->
     for (first, old) in tokens.clone() {
         let follows = |op: u32| explainer.op(first).precedes(explainer.op(op));
         if let Some((op, new)) = tokens.clone().find(|(op, new)| *new <= old && follows(*op)) {
-            let name = explainer.op_name(op);
+            let name = explainer.op_label(op);
             return format!("{name} returned token {new}, expected a token greater than {old}.");
         }
     }

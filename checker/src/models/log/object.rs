@@ -1,4 +1,4 @@
-//! Append-only logs that can be read in full or polled at an offset.
+//! Parses the operations of append-only logs from a history and explains their violations.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -26,8 +26,9 @@ type ModelOp = LogOp<Val>;
 
 /// Maximum number of values listed in one message.
 const MAX_LISTED_VALUES: usize = 8;
-/// Maximum number of overlapping appends whose offsets could plausibly all equal their values.
-/// Clients cannot predict the offsets of concurrent appends.
+/// Maximum number of overlapping appends for which responses that all equal their values still
+/// count as offsets. Clients cannot predict the offsets of concurrent appends, so with more
+/// overlaps the responses must be echoes of the values.
 const MAX_OVERLAPPING_APPENDS: usize = 10;
 
 impl Logs {
@@ -91,13 +92,13 @@ impl Object for Logs {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         let is_ok = recorded.outcome == EventKind::Ok;
         let format_value = |value| history.values.display(value);
         match function_name(history, recorded) {
             "append" | "send" => {
-                intake.push_by_outcome(ModelOp::Append {
+                sink.push_by_outcome(ModelOp::Append {
                     value: recorded.argument,
                     offset: self.parse_append_offset(history, recorded)?,
                 });
@@ -109,7 +110,7 @@ impl Object for Logs {
                     let found = format_value(recorded.response);
                     format!("a log read must return a list, got {found}")
                 })?;
-                intake.push(ModelOp::Read(found.into()));
+                sink.push(ModelOp::Read(found.into()));
             }
             "poll" => {
                 let offset = to_offset(recorded.argument).ok_or_else(|| {
@@ -117,7 +118,7 @@ impl Object for Logs {
                     format!("the value of a poll must be an offset, got {argument}")
                 })?;
                 let found = (recorded.response != Val::NULL).then_some(recorded.response);
-                intake.push(ModelOp::Poll {
+                sink.push(ModelOp::Poll {
                     offset,
                     value: found,
                 });

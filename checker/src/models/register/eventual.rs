@@ -33,7 +33,7 @@ enum Stamp {
 }
 
 impl Version {
-    /// Returns whether this version may replace `other`. This is always the case if either stamp is
+    /// Returns whether this version equals or supersedes `other`. Returns `true` if either stamp is
     /// unknown.
     fn covers(&self, other: &Self) -> bool {
         match (&self.stamp, &other.stamp) {
@@ -50,7 +50,7 @@ struct RegisterChecker<'a> {
     replicas: ReplicaHistory<'a>,
     /// The sorted versions that each operation wrote or read, indexed by operation.
     versions: Vec<Vec<Version>>,
-    /// The first write of each version.
+    /// The index of the first operation that wrote each version.
     writes: BTreeMap<Version, u32>,
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn check(
     }
     let rewrites_initial = writes.keys().any(|version| version.value == initial);
     let mut functions = history.functions.iter();
-    let is_digest = model.has_levels() && functions.all(|f| matches!(&**f, "read" | "r"));
+    let is_digest = model.is_plain_register() && functions.all(|f| matches!(&**f, "read" | "r"));
     for read in &replicas.reads {
         let op = replicas.op(*read);
         if op.response != initial {
@@ -95,7 +95,7 @@ pub(crate) fn check(
     let (replicas, mut violations) = (&checker.replicas, AnomalyCollector::new());
     for read in replicas.reads.iter().copied().filter(|_| !is_digest) {
         // If the initial value is written explicitly, a read may return it after any other value.
-        let may_be_reset = rewrites_initial && model.has_levels();
+        let may_be_reset = rewrites_initial && model.is_plain_register();
         let missed = || checker.find_missed_version(read).filter(|_| !may_be_reset);
         if let Some(found) = checker.find_invalid_version(read).or_else(missed) {
             violations.push_with(|| found);
@@ -126,8 +126,8 @@ fn parse_written_version(history: &History, model: ModelKind, op: &Op) -> Result
         canonical_function(history, op),
         as_pair(history, op.argument),
     ) {
-        ("cas", Some([_, to])) if model.has_levels() => Ok(unstamped_version(to)),
-        ("write", Some([value, Val::NULL])) if !model.has_levels() => match op.outcome {
+        ("cas", Some([_, to])) if model.is_plain_register() => Ok(unstamped_version(to)),
+        ("write", Some([value, Val::NULL])) if !model.is_plain_register() => match op.outcome {
             EventKind::Ok => parse_version(history, model, op.response),
             _ => Ok(unstamped_version(value)),
         },
@@ -207,8 +207,9 @@ impl RegisterChecker<'_> {
         })
     }
 
-    /// Finds a version that `read` fails to cover, from the previous read on its node or, for a
-    /// last final read, from an acknowledged write.
+    /// Reports a version that `read` neither returns nor supersedes, although it must. Such a
+    /// version comes from the previous read on the same node or, if `read` is the node's last final
+    /// read, from an acknowledged write.
     fn find_missed_version(&self, read: u32) -> Option<Anomaly<u32>> {
         let replicas = &self.replicas;
         let previous_read = replicas

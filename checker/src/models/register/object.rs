@@ -1,4 +1,5 @@
-//! Registers with read, write and compare-and-set.
+//! Parses register operations (read, write and compare-and-set) from a history and explains their
+//! violations.
 
 use std::slice::from_ref;
 
@@ -56,11 +57,11 @@ impl Registers {
 
     // Kept out of line so that the hot path for reads and writes stays small.
     #[inline(never)]
-    fn parse_other(
+    fn parse_cas_or_unknown(
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         if recorded.common_function != CommonFunction::Cas {
             return Err(unknown_function_error(function_name(history, recorded)));
@@ -79,8 +80,8 @@ impl Registers {
             }
         );
         match self.failed_cas {
-            FailedCas::NoEffect if is_failed => intake.push_failed(cas),
-            _ => intake.push(cas),
+            FailedCas::NoEffect if is_failed => sink.push_failed(cas),
+            _ => sink.push(cas),
         }
         Ok(())
     }
@@ -122,12 +123,12 @@ impl Object for Registers {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ModelOp>,
+        sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         // The mix of reads and writes is unpredictable, so choose between them without a branch.
         let is_read = recorded.common_function == CommonFunction::Read;
         if !is_read && recorded.common_function != CommonFunction::Write {
-            return self.parse_other(history, recorded, intake);
+            return self.parse_cas_or_unknown(history, recorded, sink);
         }
         let op = if is_read {
             ModelOp::Read(recorded.response)
@@ -135,9 +136,9 @@ impl Object for Registers {
             ModelOp::Write(recorded.argument)
         };
         if recorded.outcome == EventKind::Ok {
-            intake.push(op);
+            sink.push(op);
         } else if !is_read {
-            intake.push_by_outcome(op);
+            sink.push_by_outcome(op);
         }
         Ok(())
     }
@@ -189,7 +190,7 @@ impl Object for Registers {
         witness: &Witness<ModelOp>,
     ) -> Explanation {
         let found =
-            |op: u32| explainer.format_value(stale_reads::expected_value(&explainer.op(op).op));
+            |op: u32| explainer.format_value(stale_reads::operand(&explainer.op(op).op));
         match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::ThinAirRead, [op, ..]) => (
                 format!(
@@ -214,8 +215,8 @@ impl Object for Registers {
                     ),
                     vec![explainer.real_time_step(*read, *write, format!(
                     "The first write of that value is {}, which started after {} completed.",
-                    explainer.op_name(*write),
-                    explainer.op_name(*read)
+                    explainer.op_label(*write),
+                    explainer.op_label(*read)
                 ))],
                 )
             }

@@ -14,12 +14,15 @@ fn summarize_stale_read(explainer: &Explainer<'_, Op<Val>>, reader: u32, other: 
         (_, Op::Read(_)) => "changed it to",
         _ => "changed the value to",
     };
-    let (finder, other) = (explainer.describe(reader), explainer.op_name(other));
-    format!("{finder}, after {other} had {action} {newer}.")
+    let (reader_description, other) = (explainer.describe(reader), explainer.op_label(other));
+    format!("{reader_description}, after {other} had {action} {newer}.")
 }
 
-/// Returns whether the operations of a stale read come from the precheck, which lists them from
-/// latest to earliest. A witness of the zone algorithm ends with two operations in real-time order.
+/// Returns whether the `ops` of a stale-read witness come from `fast_path::find_violation` rather
+/// than from `fast_path::check`.
+///
+/// The former lists operations from latest to earliest. The latter ends with two operations in
+/// real-time order.
 pub(super) fn is_overwrite_witness(explainer: &Explainer<'_, Op<Val>>, ops: &[u32]) -> bool {
     matches!(ops, [.., one, other] if !explainer.op(*one).precedes(explainer.op(*other)))
 }
@@ -56,8 +59,8 @@ pub(super) fn explain_overwritten(
         _ => format!(
             "Every other write of {value} completed before {} started, or started after {} \
              completed.",
-            explainer.op_name(other),
-            explainer.op_name(reader)
+            explainer.op_label(other),
+            explainer.op_label(reader)
         ),
     };
     steps.push(text.into());
@@ -81,7 +84,7 @@ pub(super) fn explain_stale_after_cas(
         Op::Write(_) => format!(
             "{} before {} wrote {old_value}.",
             explainer.describe(later),
-            explainer.op_name(earlier)
+            explainer.op_label(earlier)
         ),
         _ => summarize_stale_read(explainer, earlier, later),
     };
@@ -97,7 +100,8 @@ pub(super) fn explain_stale_after_cas(
 }
 
 /// Explains a cycle of two values that must each precede the other. For each value, the first
-/// operation on it completed before the last operation on the other value started.
+/// operation on it completed before the last operation on the other value started. `ops` holds
+/// these four operations, or three if one value is the initial value.
 pub(super) fn explain_value_cycle(
     explainer: &Explainer<'_, Op<Val>>,
     ops: &[u32],
@@ -119,7 +123,7 @@ pub(super) fn explain_value_cycle(
         let text = format!(
             "{} and completed before {} started, so {} is older than {}.",
             explainer.describe_capitalized(a_first),
-            explainer.op_name(b_last),
+            explainer.op_label(b_last),
             explainer.format_value(value(a_first)),
             explainer.format_value(value(b_last))
         );
@@ -157,7 +161,7 @@ pub(super) fn observed_value(op: &Op<Val>) -> Option<&Val> {
 }
 
 /// Returns the value that a read returned, a compare-and-set expected, or a write wrote.
-pub(super) fn expected_value(op: &Op<Val>) -> Val {
+pub(super) fn operand(op: &Op<Val>) -> Val {
     match *op {
         Op::Read(value) | Op::Write(value) | Op::Cas { from: value, .. } => value,
     }

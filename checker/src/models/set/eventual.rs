@@ -189,7 +189,8 @@ impl SetChecker<'_> {
         ))
     }
 
-    /// Reports an element in a final read if an acknowledged removal had observed each of its adds.
+    /// Reports an element that is in the final `read` although each of its adds was observed by an
+    /// acknowledged removal.
     fn find_resurrection(
         &self,
         value: Val,

@@ -1,4 +1,5 @@
-//! Sets that support removal and reads of their entire contents.
+//! Parses the operations of sets that support removal and reads of their entire contents, and
+//! explains their violations.
 
 use std::slice::from_ref;
 
@@ -16,7 +17,7 @@ use crate::models::{format_unwritten_value, function_name};
 use crate::report::AnomalyKind;
 
 /// Sets with the functions `add`, `remove`, `contains` and `read`. A read observes all elements at
-/// once, so the set is checked as one object, by search.
+/// once, so the set is checked as one object by the general linearizability search.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct WholeSets(FullSet<Val>);
 
@@ -37,17 +38,17 @@ impl Object for WholeSets {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, WholeOp>,
+        sink: &mut OpSink<'_, WholeOp>,
     ) -> Result<(), String> {
         match function_name(history, recorded) {
             "read" if recorded.outcome == EventKind::Ok => {
-                intake.push(WholeOp::Read(parse_set(history, recorded.response)?));
+                sink.push(WholeOp::Read(parse_set(history, recorded.response)?));
             }
             "read" => {}
             _ => {
                 let op = parse_element_op(history, recorded)?;
                 let op = op.map(|op| WholeOp::Element(recorded.argument, op));
-                op.into_iter().for_each(|op| intake.push_by_outcome(op));
+                op.into_iter().for_each(|op| sink.push_by_outcome(op));
             }
         }
         Ok(())

@@ -30,15 +30,15 @@ impl Object for Sets {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, SetOp>,
+        sink: &mut OpSink<'_, SetOp>,
     ) -> Result<(), String> {
         let Some(op) = parse_element_op(history, recorded)? else {
             return Ok(());
         };
         let element = recorded.argument;
         match recorded.outcome {
-            EventKind::Fail => intake.push_failed_for_element(element, op),
-            _ => intake.push_for_element(element, op),
+            EventKind::Fail => sink.push_failed_for_element(element, op),
+            _ => sink.push_for_element(element, op),
         }
         Ok(())
     }
@@ -84,7 +84,7 @@ impl Object for Sets {
                 format!(
                     "{} before {} added it.",
                     explainer.describe(*early),
-                    explainer.op_name(*add)
+                    explainer.op_label(*add)
                 ),
                 vec![explainer.describe_order(*early, *add)],
             ),
@@ -101,7 +101,7 @@ impl Object for Sets {
                         format!(
                             "{} after {} had removed it.",
                             explainer.describe(seen),
-                            explainer.op_name(removal)
+                            explainer.op_label(removal)
                         ),
                         vec![
                             explainer.describe_order(removal, seen),

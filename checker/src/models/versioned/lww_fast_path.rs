@@ -101,7 +101,8 @@ struct LowerBound {
     call: u32,
     /// The operation whose invocation sets the bound.
     invoked_op: u32,
-    /// The read that observed the version from which the bound derives.
+    /// The index of the read that imposes the bound. `invoked_op` is this read, or the write of the
+    /// version that it returned.
     read: u32,
 }
 

@@ -1,7 +1,7 @@
 //! Checks reads of a last-writer-wins (LWW) register against the writes to it.
 //!
-//! Each write has a value and a timestamp. The client supplies the timestamp for a merge. Otherwise
-//! the node assigns it, and it is unknown until a response contains it.
+//! Each write has a value and a timestamp. The timestamp is either supplied by the client in the
+//! request, or assigned by the node. In the second case it is unknown until a response contains it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone)]
 pub struct LwwRegister<T> {
     by_value: BTreeMap<String, Vec<WriteAttempt<T>>>,
+    /// For each known timestamp, the value that each operation wrote with it, by operation index.
     by_ts: BTreeMap<T, BTreeMap<u64, String>>,
+    /// The indices of the writes whose timestamp is not known yet.
     unknown_ts_ops: BTreeSet<u64>,
+    /// The greatest acknowledged timestamp, and the first operation acknowledged with it.
     latest_acknowledged: Option<(T, u64)>,
 }
 
@@ -145,8 +148,9 @@ impl<T: Ord + Clone> LwwRegister<T> {
         self.by_value.values().all(Vec::is_empty)
     }
 
-    /// Returns whether `ts` is known to be greater than the timestamp of every write other than
-    /// `own`. If so, only `own` can have stored an equal or newer entry on any node.
+    /// Returns whether `ts` is known to be greater than the timestamp of every write except the
+    /// operation with index `own`. If so, only that operation can have stored an equal or newer
+    /// entry on any node.
     #[must_use]
     pub fn is_newest(&self, ts: &T, own: u64) -> bool {
         self.unknown_ts_ops.is_empty()

@@ -88,7 +88,7 @@ pub enum MvResponse {
     Rejected,
     /// A resolve request completed.
     Resolved,
-    /// The result of a get: the operations that wrote the current siblings.
+    /// The result of a get: the indices of the operations that wrote the current siblings.
     Siblings(BTreeSet<u64>),
 }
 
@@ -103,6 +103,7 @@ struct Configuration {
 /// An online linearizability checker for one multi-value register.
 #[derive(Debug, Clone)]
 pub struct MvRegister {
+    /// The clock of each put or resolve, by operation index.
     clocks: BTreeMap<u64, VectorClock>,
     /// Pending and indeterminate operations.
     pending: BTreeMap<u64, PendingOp>,
@@ -158,7 +159,8 @@ impl MvRegister {
             .into_iter()
             .filter(|c| !c.linearized.contains_key(&op));
         self.configurations = remaining.collect();
-        // A failed operation has no response to report as wrong, so just stop checking.
+        // If no configuration remains, a response depended on the failed operation. This method
+        // cannot report an error, so checking stops instead.
         self.is_undecided |= self.configurations.is_empty();
     }
 

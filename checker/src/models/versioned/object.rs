@@ -1,4 +1,5 @@
-//! Registers with versioned values: last-writer-wins and multi-value registers.
+//! Parses the operations of last-writer-wins and multi-value registers from a history and explains
+//! their violations.
 
 use serde_json::Value;
 
@@ -50,18 +51,18 @@ impl Object for LwwRegisters {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, StampedOp>,
+        sink: &mut OpSink<'_, StampedOp>,
     ) -> Result<(), String> {
         match function_name(history, recorded) {
             "write" => {
                 let version = parse_timestamped(history, recorded.argument)?;
-                intake.push_by_outcome(VersionedOp::Write(version));
+                sink.push_by_outcome(VersionedOp::Write(version));
             }
             "read" if recorded.outcome != EventKind::Ok => {}
-            "read" if recorded.response == Val::NULL => intake.push(VersionedOp::Read(None)),
+            "read" if recorded.response == Val::NULL => sink.push(VersionedOp::Read(None)),
             "read" => {
                 let version = parse_timestamped(history, recorded.response)?;
-                intake.push(VersionedOp::Read(Some(version)));
+                sink.push(VersionedOp::Read(Some(version)));
             }
             other => return Err(unknown_function_error(other)),
         }
@@ -124,12 +125,12 @@ impl Object for MvRegisters {
         &self,
         history: &History,
         recorded: &Op,
-        intake: &mut OpSink<'_, ClockedOp>,
+        sink: &mut OpSink<'_, ClockedOp>,
     ) -> Result<(), String> {
         match function_name(history, recorded) {
             "write" => {
                 let version = parse_clocked(history, recorded.argument)?;
-                intake.push_by_outcome(VersionedOp::Write(version));
+                sink.push_by_outcome(VersionedOp::Write(version));
             }
             "read" if recorded.outcome != EventKind::Ok => {}
             "read" => {
@@ -147,7 +148,7 @@ impl Object for MvRegisters {
                 let found = items.iter().map(|item| parse_clocked(history, *item));
                 let mut found: Vec<MultiValueEntry<Val>> = found.collect::<Result<_, _>>()?;
                 found.sort_unstable();
-                intake.push(VersionedOp::Read(found));
+                sink.push(VersionedOp::Read(found));
             }
             other => return Err(unknown_function_error(other)),
         }
@@ -204,7 +205,7 @@ fn explain_future_read(explainer: &Explainer<'_, StampedOp>, read: u32, write: u
         format!(
             "{} before {} wrote it.",
             explainer.describe(read),
-            explainer.op_name(write)
+            explainer.op_label(write)
         ),
         vec![explainer.describe_order(read, write)],
     )
@@ -278,7 +279,8 @@ pub(crate) fn as_pair(history: &History, value: Val) -> Option<[Val; 2]> {
     history.values.list_items(value)?.try_into().ok()
 }
 
-/// Parses a `[value, timestamp]` pair, or returns an error message.
+/// Parses a `[value, timestamp]` pair, or returns an error message. The entry's sort key is the
+/// timestamp multiplied by 10^9.
 pub(crate) fn parse_timestamped(
     history: &History,
     value: Val,

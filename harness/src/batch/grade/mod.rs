@@ -44,14 +44,16 @@ pub struct GradeRequest {
     pub suite: Suite,
     /// The program, for items that run one program.
     pub program: Option<Program>,
-    /// Whether `program` replaces the programs in clusters. `scenarios` already reflects this.
+    /// Whether `program` is run in place of the background processes of each cluster. If so,
+    /// `scenarios` has already been rewritten to use it.
     pub replaces_cluster_programs: bool,
-    /// The directory that contains the cluster programs, or `None` if all are replaced.
+    /// The directory that contains the cluster programs, or `None` if `program` is run in place of
+    /// all of them.
     pub programs_dir: Option<PathBuf>,
     /// Scenarios of the clusters, by item id.
     pub scenarios: BTreeMap<String, Scenario>,
     /// Requests for the items that are nested suites or have their own program, by item id.
-    pub parts: BTreeMap<String, Self>,
+    pub sub_suites: BTreeMap<String, Self>,
     /// The seed of the first run of every item that does not list its own.
     pub seed: Seed,
     /// The clock for runs. Transcripts always use real time.
@@ -123,11 +125,11 @@ pub async fn grade(
         .programs_dir
         .as_ref()
         .map(|dir| dir.to_string_lossy().into_owned());
-    let words = request.program.as_ref().map(program_argv);
-    let bin = words.unwrap_or_else(|| dir.into_iter().collect());
+    let argv = request.program.as_ref().map(program_argv);
+    let bin = argv.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
-        confinement: crate::supervisor::policy::current_confinement(
+        confinement: crate::supervisor::policy::current_sandbox_info(
             suite
                 .items
                 .iter()
@@ -244,7 +246,7 @@ impl<'a> Grader<'a> {
                 return;
             }
             let result = match &item.kind {
-                _ if item.is_sub_suite() => self.grade_part(item).await,
+                _ if item.is_sub_suite() => self.grade_sub_suite(item).await,
                 ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
                 ItemKind::Run(run_item) => {
                     self.observer.on_item_start(item);
@@ -260,14 +262,14 @@ impl<'a> Grader<'a> {
     }
 
     /// Grades an item that is a nested suite or has its own program.
-    async fn grade_part(&mut self, item: &Item) -> ItemResult {
-        let Some(mut part) = self.request.parts.get(&item.id).cloned() else {
+    async fn grade_sub_suite(&mut self, item: &Item) -> ItemResult {
+        let Some(mut part) = self.request.sub_suites.get(&item.id).cloned() else {
             return points::unknown_result(item, "the suite was not loaded".to_owned());
         };
         part.dir = self.request.dir.join(&item.id);
         let document = Box::pin(grade(&part, &mut NestedObserver(self.observer), self.stop)).await;
         self.interrupted = document.interrupted;
-        points::score_part(item, &document)
+        points::score_sub_suite(item, &document)
     }
 
     /// Runs an item with each of its seeds.

@@ -157,7 +157,8 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
     }
 }
 
-/// Returns the note of a valid run: its limits with the measured values, and its warnings.
+/// Returns the note of a valid run. It joins the summaries of the `limits` check and of any check
+/// that warns about a result which Maelstrom would accept.
 fn valid_run_note(run: &VerdictDocument) -> String {
     let checks = run.checks.iter().filter(|check| {
         check.name == "limits" || check.figures.contains_key(workloads::MAELSTROM_PASSES)
@@ -194,7 +195,7 @@ pub(super) fn score_cluster(item: &Item, run: Result<VerdictDocument, String>) -
 
 /// Scores a nested suite in proportion to its own points, and copies the evidence from its first
 /// failure.
-pub(super) fn score_part(item: &Item, grade: &GradeDocument) -> ItemResult {
+pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult {
     let share =
         u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
     let mut result = base_result(item, grade.verdict);

@@ -189,7 +189,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
     let bin = crate::supervisor::tests::write_script(dir.path(), "node.py", ECHO);
     let request = GradeRequest {
         clock: crate::run::ClockMode::Auto,
-        parts: BTreeMap::new(),
+        sub_suites: BTreeMap::new(),
         suite: Suite::parse(SUITE, &workloads::workload_by_name).unwrap(),
         program: Some(Program {
             bin,

@@ -125,7 +125,8 @@ fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<Stri
     let types = match variant {
         Variant::RefuseRequests if updates.is_empty() => reads,
         Variant::RefuseRequests => updates,
-        // Only the main operation, so that the checks of other operations cannot mask a gap.
+        // Drop only the first update type. Otherwise a check of another operation could catch the
+        // variant and hide a gap in the checks of this one.
         Variant::DropUpdates => updates.into_iter().take(1).collect(),
         Variant::StaleReads if reads.is_empty() => updates,
         Variant::StaleReads => reads.into_iter().take(1).collect(),

@@ -23,7 +23,8 @@ pub use derive::derive_mutant;
 use outcome::{Deviation, UntestedReason};
 pub use target::{Baseline, MutationTarget};
 
-/// A program to compare with the correct one: a variant, a bug, or a program of `--broken`.
+/// A program to compare with the correct one: a built-in variant, a reference node with an injected
+/// bug, or a program passed with `--broken`.
 #[derive(Debug)]
 pub struct Mutant {
     name: String,
@@ -61,8 +62,9 @@ impl Mutant {
         for (baseline, request) in baselines.iter().zip(&self.requests) {
             let target = &baseline.target;
             let exception = target.exception(&self.name);
-            // A failure with an exception is not final: a correct variant may still fail an item
-            // that has none.
+            // One failed item usually decides the outcome. But if the suite declares an exception
+            // for that failure, a correct variant must still be run on the items that have no
+            // exception.
             let is_decided = deviations.iter().any(|earlier| {
                 let can_worsen = earlier.exception.is_some() && exception.is_none();
                 earlier.verdict == Verdict::Invalid && !(self.is_correct && can_worsen)
@@ -96,7 +98,8 @@ impl Mutant {
         })
     }
 
-    /// Returns an exception that covers every affected item, or every item if none is affected.
+    /// Returns the reason for the exception if the suite or workload declares one for this mutant
+    /// in every item that it affects. If it affects no item, every item must declare one.
     fn common_exception<'a>(&self, baselines: &'a [Baseline]) -> Option<&'a str> {
         let affected = baselines.iter().zip(&self.requests);
         let affected = affected.filter(|(_, request)| request.is_some() || self.untested.is_some());

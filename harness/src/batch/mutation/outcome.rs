@@ -10,7 +10,8 @@ pub(super) struct Deviation<'a> {
     pub(super) item: &'a str,
     pub(super) verdict: Verdict,
     pub(super) note: String,
-    /// The exception that the suite or workload records for the mutant in this item.
+    /// The declared reason why the mutant may have the opposite of its usual result in this item,
+    /// if the suite or workload gives one.
     pub(super) exception: Option<&'a str>,
 }
 
@@ -23,8 +24,8 @@ pub(super) enum UntestedReason {
     CoverageGap(&'static str),
 }
 
-/// Classifies a mutant by its deviations, and leaves `record` unset. `exception` is one that covers
-/// every affected item.
+/// Classifies a mutant by its deviations, and leaves the result's `record` unset. `exception` is
+/// the result of `Mutant::common_exception`.
 pub(super) fn classify(
     mutant: &Mutant,
     deviations: &[Deviation<'_>],

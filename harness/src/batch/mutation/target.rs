@@ -38,7 +38,7 @@ impl MutationTarget {
         let mut targets = Vec::new();
         for item in items {
             let mut tables = applicable_tables(&request.suite.variants, item);
-            if let Some(part) = request.parts.get(&item.id) {
+            if let Some(part) = request.sub_suites.get(&item.id) {
                 targets.extend(Self::split_request(part).into_iter().map(|inner| Self {
                     id: match item.kind {
                         ItemKind::Suite(_) => format!("{}/{}", item.id, inner.id),
@@ -61,7 +61,7 @@ impl MutationTarget {
             );
             let mut request = request.clone();
             request.suite.items = vec![item.clone()];
-            (request.parts, request.dir) = (BTreeMap::new(), PathBuf::new());
+            (request.sub_suites, request.dir) = (BTreeMap::new(), PathBuf::new());
             targets.push(Self {
                 id: item.id.clone(),
                 request,
@@ -80,7 +80,7 @@ impl MutationTarget {
         watcher: &mut dyn GradeObserver,
         stop: &mut Cancellation,
     ) -> Option<Baseline> {
-        let mut observer = BaselineWatcher {
+        let mut observer = BaselineObserver {
             watcher,
             has_peer_messages: false,
             has_restart: false,
@@ -141,7 +141,8 @@ impl MutationTarget {
         }
     }
 
-    /// Returns the exception that the suite or workload declares for the variant `name`, if any.
+    /// Returns the declared reason why the variant `name` may have the opposite of its usual result
+    /// in this item, if the suite or workload gives one.
     pub(super) fn exception(&self, name: &str) -> Option<&str> {
         self.variant_tables(name).find_map(VariantTable::exception)
     }
@@ -202,13 +203,13 @@ impl Baseline {
 }
 
 /// Forwards grading events to `watcher`, and records whether peer messages or restarts occurred.
-struct BaselineWatcher<'a> {
+struct BaselineObserver<'a> {
     watcher: &'a mut dyn GradeObserver,
     has_peer_messages: bool,
     has_restart: bool,
 }
 
-impl GradeObserver for BaselineWatcher<'_> {
+impl GradeObserver for BaselineObserver<'_> {
     fn on_item_start(&mut self, item: &Item) {
         self.watcher.on_item_start(item);
     }

@@ -120,14 +120,14 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
     let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
     let seed = args.seed.unwrap_or_else(random_seed);
     let request = |program, dir| {
-        let subject = GradeTarget {
+        let target = GradeTarget {
             program,
             dir,
             seed,
-            clock: ClockChoice::Auto.to_clock(),
+            clock: ClockChoice::Auto.to_clock_mode(),
             verify: false,
         };
-        subject.build_request(suite.clone())
+        target.build_request(suite.clone())
     };
     let correct = request(correct_program(args, &suite)?, args.dir.clone())?;
     let mut broken = Vec::new();
@@ -143,7 +143,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
         output,
     };
     crate::cli::build_runtime()?.block_on(async {
-        let mut interrupts = InterruptListener::install(args.limits.budget())?;
+        let mut interrupts = InterruptListener::install(args.limits.to_run_limits())?;
         let Some(mut document) = check.run(&mut interrupts.cancellation).await? else {
             return Ok(interrupts.exit_code().unwrap_or(Exit::Interrupted));
         };
@@ -187,10 +187,10 @@ impl SuiteCheck<'_> {
                 return Err(CliError::usage(message));
             }
         }
-        let (mut watcher, mut baselines) = (ProgressReporter::new(self.output), Vec::new());
+        let (mut progress, mut baselines) = (ProgressReporter::new(self.output), Vec::new());
         for target in MutationTarget::split_request(&self.correct) {
             match target
-                .run_baseline(&self.dir.join("0"), &mut watcher, cancellation)
+                .run_baseline(&self.dir.join("0"), &mut progress, cancellation)
                 .await
             {
                 Some(baseline) => baselines.push(baseline),
@@ -204,7 +204,7 @@ impl SuiteCheck<'_> {
                 &baselines,
                 &dir,
                 self.args.quick,
-                &mut watcher,
+                &mut progress,
                 cancellation,
             );
             match checked.await {
@@ -275,8 +275,8 @@ fn parse_broken_arg(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Op
     }
 }
 
-/// Returns a mutant for each bug listed in the workload files. If there are none, falls back to the
-/// `yes-man` node.
+/// Returns a mutant for each bug listed in the workload files. If there are none, falls back to
+/// `ACK_ONLY_NODE`, a node that only acknowledges requests.
 fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, CliError> {
     let target_bugs = |target: &MutationTarget| -> &'static [Bug] {
         target.workload.map_or(&[], |workload| &workload.bugs)

@@ -44,7 +44,7 @@ pub(crate) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, CliError>
     };
     let runtime = crate::cli::build_runtime()?;
     runtime.block_on(async {
-        let mut interrupts = InterruptListener::install(args.limits.budget())?;
+        let mut interrupts = InterruptListener::install(args.limits.to_run_limits())?;
         let progress = Progress::new(output, &scenario.name);
         let verdict = run_cluster(&request, &mut interrupts.cancellation).await?;
         drop(progress);

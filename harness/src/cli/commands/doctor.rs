@@ -42,10 +42,10 @@ fn row(feature: &str, status: &str) -> (String, String) {
 fn probe_virtual_time() -> Vec<(String, String)> {
     let capabilities = match vtime::probe() {
         Ok(capabilities) => capabilities,
-        Err(vtime::Error::Unavailable { reason: what, hint }) => {
+        Err(vtime::Error::Unavailable { reason: explanation, hint }) => {
             let message = "real time only. Runs take their full duration and are not deterministic, \
                          so replay and shrink are unreliable. --nemesis skew is unavailable.";
-            return vec![row("time", message), row("", &what), row("", &hint)];
+            return vec![row("time", message), row("", &explanation), row("", &hint)];
         }
         Err(error) => return vec![row("time", &format!("real time only: {error}"))],
     };
@@ -151,7 +151,8 @@ fn probe_orphan_cleanup() -> Vec<(String, String)> {
         .collect()
 }
 
-/// Reports the open file limit and estimates how many nodes it allows. Each node needs three pipes.
+/// Reports the open file limit and estimates how many nodes it allows. The estimate reserves 40
+/// descriptors for the harness, and six (three pipes) for each node.
 fn probe_open_file_limit() -> String {
     use nix::sys::resource::{Resource, getrlimit};
     match getrlimit(Resource::RLIMIT_NOFILE) {

@@ -59,7 +59,7 @@ fn render_models(output: &Output) -> String {
         |model| concepts::format_levels(Guarantee::supported_levels(model).iter().copied());
     let rows = ModelKind::ALL.iter().map(|&model| {
         let levels = match model {
-            _ if model.has_levels() => "all register levels".to_owned(),
+            _ if model.is_plain_register() => "all register levels".to_owned(),
             _ if model.is_transactional() => "all isolation levels".to_owned(),
             _ => levels(model),
         };

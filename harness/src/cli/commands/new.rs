@@ -27,7 +27,7 @@ pub(crate) fn run(
         workload::format_messages(workload, output),
         workload::format_spec(workload, output),
     );
-    let task = WorkloadDocs {
+    let docs = WorkloadDocs {
         messages: &messages,
         description: &description,
     };
@@ -41,7 +41,7 @@ pub(crate) fn run(
         |file| format!("./{}", file.display()),
     );
     let mut files =
-        starters::write(language, &workload_arg, task, dir).map_err(|e| match e.kind() {
+        starters::write(language, &workload_arg, docs, dir).map_err(|e| match e.kind() {
             std::io::ErrorKind::AlreadyExists => CliError::new(
                 Exit::CannotCreate,
                 format!("{e}. No files were written. Choose another directory."),
@@ -68,7 +68,8 @@ pub(crate) fn run(
     output.info(&format!(
         "  splitbrain test -w {workload_arg} --bin {}{}",
         language.bin,
-        // Maelstrom's default of 60 seconds is too long for a first test.
+        // Suggest a shorter run if the workload's default (60 s in Maelstrom) is too long for a
+        // first test.
         if workload.options.time_limit < 60.0 {
             ""
         } else {

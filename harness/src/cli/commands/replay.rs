@@ -29,7 +29,7 @@ pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> 
     let program = resolve_program(&recorded, given, "replay", &run)?;
     recorded.verify_journal()?;
     let dir = output_dir(args, &recorded);
-    let (clock, budget) = (args.time.to_clock(), args.limits.budget());
+    let (clock, budget) = (args.time.to_clock_mode(), args.limits.to_run_limits());
     let mut runner = TrialRunner::new(program, clock, budget, output)?;
     let verdict = runner.run(&recorded.plan, &dir, "replay", &mut |_| {})?;
     if let Some(signal_exit) = runner.signal_exit_code() {

@@ -24,8 +24,8 @@ use crate::cli::output::Output;
 use crate::cli::store::DEFAULT_STORE_DIR;
 use crate::run::report::render_html;
 
-/// Maximum number of runs on the index page. Campaigns and gradings have a second limit of this
-/// size.
+/// Maximum number of runs on the index page. The list of campaign and `grade` results is limited to
+/// the same number.
 const MAX_INDEX_ENTRIES: u32 = 100;
 /// Auto-refresh interval of pages whose results are still in progress, in seconds.
 const REFRESH_INTERVAL_S: &str = "2";
@@ -97,7 +97,8 @@ async fn handle_request(
     }
 }
 
-/// Renders the index page. Also returns whether a campaign or grading is still in progress.
+/// Renders the index page, optionally only for runs with the given verdict. Returns the HTML and
+/// whether any campaign or `grade` command is still in progress.
 fn render_index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> {
     let (runs, count) = store::list_runs(
         root,
@@ -143,7 +144,7 @@ fn render_index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> 
     ))
 }
 
-/// Returns `[completed, total]` for the runs of a campaign or the submissions of a class.
+/// Returns `[completed, total]` for the runs of a campaign or the submissions of `grade --all`.
 fn progress(dir: &Path) -> [usize; 2] {
     if let Ok(records) = CampaignDir(dir).read() {
         let cells = records.manifest.cells.iter().enumerate();
@@ -169,8 +170,8 @@ fn progress(dir: &Path) -> [usize; 2] {
     [done, all.max(1)]
 }
 
-/// Renders the report at `path`, which must be inside `root`. Also returns whether the result is
-/// still in progress.
+/// Renders the report at `path`, which must be inside `root`. Returns the HTML and whether the
+/// result is still in progress.
 fn render_report(root: &Path, path: &str) -> Option<(String, bool)> {
     let dir = root
         .join(path.strip_suffix(REPORT_FILE)?)

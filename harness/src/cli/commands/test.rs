@@ -53,7 +53,7 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
     let _lock = parent_dir.map(DirLock::acquire).transpose()?;
     let runtime = crate::cli::build_runtime()?;
     runtime.block_on(async {
-        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
+        let mut interrupts = InterruptListener::install(args.program.limits.to_run_limits())?;
         let mut exit = Exit::Valid;
         let mut verdicts = Vec::new();
         for number in 0..args.test_count {
@@ -63,7 +63,7 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
                 options: options.clone(),
                 location: run_location(&args.program, number, args.test_count),
                 verify: args.program.verify,
-                clock: args.program.time.to_clock(),
+                clock: args.program.time.to_clock_mode(),
             };
             let label = progress_label(&request, number, args.test_count);
             let mut progress = Progress::new(output, &label);
@@ -94,7 +94,7 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
     })
 }
 
-/// Returns the given flags that had no effect because the run used real time.
+/// Returns the command-line flags that had no effect because the run used real time.
 fn ignored_flags(args: &TestArgs, verdict: &VerdictDocument) -> Vec<&'static str> {
     let given = [
         ("--verify", args.program.verify),

@@ -7,7 +7,7 @@ use checker::Verdict;
 use results::campaign::RunRecord;
 use results::document::GradeDocument;
 use results::outcome::CommandOutcome;
-use results::quote::truncate_end;
+use results::quote::escape_and_truncate_end;
 use results::run_dir::{
     PROGRAMS_DIR, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
 };
@@ -35,7 +35,8 @@ pub(crate) struct Job {
     /// The output directory.
     pub(crate) dir: PathBuf,
     pub(crate) seed: Seed,
-    /// The argument of `--seed`, whose notation is used in reports.
+    /// The original text of `--seed`, so that reports print the seed in the notation that the user
+    /// typed.
     pub(crate) given_seed: Option<String>,
     pub(crate) clock: ClockMode,
     pub(crate) limits: LimitFlags,
@@ -45,7 +46,8 @@ pub(crate) struct Job {
 /// The work that a job performs.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Task {
-    /// A campaign run. The result is a [`RunRecord`] with only the fields that the run determines.
+    /// A campaign run. The result is a [`RunRecord`] that holds only the outcome. The parent
+    /// process fills in the fields that identify the run.
     Run(Box<RunTask>),
     /// The grading of a submission. The result is a [`GradeDocument`].
     Grade(Box<GradeTask>),
@@ -90,7 +92,7 @@ pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, 
     }
     job.limits.init_sandbox(&hidden)?;
     let mut interrupts =
-        runtime.block_on(async { InterruptListener::install(job.limits.budget()) })?;
+        runtime.block_on(async { InterruptListener::install(job.limits.to_run_limits()) })?;
     let result = match &job.task {
         Task::Grade(task) => serde_json::to_string(
             &runtime.block_on(job.grade(task, &mut interrupts.cancellation))?,
@@ -155,7 +157,7 @@ impl Job {
             summary: if is_valid {
                 String::new()
             } else {
-                truncate_end(&run.summary, 400)
+                escape_and_truncate_end(&run.summary, 400)
             },
             wall_ms: (run.stats.wall_s * 1e3) as u64,
             journal_hash: if run.replayable {
@@ -217,7 +219,8 @@ impl Job {
         };
         let prepare = async {
             task.recipe.copy_and_build(&task.submission, &copy).await?;
-            // Clusters, and items that name their programs, use the directory directly.
+            // Look for an entry point only if the suite needs one. Cluster items, and items that
+            // name their own program, use the copied directory as it is.
             if task.submission.is_file() || target.build_request(suite.clone()).is_err() {
                 let program = target
                     .program

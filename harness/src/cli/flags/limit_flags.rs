@@ -36,7 +36,7 @@ impl LimitFlags {
     }
 
     /// Returns the wall-clock and CPU time limits.
-    pub(crate) fn budget(&self) -> RunLimits {
+    pub(crate) fn to_run_limits(&self) -> RunLimits {
         RunLimits {
             wall_limit_s: self.wall_limit,
             cpu_limit_s: self.cpu_limit,

@@ -166,7 +166,7 @@ impl ReportFlags {
             }),
             (&self.csv, &|_| Ok(report.to_csv())),
             (&self.html, &|file| {
-                Ok(render_html(outcome, &relative_links(file, &outcome.dir))?.into())
+                Ok(render_html(outcome, &link_base(file, &outcome.dir))?.into())
             }),
         ];
         let written = files.map(|(file, render)| {
@@ -197,7 +197,7 @@ impl ReportFlags {
 }
 
 /// Returns the relative path from the HTML file `page` to the result directory `dir`.
-fn relative_links(page: &Path, dir: &Path) -> LinkBase {
+fn link_base(page: &Path, dir: &Path) -> LinkBase {
     let [from, to] = [page.parent().unwrap_or(page), dir]
         .map(|path| Path::new(".").join(path).canonicalize().unwrap_or_default());
     let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();

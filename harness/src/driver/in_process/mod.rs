@@ -46,8 +46,8 @@ pub fn run(
         inputs: VecDeque::new(),
         deadlines: BTreeSet::new(),
     };
-    let core = Engine::new(plan, workload, limits);
-    let mut driver = Driver::start(core, simulation, sink);
+    let engine = Engine::new(plan, workload, limits);
+    let mut driver = Driver::start(engine, simulation, sink);
     while !driver.is_done {
         let pending = driver.backend.inputs.pop_front();
         let input = match &pending {
@@ -69,7 +69,7 @@ struct Host {
     paused: bool,
     seed: u64,
     starts: u64,
-    /// Its entry in [`Simulation::deadlines`].
+    /// The time of this host's entry in [`Simulation::deadlines`], if it has one.
     due_ns: Option<TimeNs>,
 }
 
@@ -109,7 +109,7 @@ struct Simulation<'a> {
     node: &'a str,
     bug: Option<&'a str>,
     inputs: VecDeque<QueuedInput>,
-    /// The next timer of each node that has one.
+    /// The next timer of each node that has one, as (deadline, node index).
     deadlines: BTreeSet<(TimeNs, usize)>,
 }
 
@@ -206,7 +206,7 @@ impl NodeBackend for Simulation<'_> {
 
     fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
         let host = &mut self.hosts[node];
-        host.clock.set(change, now_ns);
+        host.clock.set_skew(change, now_ns);
         if let Some(instance) = &mut host.instance {
             instance.set_wall_offset_ns(host.clock.wall_offset_ns());
         }

@@ -11,8 +11,8 @@ const MILLION: i128 = 1_000_000;
 /// Maps the time of the run to a node's monotonic clock.
 #[derive(Debug, Default)]
 pub(super) struct NodeClock {
-    change: ClockSkew,
-    /// The time of the run at which `change` took effect.
+    skew: ClockSkew,
+    /// The time of the run at which `skew` took effect.
     since_ns: TimeNs,
     /// The clock's reading at `since_ns`.
     base_ns: u64,
@@ -21,9 +21,9 @@ pub(super) struct NodeClock {
 impl NodeClock {
     /// Replaces the offset and drift, starting at `now_ns`. The monotonic clock keeps its
     /// accumulated drift, but the wall clock is reset to the true time plus the new offset.
-    pub(super) fn set(&mut self, change: ClockSkew, now_ns: TimeNs) {
+    pub(super) fn set_skew(&mut self, skew: ClockSkew, now_ns: TimeNs) {
         *self = Self {
-            change,
+            skew,
             since_ns: now_ns,
             base_ns: self.local_time_ns(now_ns),
         };
@@ -44,11 +44,11 @@ impl NodeClock {
     /// Returns the offset to add to the monotonic reading to get the node's wall-clock time.
     pub(super) fn wall_offset_ns(&self) -> i64 {
         let gained_ns = self.base_ns as i64 - self.since_ns as i64;
-        START_WALL_TIME_NS + self.change.offset_ns - gained_ns
+        START_WALL_TIME_NS + self.skew.offset_ns - gained_ns
     }
 
     fn rate_ppm(&self) -> i128 {
-        MILLION + i128::from(self.change.drift_ppm)
+        MILLION + i128::from(self.skew.drift_ppm)
     }
 }
 
@@ -67,7 +67,7 @@ mod tests {
             offset_ns,
             drift_ppm,
         };
-        clock.set(change, now_ns);
+        clock.set_skew(change, now_ns);
         clock
     }
 
@@ -76,7 +76,7 @@ mod tests {
         let mut clock = skewed_clock(-5, 0, 100);
         assert_eq!(clock.local_time_ns(150), 150);
         assert_eq!(clock.wall_offset_ns(), START_WALL_TIME_NS - 5);
-        clock.set(ClockSkew::default(), 200);
+        clock.set_skew(ClockSkew::default(), 200);
         assert_eq!(clock.wall_offset_ns(), START_WALL_TIME_NS);
     }
 
@@ -84,7 +84,7 @@ mod tests {
     fn reset_keeps_drift_only_in_monotonic_clock() {
         let mut clock = skewed_clock(0, 50_000, 1_000);
         assert_eq!(clock.local_time_ns(2_000), 2_050);
-        clock.set(ClockSkew::default(), 2_000);
+        clock.set_skew(ClockSkew::default(), 2_000);
         assert_eq!(clock.local_time_ns(3_000), 3_050);
         // The wall clock drops the accumulated drift and is correct again.
         assert_eq!(clock.wall_offset_ns() + 3_050, START_WALL_TIME_NS + 3_000);

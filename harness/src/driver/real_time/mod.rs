@@ -29,13 +29,14 @@ const MAX_EVENT_BATCH: usize = 64;
 /// A node's exit status, start count and stderr at the end of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NodeReport {
-    /// The exit status of its last process, unless it was still running or the harness killed it.
+    /// The exit status of the node's last process. `None` if the process was still running or the
+    /// harness killed it.
     pub(crate) exit: Option<NodeExit>,
     /// Number of times the node was started.
     pub(crate) starts: u32,
-    /// The last lines of its stderr.
+    /// The last lines of the node's stderr.
     pub(crate) stderr_tail: Vec<String>,
-    /// Whether its stderr exceeded the size limit.
+    /// Whether the node's stderr exceeded the size limit.
     pub(crate) stderr_truncated: bool,
 }
 
@@ -192,7 +193,7 @@ impl ProcessBackend<'_> {
         }
         let is_running = |node| {
             self.supervisor
-                .lifecycle(node)
+                .process_state(node)
                 .is_some_and(ProcessState::accepts_input)
         };
         while nodes.clone().any(is_running) && events.recv().await.is_some() {}

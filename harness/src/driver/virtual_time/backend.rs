@@ -36,7 +36,7 @@ pub(crate) struct VirtualRun {
 pub(super) struct VirtualBackend {
     pub(super) world: World,
     pub(super) limits: NodeLimits,
-    /// Results of process starts that have not been reported to the engine yet.
+    /// Process starts that have not been reported to the engine yet, as (node index, result).
     pub(super) pending_starts: VecDeque<(usize, Result<(), StartError>)>,
     program: Program,
     environment: Vec<CString>,
@@ -171,7 +171,8 @@ impl VirtualBackend {
         lines.split()
     }
 
-    /// Returns a node's output after its last newline. See [`LineSplitter::unterminated`].
+    /// Returns the output after the last newline of a node, if it looks like a JSON object that
+    /// lacks its newline.
     pub(super) fn unterminated_output(&self, node: usize) -> Option<Vec<u8>> {
         self.nodes[node]
             .lines
@@ -190,8 +191,8 @@ impl VirtualBackend {
         self.nodes[node].stderr.append(bytes);
     }
 
-    /// Records that a node's process exited. The cause is found in its exit status and the last
-    /// lines of its stderr.
+    /// Records that a node's process exited. Returns a summary of the cause, derived from the exit
+    /// status and the last lines of stderr.
     pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> ExitSummary {
         self.nodes[node].exit = Some(status);
         ExitSummary::new(status, &self.nodes[node].stderr.tail())

@@ -1,8 +1,8 @@
 //! Runs real processes under a virtual clock.
 //!
 //! Time does not advance while any node is runnable. A node writes each line at its own local time,
-//! which may be slightly ahead. The world's clock then catches up, so that no message arrives
-//! before it was sent.
+//! which may be slightly ahead of the global virtual clock. The global clock is then advanced to
+//! that time, so that no message arrives before it was sent.
 
 mod backend;
 pub(crate) mod work_dirs;
@@ -162,7 +162,7 @@ impl Driver<'_, VirtualBackend> {
         match event.kind {
             EventKind::Stdout(bytes) => {
                 for piece in self.backend.split_lines(node, &bytes) {
-                    self.on_stdout_piece(node, &piece);
+                    self.on_stdout_segment(node, &piece);
                 }
                 if let Some(text) = self.backend.unterminated_output(node) {
                     self.record_unterminated(node, &text);
@@ -183,8 +183,8 @@ impl Driver<'_, VirtualBackend> {
         }
     }
 
-    fn on_stdout_piece(&mut self, node: usize, piece: &OutputSegment) {
-        match piece {
+    fn on_stdout_segment(&mut self, node: usize, segment: &OutputSegment) {
+        match segment {
             OutputSegment::Lines(block) => {
                 let body = block.strip_suffix(b"\n").unwrap_or(block);
                 for line in body.split(|byte| *byte == b'\n') {

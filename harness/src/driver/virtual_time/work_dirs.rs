@@ -4,9 +4,9 @@
 //! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot. During the run,
 //! the run directory holds symlinks to them. Afterwards they are moved there.
 //!
-//! A sandbox with namespaces hides the slot number (see `policy::mount_point`). For other
-//! sandboxes, a run prefers a slot that depends on its plan, so that unrelated runs rarely
-//! displace it.
+//! A sandbox with namespaces hides the slot number (see `policy::mount_point`). With other
+//! sandboxes the node can see it, so the preferred slot is derived from the plan. A replay then
+//! gets the same path, unless another run holds that slot.
 
 use std::fs::{self, File};
 use std::io;

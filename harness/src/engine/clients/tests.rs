@@ -66,11 +66,11 @@ fn dead_node_is_not_retried() {
         max_lines_per_second: None,
     };
     let broadcast = workload_by_name("broadcast").expect("a workload");
-    let mut core = Engine::new(&plan, broadcast, limits);
+    let mut engine = Engine::new(&plan, broadcast, limits);
     let mut out = Vec::new();
-    core.start(&mut out);
-    core.step(0, Input::Started(0), &mut out);
-    core.step(
+    engine.start(&mut out);
+    engine.step(0, Input::Started(0), &mut out);
+    engine.step(
         0,
         Input::Exited(
             1,
@@ -83,9 +83,9 @@ fn dead_node_is_not_retried() {
         &mut out,
     );
     let init_ok = br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
-    core.step(1, Input::Line(0, init_ok), &mut out);
-    while let Some(next_ns) = core.next_deadline_ns() {
-        core.step(next_ns, Input::Tick, &mut out);
+    engine.step(1, Input::Line(0, init_ok), &mut out);
+    while let Some(next_ns) = engine.next_deadline_ns() {
+        engine.step(next_ns, Input::Tick, &mut out);
     }
     let request_count = |id: &str| {
         let is_request =

@@ -56,8 +56,8 @@ pub(in crate::engine) fn describe_setup_timeout(
 const NEWLINE_HINT: &str = "End every message with a newline (\\n), then flush stdout.";
 
 impl Engine<'_> {
-    /// Records that a node's output pauses after `text`, without a newline. This never affects the
-    /// run or its verdict, only the explanation of a later timeout.
+    /// Records that a node wrote `text` without a terminating newline. This never affects the run
+    /// or its verdict, only the explanation of a later timeout.
     pub fn record_unterminated(&mut self, node: usize, text: &[u8]) {
         self.nodes[node].unterminated = Some(text.to_vec());
     }

@@ -7,7 +7,8 @@ use workloads::event::Problem;
 use crate::engine::Engine;
 use crate::engine::recorder::ProblemDetails;
 
-/// Limits on the CPU time that a node may spend in long computations without responding.
+/// Limits on the CPU time that a node may use without making a system call while it owes a
+/// response. A node that reaches a limit is reported as being in an infinite loop.
 #[derive(Debug, Clone, Copy)]
 pub struct ComputeLimits {
     /// The limit while `init` or a setup request is pending.

@@ -3,7 +3,7 @@
 /// A programming language, with the advice that reports give for programs written in it.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Language {
-    /// File extensions and names of interpreters.
+    /// The file extensions and interpreter names that identify the language.
     pub(crate) names: &'static [&'static str],
     /// A hint on how to flush stdout.
     pub flush_hint: &'static str,

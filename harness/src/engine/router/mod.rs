@@ -116,6 +116,7 @@ struct MessageSamples {
     duplication: f64,
     reorder: f64,
     extra_delay: f64,
+    /// The latency of the message, and of its duplicate if one is sent.
     latency_ns: [TimeNs; 2],
 }
 

@@ -12,7 +12,7 @@ use crate::run::{Comparison, Divergence};
 pub struct ReplayContext {
     /// The outcome of retesting, or `None` if the program has not changed since the run.
     pub retest: Option<RetestOutcome>,
-    /// Changes to the environment since the run, or `None` if the run has no fingerprint.
+    /// Changes to the environment since the run, or `None` if the run has no `environment.json`.
     pub changes: Option<Vec<String>>,
     /// Warnings from the runs that may explain a divergence.
     pub warnings: Vec<String>,

@@ -10,9 +10,9 @@ use results::VerdictDocument;
 pub enum RetestOutcome {
     /// The run failed, and the replay passes.
     Fixed,
-    /// The replay has a type of anomaly that the run had too.
+    /// Both the run and the replay fail, and they have a type of anomaly in common.
     SameFailure,
-    /// Both fail, with different types of anomaly.
+    /// Both the run and the replay fail, with different types of anomaly.
     OtherFailure,
     /// Only the replay fails.
     NewFailure,
@@ -53,7 +53,8 @@ impl RetestOutcome {
     }
 }
 
-/// Returns the failed checks, each with the types of its anomalies.
+/// Returns a (check name, anomaly type) pair for each failure. The type is `None` for a failed
+/// check that lists no anomalies.
 fn failures(run: &VerdictDocument) -> BTreeSet<(&str, Option<&str>)> {
     let mut all = BTreeSet::new();
     for check in run.checks.iter().filter(|c| c.verdict == Verdict::Invalid) {

@@ -52,15 +52,16 @@ pub struct StepSummary {
 /// A search for the smallest plan that reproduces a failure.
 #[derive(Debug)]
 pub struct Shrinker {
+    /// The original plan and the number of operations that its run issued.
     original: (Plan, usize),
     best: Plan,
     operations: Vec<OperationId>,
-    /// Hashes of plans that passed.
+    /// Hashes of the plans that did not reproduce the failure.
     passed: BTreeSet<[u8; 32]>,
     /// Number of runs so far, by step.
     runs: [u32; ShrinkStep::VARIANTS.len()],
     /// Whether the caller cancelled the search.
-    is_stopped: bool,
+    is_cancelled: bool,
 }
 
 impl Shrinker {
@@ -73,7 +74,7 @@ impl Shrinker {
             operations,
             passed: BTreeSet::new(),
             runs: [0; ShrinkStep::VARIANTS.len()],
-            is_stopped: false,
+            is_cancelled: false,
         }
     }
 
@@ -91,8 +92,8 @@ impl Shrinker {
                     self.try_candidate(edit(&self.best), at, &mut run)
                 });
             }
-            if self.is_stopped || self.best == before {
-                return !self.is_stopped;
+            if self.is_cancelled || self.best == before {
+                return !self.is_cancelled;
             }
         }
     }
@@ -104,11 +105,11 @@ impl Shrinker {
         step: usize,
         run: &mut dyn FnMut(&Plan, &Self) -> Option<TrialOutcome>,
     ) -> bool {
-        if self.is_stopped || plan == self.best || self.passed.contains(&plan_hash(&plan)) {
+        if self.is_cancelled || plan == self.best || self.passed.contains(&plan_hash(&plan)) {
             return plan == self.best;
         }
         let trial = run(&plan, self);
-        self.is_stopped = trial.is_none();
+        self.is_cancelled = trial.is_none();
         self.runs[step] += u32::from(trial.is_some());
         match trial {
             Some(TrialOutcome::Reproduced(operations)) => {

@@ -97,8 +97,8 @@ fn shrink_list<T: Clone>(items: &[T], fails: impl FnMut(&[T]) -> bool) {
     delta_debug(items.to_vec(), &Budget::DEFAULT, fails);
 }
 
-/// Shrinks `number` toward `floor` by delta debugging, treating the difference as `parts` equal
-/// units.
+/// Shrinks `number` toward `floor` by delta debugging. The difference between them is divided into
+/// at most `parts` equal units, which are removed for as long as `fails` returns true.
 fn shrink_number(floor: u64, number: u64, parts: u64, mut fails: impl FnMut(u64) -> bool) {
     let excess = number.saturating_sub(floor);
     let parts = parts.min(excess);

@@ -11,7 +11,7 @@ use crate::plan::PlannedFault;
 /// The minimal conditions under which a plan fails.
 #[derive(Debug, Clone)]
 struct FailureOracle {
-    /// The required faults, identified by kind and start time.
+    /// The required faults, identified by kind and start time in nanoseconds.
     faults: Vec<(Fault, u64)>,
     operations: Vec<OperationId>,
     nodes: usize,

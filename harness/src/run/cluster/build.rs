@@ -6,7 +6,7 @@ use std::time::Duration;
 use workloads::suite::scenario::Process;
 
 use super::hints::find_hint;
-use super::members::{is_go_command, make_program};
+use super::members::{is_go_command, program_for_command};
 use crate::supervisor::{CommandError, GoCacheAccess, StopReason, run_to_completion};
 
 /// The reason why a build did not succeed.
@@ -32,8 +32,9 @@ pub(super) async fn build(
 
 /// Returns the commands of a build.
 ///
-/// `go run` cannot write to the shared cache, and compiles with different flags than `go build`. To
-/// fill the cache, an extra step invokes `go run` without executing the program.
+/// When a program is started with `go run`, it cannot write to the shared Go build cache, and it
+/// compiles with different flags than `go build`. To fill the cache, an extra step invokes `go run`
+/// without executing the program.
 fn build_steps(process: &Process) -> Vec<Vec<String>> {
     let mut steps = vec![process.build.clone()];
     if is_go_command(&process.build, "build") && is_go_command(&process.command, "run") {
@@ -54,24 +55,24 @@ async fn run_step(
 ) -> Result<(), BuildError> {
     let name = format!("{}.build", process.name);
     let command = process.build.join(" ");
-    let mut program = make_program(process, step, &[], &[], programs);
+    let mut program = program_for_command(process, step, &[], &[], programs);
     if is_go_command(&process.build, "build") {
         program.go_cache = GoCacheAccess::Fills;
     }
     let Err(CommandError {
-        reason: why,
+        reason,
         status,
-        host_failure: machine,
+        host_failure,
         output,
     }) = run_to_completion(&program, &name, logs, cpu_limit).await
     else {
         return Ok(());
     };
     Err(
-        match machine.or_else(|| StopReason::from_exit_status(&format!("`{command}`"), status?)) {
+        match host_failure.or_else(|| StopReason::from_exit_status(&format!("`{command}`"), status?)) {
             Some(cause) => BuildError::Stopped(cause),
             None => BuildError::Failed(format!(
-                "Building {} with `{command}` failed: {why}.{}",
+                "Building {} with `{command}` failed: {reason}.{}",
                 process.name,
                 format_output_tail(&output)
             )),

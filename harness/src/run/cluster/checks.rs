@@ -54,7 +54,7 @@ pub(super) async fn evaluate(
     traffic: &[&TrafficCondition],
 ) -> Result<(), (AnomalyKind, String)> {
     let (kind, message) = match (
-        evaluate_subject(check, programs, members, traffic).await,
+        evaluate_target(check, programs, members, traffic).await,
         check.is_negated,
     ) {
         (Ok(()), false) | (Err(_), true) => return Ok(()),
@@ -70,9 +70,9 @@ pub(super) async fn evaluate(
     }
 }
 
-/// Describes the subject of a negated check that holds.
-fn describe_forbidden(subject: &CheckTarget) -> String {
-    let outcome = match subject {
+/// Returns the failure message for a negated check whose target condition holds.
+fn describe_forbidden(target: &CheckTarget) -> String {
+    let outcome = match target {
         CheckTarget::File { path, expected } => format!("{path} has {}", expected.describe()),
         CheckTarget::Exit { process, code } => format!("{process} exited with code {code}"),
         CheckTarget::Http {
@@ -95,7 +95,7 @@ fn describe_forbidden(subject: &CheckTarget) -> String {
 }
 
 /// Evaluates a check, ignoring negation. The error is the kind of anomaly and its message.
-async fn evaluate_subject(
+async fn evaluate_target(
     check: &Check,
     programs: &Path,
     members: &[MemberSnapshot<'_>],

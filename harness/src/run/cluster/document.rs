@@ -24,7 +24,7 @@ pub(super) const REQUIRED_KEY: &str = "required";
 pub(super) struct ClusterOutcome {
     pub(super) checks: Vec<CheckResult>,
     pub(super) nodes: Vec<NodeReport>,
-    pub(super) finished: RecordingSummary,
+    pub(super) recording: RecordingSummary,
     pub(super) counts: TrafficCounts,
     /// Statistics of the harness's clients.
     pub(super) stats: Stats,
@@ -44,7 +44,7 @@ pub(super) fn write_verdict(
         bin: describe_target(request),
         seed: request.seed.to_string(),
         level_why: vec!["TCP clusters do not support virtual time".to_owned()],
-        confinement: crate::supervisor::policy::current_confinement(true),
+        confinement: crate::supervisor::policy::current_sandbox_info(true),
         replay: cluster_command(request, directory),
         stats: Stats {
             messages: message_counts(&outcome.counts, outcome.stats.ops.invoked),
@@ -56,7 +56,7 @@ pub(super) fn write_verdict(
         ..base_verdict(
             directory,
             outcome.checks,
-            outcome.finished,
+            outcome.recording,
             outcome.stop_reason.as_ref(),
         )
     };

@@ -25,13 +25,14 @@ pub(super) struct Journal {
     writer: JournalWriter,
     /// The names of the client and the server of each link.
     links: Vec<(String, String)>,
-    /// The IDs of the messages in flight, by link, connection and slot.
+    /// The IDs of the messages in flight, keyed by (link index, connection number, slot).
     in_flight: BTreeMap<(usize, u64, MessageSlot), u64>,
     /// The IDs of the interim (1xx) responses in flight, which do not complete a request.
     interim_ids: BTreeSet<u64>,
     /// Index of the first link of the harness's clients. All later links are client links too.
     first_client_link: usize,
-    /// The IDs of the request and the response on each client connection.
+    /// The `[request, response]` message IDs of each client connection, keyed by (link index,
+    /// connection number).
     client_message_ids: BTreeMap<(usize, u64), [Option<u64>; 2]>,
     next_id: u64,
     pub(super) counts: TrafficCounts,
@@ -43,7 +44,7 @@ pub(super) struct Journal {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct TrafficCounts {
     pub(super) messages: u64,
-    /// The number of those messages that the harness's clients sent or received.
+    /// The part of `messages` that the harness's clients sent or received.
     pub(super) client_messages: u64,
     /// Totals over all links. The links count bytes themselves, so `bytes` is only set at teardown.
     pub(super) links: LinkCounts,
@@ -70,8 +71,8 @@ impl Journal {
         }
     }
 
-    /// Records an event of a link. Returns the link's client and server if a final response has
-    /// arrived.
+    /// Records an event of a link. If the event is the delivery of a final (not 1xx) response,
+    /// returns the names of the link's client and server.
     pub(super) fn on_link_event(&mut self, event: &LinkEvent) -> Option<(String, String)> {
         let key = |slot| (event.link, event.connection, slot);
         let sent = JournalEvent::Send;
@@ -114,7 +115,7 @@ impl Journal {
                     return Some(self.links[event.link].clone());
                 }
             }
-            LinkEventKind::Closed { reason: why, bytes } => self.on_closed(event, *why, *bytes),
+            LinkEventKind::Closed { reason, bytes } => self.on_closed(event, *reason, *bytes),
         }
         None
     }
@@ -245,7 +246,7 @@ impl Journal {
         }
     }
 
-    /// Closes the journal. Returns its hash and the first write error.
+    /// Closes the journal. Returns its hash (empty if closing fails) and the first write error.
     pub(super) fn finish(self) -> (String, Option<RunDirError>) {
         match self.writer.finish() {
             Ok(hash) => (hash, self.first_error),
@@ -271,8 +272,8 @@ fn message_to_json(message: &HttpMessage) -> Value {
     }
 }
 
-fn drop_reason(broken: AbortReason) -> &'static str {
-    match broken {
+fn drop_reason(reason: AbortReason) -> &'static str {
+    match reason {
         AbortReason::Fault(FailureMode::Reset) => "reset: the link is cut or lost it",
         AbortReason::Fault(FailureMode::BlackHole) => "nobody answered: the link lost it",
         AbortReason::Fault(FailureMode::Close) => "closed too early: the link is cut or lost it",

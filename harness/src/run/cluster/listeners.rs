@@ -12,7 +12,8 @@ use nix::unistd::Pid;
 /// determined.
 pub(super) fn listen_addrs(processes: &[Pid]) -> Option<BTreeSet<SocketAddr>> {
     let first = processes.first()?;
-    // The tables depend on the network namespace, which the whole process tree shares.
+    // The socket tables are per network namespace. All the processes share one, so read those of
+    // the first.
     let mut sockets = BTreeMap::new();
     for table in ["tcp", "tcp6"] {
         let table = fs::read_to_string(format!("/proc/{first}/net/{table}")).ok()?;

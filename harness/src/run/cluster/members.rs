@@ -87,7 +87,7 @@ impl<'a> Member<'a> {
         config: &MemberConfig<'_>,
         event_sender: mpsc::Sender<ProcessEvent>,
     ) -> io::Result<Self> {
-        let program = make_program(process, &process.command, ports, peers, config.programs);
+        let program = program_for_command(process, &process.command, ports, peers, config.programs);
         let (sender, mut events) = mpsc::channel(64);
         let names = [process.name.clone()];
         let limits = NodeLimits {
@@ -188,8 +188,8 @@ impl<'a> Member<'a> {
         }
     }
 
-    /// Spawns a task that polls the ports until all of them accept connections. The OS has no
-    /// notification for this.
+    /// Spawns a task that polls the ports until all of them accept connections. The OS cannot
+    /// notify another process that a port has started listening.
     fn spawn_readiness_probe(&mut self) {
         let (ports, index, event_sender) =
             (self.ports.clone(), self.index, self.event_sender.clone());
@@ -252,7 +252,7 @@ async fn wait_probe_interval() {
 }
 
 /// Returns the program that runs `command` in the directory and environment of `process`.
-pub(super) fn make_program(
+pub(super) fn program_for_command(
     process: &Process,
     command: &[String],
     ports: &[u16],

@@ -61,8 +61,9 @@ impl<'a> FaultSchedule<'a> {
         self.sort();
     }
 
-    /// Starts the faults that waited for a response on this link. `acknowledged` is the text of the
-    /// request if the response has a 2xx status.
+    /// Counts a response on `link` (client name, server name), and returns a `Start` action for
+    /// each fault that it triggers. `acknowledged` is the text of the request if the response has a
+    /// 2xx status.
     pub(super) fn on_response(
         &mut self,
         link: (&str, &str),

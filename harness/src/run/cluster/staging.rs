@@ -11,14 +11,14 @@ use crate::supervisor::copy_tree;
 
 /// Creates the programs directory `to`, as a copy of `from` or as an empty directory.
 ///
-/// If `replaced` is set, one program replaces all background processes, and their directories are
-/// created if missing. The scenario's input files are written. Files that checks read are removed,
-/// because the programs must create them.
+/// If `has_program_override` is set, `--bin` replaces all background processes, and their
+/// directories are created if missing. The scenario's input files are written. Files that checks
+/// read are removed, because the programs must create them.
 pub(super) fn stage_programs(
     from: Option<&Path>,
     to: &Path,
     scenario: &Scenario,
-    replaced: bool,
+    has_program_override: bool,
 ) -> io::Result<()> {
     match from {
         Some(from) => copy_tree(from, to)?,
@@ -26,14 +26,15 @@ pub(super) fn stage_programs(
     }
     let copies = scenario.processes.iter().filter_map(|p| p.copy.as_ref());
     for copy in copies.collect::<BTreeSet<_>>() {
-        // Fails if the submission has this name, which could be a symbolic link to anywhere.
+        // `create_dir` fails if the submission already has an entry with this name. That entry
+        // could be a symlink to anywhere, so it must not be reused.
         fs::create_dir(to.join(copy))?;
         if let Some(from) = from {
             copy_tree(from, &to.join(copy))?;
         }
     }
     let background = scenario.processes.iter().filter(|p| p.is_background);
-    for process in background.filter(|_| replaced) {
+    for process in background.filter(|_| has_program_override) {
         fs::create_dir_all(to.join(&process.dir))?;
     }
     for check in &scenario.checks {

@@ -6,13 +6,13 @@ use workloads::suite::scenario::{CheckTarget, Scenario, TrafficCondition};
 
 use crate::driver::real_time::tcp_links::{Link, LinkEvent, LinkEventKind, Side, StartLine};
 
-/// Pairs HTTP responses with their requests, and records which [`TrafficCondition`] conditions are
-/// met.
+/// Pairs HTTP responses with their requests, and records each [`TrafficCondition`] that is met.
 #[derive(Default)]
 pub(super) struct TrafficLog<'a> {
-    /// The latest request on each link and connection, and the sequence number of its response if
-    /// that has a 2xx status.
+    /// Maps (link index, connection number) to the text of the latest request and, once a 2xx
+    /// response has been sent, the sequence number of that response.
     pending: BTreeMap<(usize, u64), (String, Option<u64>)>,
+    /// The conditions whose request pattern matched a request that got a 2xx response.
     acknowledged: Vec<&'a TrafficCondition>,
 }
 

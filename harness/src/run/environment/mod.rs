@@ -17,14 +17,15 @@ use crate::supervisor::policy::recorded_environment;
 #[derive(Debug, Clone, Copy)]
 pub struct NodeEnvironment<'a> {
     /// The nodes' clock: `real`, or the name and version of the virtual clock.
-    pub time: &'a str,
+    pub clock: &'a str,
     /// Number of CPUs that the nodes see.
     pub visible_cpus: u32,
     /// Environment variables of all nodes.
     pub variables: &'a BTreeMap<String, String>,
     /// Directory in which relative paths of the program are resolved.
     pub directory: &'a Path,
-    /// The parent of the nodes' working directories, if it differs from run to run.
+    /// The parent of the nodes' working directories. `None` in virtual time, where their paths are
+    /// the same in every run.
     pub nodes_dir: Option<&'a Path>,
 }
 
@@ -33,7 +34,7 @@ pub struct NodeEnvironment<'a> {
 pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let nodes = NodeEnvironment {
-        time: "real",
+        clock: "real",
         visible_cpus: u32::try_from(cpus).unwrap_or(u32::MAX),
         variables: &recorded_environment(program),
         directory: &std::env::current_dir().unwrap_or_default(),
@@ -52,7 +53,7 @@ const VIRTUAL_CLOCK: &str = "vtime/3";
 pub fn capture_virtual_time(program: &Program) -> EnvironmentDocument {
     let current_dir = std::env::current_dir().unwrap_or_default();
     let nodes = NodeEnvironment {
-        time: VIRTUAL_CLOCK,
+        clock: VIRTUAL_CLOCK,
         visible_cpus: vtime::Settings::default().visible_cpus,
         variables: &recorded_environment(program),
         directory: &current_dir,
@@ -70,7 +71,7 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
             version: env!("CARGO_PKG_VERSION").to_owned(),
             hash: files::current_exe_hash(),
         },
-        time: nodes.time.to_owned(),
+        time: nodes.clock.to_owned(),
         kernel: machine::kernel_version(),
         processor: machine::cpu_info(),
         visible_cpus: nodes.visible_cpus,
@@ -110,7 +111,7 @@ mod tests {
         };
         let snapshot = || {
             let nodes = NodeEnvironment {
-                time: "real",
+                clock: "real",
                 visible_cpus: 2,
                 variables: &BTreeMap::new(),
                 directory: dir.path(),

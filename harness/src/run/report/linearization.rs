@@ -42,8 +42,8 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     Some(())
 }
 
-/// Sets each operation's position in the linearization of its key. Keys with anomalies take
-/// priority under `MAX_KEYS`.
+/// Sets the position of each operation in `trace` within the linearization of its key. Linearizes
+/// at most `MAX_KEYS` keys, starting with those that have anomalies.
 pub(super) fn annotate(
     trace: &mut Trace,
     history: &History,

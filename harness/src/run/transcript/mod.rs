@@ -146,14 +146,14 @@ struct Session<'a> {
     running: usize,
     /// Index of the process whose stderr is shown.
     reported_process: usize,
-    /// The end of the pause before the next input line.
+    /// The time since `started` at which the pause before the next input line ends.
     pause_end: Option<Duration>,
     pacer: Pacer<'a>,
     output: OutputBuffer,
     services: Services,
     started: Option<Instant>,
     deadline: Instant,
-    /// All expected output has arrived.
+    /// Whether all expected output has arrived.
     complete: bool,
     input_ended: bool,
 }
@@ -222,7 +222,7 @@ impl Session<'_> {
             self.output.mark_input_closed();
         }
         self.input_ended = true;
-        self.check_complete();
+        self.update_completion();
     }
 
     fn on_event(&mut self, kind: NodeEventKind) -> Option<Termination> {
@@ -249,7 +249,7 @@ impl Session<'_> {
         if self.output.is_full() {
             return Some(Termination::OutputLimitExceeded);
         }
-        self.check_complete();
+        self.update_completion();
         None
     }
 
@@ -258,7 +258,8 @@ impl Session<'_> {
             return;
         };
         let request = Envelope::parse(line.as_bytes()).ok();
-        // If the case scripts a service's messages, the built-in service must not respond.
+        // If the case's input includes messages from a service, the case plays that service, so the
+        // built-in one must not respond.
         let service = request
             .as_ref()
             .and_then(|one| Service::from_address(&one.dest));
@@ -275,7 +276,7 @@ impl Session<'_> {
     }
 
     /// Shortens the deadline to `EXIT_TIMEOUT` once all expected output has arrived.
-    fn check_complete(&mut self) {
+    fn update_completion(&mut self) {
         if self.complete || !self.input_ended || self.output.lines.len() < self.case.expected.len()
         {
             return;

@@ -5,7 +5,7 @@ const MAX_LINES: usize = 10_000;
 /// Maximum number of bytes of output.
 const MAX_BYTES: usize = 32 * 1024 * 1024;
 
-/// The lines of stdout, and their order relative to the end of the input.
+/// The lines of stdout, and how many of them arrived before stdin was closed.
 #[derive(Debug, Default)]
 pub(super) struct OutputBuffer {
     pub(super) lines: Vec<String>,

@@ -18,7 +18,7 @@ pub(super) struct Pacer<'a> {
     pub(super) sent: usize,
     /// The `msg_id` whose response is pending, and the deadline for it.
     pending: Option<(Value, Duration)>,
-    /// All waits end at this time.
+    /// The time since the program's start after which the pacer no longer waits for any response.
     limit: Duration,
 }
 

@@ -31,7 +31,7 @@ impl CaseProcesses {
         case: &Case,
         program: &Program,
         dir: &Path,
-        cpu: Duration,
+        cpu_limit: Duration,
     ) -> io::Result<Self> {
         let only = ["program".to_owned()];
         let names = if case.nodes.is_empty() {
@@ -44,7 +44,7 @@ impl CaseProcesses {
             let (sender, events) = mpsc::channel(64);
             let peer = case.peers.get(&name[0]).map(|bin| Program::new(bin, &[]));
             let limits = NodeLimits {
-                max_cpu_time: cpu,
+                max_cpu_time: cpu_limit,
                 ..NodeLimits::default()
             };
             let mut supervisor =
@@ -61,7 +61,7 @@ impl CaseProcesses {
 
     /// Returns true if any process has exited, even if the exit has not been reported yet.
     pub(super) fn has_exited(&self) -> bool {
-        let mut lifecycles = self.0.iter().map(|process| process.supervisor.lifecycle(0));
+        let mut lifecycles = self.0.iter().map(|process| process.supervisor.process_state(0));
         lifecycles.any(|lifecycle| lifecycle == Some(ProcessState::Exited))
     }
 

@@ -30,12 +30,12 @@ impl ProcessInfo {
         pids.map(Pid::from_raw).filter_map(Self::read).collect()
     }
 
-    /// Returns true if the process was started with `mark` (`NAME=value`) in its environment.
-    pub(crate) fn has_marker(&self, mark: &str) -> bool {
+    /// Returns true if the process was started with `marker` (`NAME=value`) in its environment.
+    pub(crate) fn has_marker(&self, marker: &str) -> bool {
         fs::read(format!("/proc/{}/environ", self.pid)).is_ok_and(|environment| {
             environment
                 .split(|byte| *byte == 0)
-                .any(|entry| entry == mark.as_bytes())
+                .any(|entry| entry == marker.as_bytes())
         })
     }
 }

@@ -24,7 +24,8 @@ pub(crate) use chosen::{
     kill_on_parent_death, set_child_subreaper, set_non_dumpable, terminate_on_parent_death,
 };
 
-/// The environment variable that marks the processes of a node.
+/// The environment variable whose value identifies the node that a process belongs to. Descendants
+/// inherit it.
 pub(crate) const MARKER_ENV_VAR: &str = "SPLITBRAIN_NODE";
 
 /// A snapshot of one process. Each backend implements `read`, `read_all` and `has_marker` for it.
@@ -41,7 +42,8 @@ pub(crate) struct ProcessInfo {
     pub(crate) start: u64,
     /// CPU time used. On Linux this includes the time of reaped children.
     pub(crate) cpu: Duration,
-    /// A hash of the process's marker. Only the portable backend sets it.
+    /// A hash of the process's `MARKER_ENV_VAR` entry (`NAME=value`). Only the portable backend
+    /// sets it.
     mark: Option<u64>,
 }
 

@@ -170,8 +170,8 @@ fn add_folder(view: &mut View, path: &Path) {
     view.set_access(Access::Read, packages.filter(|path| !path.is_symlink()));
 }
 
-/// Returns whether a private entry should be hidden. Symlinks and Python virtual environments,
-/// which may be named `.env`, are exempt.
+/// Returns whether a path that is named in `PRIVATE_ENTRIES` should be hidden. Symlinks and Python
+/// virtual environments, which may be named `.env`, are exempt.
 fn should_hide(path: &Path) -> bool {
     !path.is_symlink() && !path.join("pyvenv.cfg").exists()
 }
@@ -257,14 +257,14 @@ pub(super) fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
     )
 }
 
-/// Returns the per-user directory that contains the working directories of all runs in virtual
-/// time, in numbered slots.
+/// Returns the per-user directory for runs in virtual time. Each concurrent run keeps its working
+/// directories in its own numbered subdirectory.
 pub(crate) fn work_root() -> PathBuf {
     format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
 }
 
-/// Returns the path of a node's directory in a sandbox with namespaces. It is the same for all
-/// slots.
+/// Returns the path at which the node directory `directory` is mounted in a sandbox with
+/// namespaces. The path does not depend on which numbered subdirectory of `work_root` the run uses.
 pub(crate) fn mount_point(directory: &Path) -> PathBuf {
     work_root()
         .join("00")

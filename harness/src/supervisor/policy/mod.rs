@@ -58,8 +58,8 @@ enum SandboxMode {
 
 struct Settings {
     flags: SandboxFlags,
-    /// Directories that programs must not see: the command's results and the submissions of a
-    /// class.
+    /// Directories that programs must not see, such as the output directory and the submissions
+    /// being graded.
     hidden: Vec<PathBuf>,
 }
 
@@ -106,7 +106,7 @@ impl SandboxFlags {
 }
 
 /// Returns the shell flags that reproduce the current sandbox settings, each with a leading space.
-pub(crate) fn to_flags() -> String {
+pub(crate) fn format_flags() -> String {
     let Some(Settings { flags, .. }) = SETTINGS.get() else {
         return String::new();
     };
@@ -126,7 +126,7 @@ pub(crate) fn to_flags() -> String {
 }
 
 /// Describes the active sandbox, for verdict documents.
-pub(crate) fn current_confinement(has_network: bool) -> SandboxInfo {
+pub(crate) fn current_sandbox_info(has_network: bool) -> SandboxInfo {
     describe_layers(active_layers().unwrap_or_default(), has_network)
 }
 

@@ -135,7 +135,7 @@ pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
     dirs.filter(|dir| dir.is_absolute())
 }
 
-/// Returns the variable and directory of Go's build cache and module cache. Creates the
+/// Returns `(environment variable, directory)` for Go's build cache and module cache. Creates the
 /// directories, and omits any that cannot be created.
 pub(super) fn go_caches() -> impl Iterator<Item = (&'static str, PathBuf)> {
     let modules = env::var_os("GOMODCACHE")

@@ -19,7 +19,7 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
     let NodeEventKind::StartFailed(error) = event.kind else {
         panic!("{event:?}")
     };
-    assert_eq!(supervisor.lifecycle(0), Some(ProcessState::Exited));
+    assert_eq!(supervisor.process_state(0), Some(ProcessState::Exited));
     let hint = error.hint().unwrap_or_default();
     (error, hint)
 }

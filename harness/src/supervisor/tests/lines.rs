@@ -148,7 +148,7 @@ async fn node_keeps_running_after_closing_its_stdin() {
         rig.supervisor.send(0, b"hello"),
         Err(SendError::StdinClosed)
     );
-    assert_eq!(rig.supervisor.lifecycle(0), Some(ProcessState::Running));
+    assert_eq!(rig.supervisor.process_state(0), Some(ProcessState::Running));
 }
 
 #[tokio::test]
@@ -176,7 +176,8 @@ async fn flooding_node_does_not_starve_others() {
 #[tokio::test]
 async fn unread_output_is_bounded_by_credit() {
     let mut rig = Fixture::start_nodes("exec yes", 1).await;
-    // Without a receiver the node's credit is used up, and no more batches enter the channel.
+    // `credit` counts the bytes of output that the node may still queue. No events are consumed
+    // here, so it runs out and no more batches enter the channel.
     let credit = Arc::clone(&rig.supervisor.nodes[0].credit);
     poll_until(|| (credit.available_permits() < 64 * 1024).then_some(())).await;
     let mut queued_bytes = 0;

@@ -136,7 +136,8 @@ async fn poll_until<T>(mut probe: impl FnMut() -> Option<T>) -> T {
     panic!("the condition was not met within a minute");
 }
 
-/// Waits until the process is in one of these states.
+/// Waits until the `ps` state code of the process, such as `T` for stopped, is one of the
+/// characters in `states`.
 async fn wait_for_state(pid: i32, states: &str) {
     let state = || {
         ProcessInfo::read(Pid::from_raw(pid))

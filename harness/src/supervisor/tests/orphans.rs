@@ -107,7 +107,7 @@ async fn shutdown_needs_no_receiver() {
     for node in 0..5 {
         assert!(rig.supervisor.start(node));
     }
-    while (0..5).any(|node| rig.supervisor.lifecycle(node) != Some(ProcessState::Running)) {
+    while (0..5).any(|node| rig.supervisor.process_state(node) != Some(ProcessState::Running)) {
         tokio::task::yield_now().await;
     }
     assert_eq!(
@@ -187,8 +187,8 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
     runtime.block_on(poll_until(|| is_dead().then_some(())));
 }
 
-/// Returns the children of this process that have the marker of node `n0` of the supervisor with
-/// this token.
+/// Returns the children of this process whose `MARKER_ENV_VAR` identifies them as node `n0` of the
+/// supervisor with this token.
 fn children_with_marker(token: &str) -> Vec<ProcessInfo> {
     let table = ProcessTable::read();
     let marker = format!("{MARKER_ENV_VAR}={token}/n0");

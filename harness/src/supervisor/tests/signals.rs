@@ -145,7 +145,8 @@ async fn assert_no_signal_is_ignored() {
     }
     for line in seen {
         let (name, mask) = line.split_once(":\t").unwrap();
-        // Higher bits are real-time signals, which the harness leaves alone.
+        // The mask keeps signals 1 to 31. The higher bits are real-time signals, which the harness
+        // does not reset.
         let ordinary = u64::from_str_radix(mask, 16).unwrap() & 0x7fff_ffff;
         assert_eq!(ordinary, 0, "{name}");
     }

@@ -129,8 +129,8 @@ def on(m): echo(m)";
 
 #[test]
 fn twenty_five_slow_nodes_do_not_starve_each_other() {
-    // Each node is CPU-bound before it reads `init`. If all started at once, each would take as
-    // long as all of them together.
+    // Each node is CPU-bound before it reads `init`. If the harness started all 25 at once, they
+    // would compete for the CPU and could exceed the `init` timeout.
     let functions = "
 total = sum(i * i for i in range(200_000))
 def on(m): echo(m)";

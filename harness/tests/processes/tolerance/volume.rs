@@ -49,7 +49,7 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
-    // Test both clocks, because a storm stops the run only in virtual time.
+    // Test both virtual and real time, because a message storm stops the run only in virtual time.
     for time in ["auto", "real"] {
         let run = RunBuilder::echo(&node)
             .flag("--node-count", "2")
@@ -72,8 +72,8 @@ def on(m):
     }
 }
 
-/// Runs and asserts that a message storm stopped the run early. Returns `None` in real time, where
-/// a storm does not stop the run.
+/// Performs `run` and asserts that a message storm stopped it early. Returns `None` in real time,
+/// where a storm does not stop the run.
 fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
     let outcome = run.output();
     if outcome.document["level"] == "real" {

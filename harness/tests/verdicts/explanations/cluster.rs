@@ -1,5 +1,6 @@
 //! Simulated nodes that record the ground truth: the updates that each message carries, and the
-//! updates that each node counts. The explainer sees only the events of the run.
+//! updates that each node applies. The code that explains failures has no access to this, and sees
+//! only the events of the run.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -30,7 +31,8 @@ pub(super) enum Replication {
     Relay,
     /// Sends each add a second time, unless it was acknowledged.
     RetryOnce,
-    /// Like `Once`, but ignores every fifth message, so that drops are not the whole cause.
+    /// Like `Once`, but ignores every fifth message, so that network drops do not explain all lost
+    /// updates.
     Careless,
 }
 
@@ -38,7 +40,8 @@ pub(super) enum Replication {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NodeBehavior {
     pub(super) replication: Replication,
-    /// Whether payloads are encoded so that no value is visible.
+    /// Whether payloads are encoded as strings, so that the added values cannot be recognized in
+    /// message bodies.
     pub(super) is_opaque: bool,
     /// Whether nodes also send heartbeats and acknowledgments.
     pub(super) is_chatty: bool,
@@ -80,7 +83,8 @@ impl<'a> SimulatedCluster<'a> {
         }
     }
 
-    /// Returns how many times `node` has applied the update from `request`.
+    /// Returns how many times `node` has applied the update of the client request whose message ID
+    /// is `request`.
     pub(super) fn apply_count(&self, node: &str, request: u64) -> usize {
         let node = self.plan.node_ids.iter().position(|id| id == node);
         let applied = self.nodes[node.expect("a node")].applied.iter();

@@ -46,6 +46,7 @@ struct RunLog {
     ops: BTreeMap<u64, Operation>,
     messages: BTreeMap<u64, MessageEvent>,
     delivered: BTreeSet<u64>,
+    /// The node and the time in nanoseconds of each kill.
     kills: Vec<(String, u64)>,
 }
 
@@ -71,8 +72,9 @@ impl RunLog {
         ops.partition(|op| op.invocation.f != "read")
     }
 
-    /// Asserts that every cited message satisfies `is_relevant`. If all relevant messages to the
-    /// node of some read were dropped, returns whether the anomaly cites them.
+    /// Asserts that every message that `anomaly` cites satisfies `is_relevant`. Then finds the
+    /// `reads` whose node received none of the relevant messages sent to it, and returns whether
+    /// the anomaly cites those dropped messages. Returns `None` if there are none.
     fn check_messages(
         &self,
         anomaly: &Anomaly,
@@ -115,8 +117,8 @@ fn update_anomalies(report: &RunReport) -> impl Iterator<Item = &Anomaly> {
     })
 }
 
-/// Asserts that an anomaly cites no unrelated add or message. If drops caused it, returns whether
-/// it cites all affected adds and dropped messages.
+/// Asserts that an anomaly cites no unrelated add or message. Returns whether it cites all affected
+/// adds and dropped messages, or `None` if dropped messages did not cause it.
 fn check_explanation(
     anomaly: &Anomaly,
     log: &RunLog,
@@ -178,6 +180,8 @@ fn check_explanation(
     Some(has_drops && adds.len() == miscounted.len().min(MAX_CITED))
 }
 
+/// Asserts that at least 95% of the explanations are complete. Each result is
+/// `(is complete, description of the run)`.
 #[expect(
     clippy::print_stdout,
     reason = "the statistics are shown with --nocapture"
@@ -252,7 +256,8 @@ fn explanations_are_accurate_for_zoo_bugs() {
         } else {
             bugs[(run - run / 4) as usize % bugs.len()]
         };
-        // Most drops are harmless here, and must not be blamed.
+        // Always add partitions. Most of the messages that they drop are unrelated to the bug, and
+        // the explanation must not cite those.
         let mut nemesis = vec![Fault::Partition];
         nemesis.extend(
             bug.nemesis

@@ -38,7 +38,7 @@ pub(crate) use this::{
 
 use crate::sys::trace::{Tid, poke, write_memory};
 
-/// The patch for one system call site, and its trampoline.
+/// The patch for one system call site, and its trampoline. See `image/sites.rs`.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct SitePatch {
     /// Address of the patched instruction.
@@ -60,7 +60,8 @@ pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
     let _result = registers.write(tid);
 }
 
-/// Writes machine code to writable tracee memory. The length must be a multiple of 8 bytes.
+/// Writes machine code to writable tracee memory, and returns whether it succeeded. The length must
+/// be a multiple of 8 bytes.
 pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
     if IS_CODE_COHERENT {
         write_memory(tid, address, code)

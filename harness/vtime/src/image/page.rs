@@ -36,20 +36,22 @@ pub(crate) const INIT_BYTES: usize = 0x800;
 /// Offset of the machine code within the page.
 pub(crate) const CODE_OFFSET: usize = 0x200;
 
-/// Address just past the only system call instruction that the seccomp filter allows by location.
+/// The instruction pointer just after the page's system call instruction. The seccomp filter lets
+/// the calls in `UNTRAPPED_SYSCALLS` proceed without a ptrace stop only if they are made from this
+/// address.
 pub(crate) const UNTRAPPED_SYSCALL_IP: u64 =
     ADDRESS + (CODE_OFFSET + 0x1d0 + SYSCALL_INSTRUCTION.len()) as u64;
 
 /// The state stored at [`LOCAL_TIME`], which changes between time slices.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct PageState {
-    /// The process's local time.
+    /// The process's own virtual time, which may be ahead of the world's clock.
     pub(crate) local_ns: u64,
-    /// Time limit after which clock reads trap.
+    /// The value of `local_ns` after which clock reads trap, so that other processes can run.
     pub(crate) limit_ns: u64,
-    /// Number of consecutive empty polls.
+    /// Number of consecutive polls that found no ready descriptor.
     pub(crate) empty_polls: u32,
-    /// Virtual IDs of the process and the running thread.
+    /// The virtual process ID and the virtual ID of the running thread, in that order.
     pub(crate) ids: [i32; 2],
     /// Whether reads must trap so that the tracer can fix up their results.
     pub(crate) trap_reads: bool,
@@ -57,9 +59,10 @@ pub(crate) struct PageState {
     pub(crate) has_runnable_sibling: bool,
 }
 
-/// Decodes the process's time and its count of empty polls from the bytes at [`LOCAL_TIME`].
-pub(crate) fn decode_state(bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32)> {
-    let bytes = bytes()?;
+/// Decodes `(local_ns, empty_polls)` from the first 20 bytes of a serialized [`PageState`]. Returns
+/// `None` if `read_bytes` fails to read them.
+pub(crate) fn decode_state(read_bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32)> {
+    let bytes = read_bytes()?;
     let (time, rest) = bytes.split_first_chunk()?;
     Some((
         u64::from_le_bytes(*time),
@@ -89,8 +92,8 @@ impl PageState {
 pub(crate) fn build(state: PageState, clock_offsets: &[u64; 12]) -> Box<[u8; INIT_BYTES]> {
     let mut page = Box::new([0; INIT_BYTES]);
     page[..STATE_BYTES].copy_from_slice(&state.to_bytes());
-    for (slot, base) in page[0x40..].chunks_exact_mut(8).zip(clock_offsets) {
-        slot.copy_from_slice(&base.to_le_bytes());
+    for (slot, offset) in page[0x40..].chunks_exact_mut(8).zip(clock_offsets) {
+        slot.copy_from_slice(&offset.to_le_bytes());
     }
     page[CODE_OFFSET..CODE_OFFSET + CODE.len()].copy_from_slice(CODE);
     page

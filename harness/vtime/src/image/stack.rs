@@ -24,7 +24,8 @@ pub(crate) struct Auxv {
     pub(crate) end: u64,
 }
 
-/// Parses the auxiliary vector, using `memory` to read each word of the stack.
+/// Parses the auxiliary vector of the initial stack at `stack_pointer`. `memory` reads the 8-byte
+/// word at an address. Returns `None` if the stack is unreadable or malformed.
 pub(crate) fn read_auxv(
     stack_pointer: u64,
     mut memory: impl FnMut(u64) -> Option<u64>,

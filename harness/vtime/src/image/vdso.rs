@@ -31,6 +31,7 @@ impl VdsoFunction {
 /// Offsets of the relevant functions and of a system call instruction in a vDSO.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Vdso {
+    /// Each function to redirect, and its offset in the image.
     functions: Vec<(VdsoFunction, u64)>,
     syscall_offset: Option<u64>,
 }
@@ -80,7 +81,8 @@ impl Vdso {
             }
         }
         let functions = image.functions(dynamic_offset?)?;
-        // Skip instructions that a redirect will overwrite.
+        // Ignore system call instructions in the first bytes of a function, which the jump to the
+        // clock page will overwrite.
         let is_preserved = |at: &u64| {
             functions.iter().all(|(_, f)| {
                 at + SYSCALL_INSTRUCTION.len() as u64 <= *f || *at >= f + REDIRECT_LEN

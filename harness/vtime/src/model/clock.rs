@@ -58,7 +58,8 @@ pub(crate) struct NodeClock {
     since_ns: TimeNs,
     /// Monotonic clock reading at `since_ns`.
     monotonic_base_ns: u64,
-    /// Permanent offset of the wall clock, which the end of a skew does not remove.
+    /// Permanent offset of both the wall and the monotonic clock. Changing the skew does not affect
+    /// it.
     offset_ns: u64,
 }
 
@@ -94,16 +95,16 @@ impl NodeClock {
 
     /// Returns the monotonic clock reading at world time `at_ns`.
     pub(crate) fn monotonic_ns(&self, at_ns: TimeNs) -> u64 {
-        clamp(i128::from(self.monotonic_base_ns) + self.elapsed_ns(at_ns))
+        clamp_to_u64(i128::from(self.monotonic_base_ns) + self.elapsed_ns(at_ns))
     }
 
     /// Returns the wall clock reading at world time `at_ns`.
     pub(crate) fn wall_ns(&self, at_ns: TimeNs) -> u64 {
-        clamp(self.wall_base() + self.elapsed_ns(at_ns))
+        clamp_to_u64(self.wall_base_ns() + self.elapsed_ns(at_ns))
     }
 
     /// Returns the wall clock reading at the start of the current skew.
-    fn wall_base(&self) -> i128 {
+    fn wall_base_ns(&self) -> i128 {
         i128::from(WALL_CLOCK_START_NS + self.offset_ns)
             + i128::from(self.since_ns)
             + i128::from(self.skew.offset_ns)
@@ -123,23 +124,24 @@ impl NodeClock {
     /// Returns the world time at which the given clock reads `reading_ns`.
     pub(crate) fn to_world_time_ns(&self, kind: ClockKind, reading_ns: u64) -> TimeNs {
         let base = match kind {
-            ClockKind::Wall => self.wall_base(),
+            ClockKind::Wall => self.wall_base_ns(),
             ClockKind::Monotonic | ClockKind::Cpu => i128::from(self.monotonic_base_ns),
         };
         let elapsed = i128::from(reading_ns) - base;
-        clamp(i128::from(self.since_ns) + self.remove_drift(elapsed))
+        clamp_to_u64(i128::from(self.since_ns) + self.remove_drift(elapsed))
     }
 
     /// Converts a duration on the node's clock to a duration in world time.
     pub(crate) fn to_world_duration_ns(&self, duration_ns: u64) -> TimeNs {
-        clamp(self.remove_drift(i128::from(duration_ns)))
+        clamp_to_u64(self.remove_drift(i128::from(duration_ns)))
     }
 
     /// Converts a duration in world time to a duration on the node's clock.
     pub(crate) fn to_node_duration_ns(&self, duration_ns: TimeNs) -> u64 {
-        clamp(i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION)
+        clamp_to_u64(i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION)
     }
 
+    /// Converts a duration on the node's clock to world time, at the current drift rate.
     fn remove_drift(&self, duration_ns: i128) -> i128 {
         let rate = MILLION + i128::from(self.skew.drift_ppm);
         // Round up, so that a wait never ends before its deadline on the node's clock.
@@ -147,7 +149,7 @@ impl NodeClock {
     }
 }
 
-fn clamp(ns: i128) -> u64 {
+fn clamp_to_u64(ns: i128) -> u64 {
     u64::try_from(ns.max(0)).unwrap_or(u64::MAX)
 }
 

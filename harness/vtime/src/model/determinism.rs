@@ -48,6 +48,7 @@ pub struct Diagnostic {
 /// A collection of diagnostics, deduplicated and counted by node and message.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
+    /// Maps `(node, message)` to `(count, is_nondeterministic)`.
     entries: BTreeMap<(Option<usize>, String), (u64, bool)>,
 }
 

@@ -12,7 +12,8 @@ use rand_chacha::ChaCha8Rng;
 pub(crate) struct Entropy(ChaCha8Rng);
 
 impl Entropy {
-    /// Creates the stream for a process, keyed by seed, node, start count and process number.
+    /// Creates the stream for a process. `start` is the number of times that the node has been
+    /// started, and `process` distinguishes the processes within that start.
     pub(crate) fn new(seed: u64, node: usize, start: u32, process: u32) -> Self {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());

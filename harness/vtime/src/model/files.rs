@@ -39,26 +39,30 @@ struct FileEntry {
 /// The files that a node has observed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FileTable {
+    /// The files, keyed by the host's `(device, inode, created_ns)`.
     entries: BTreeMap<(u64, u64, i128), FileEntry>,
 }
 
 impl FileTable {
-    /// Returns the virtual metadata of a file that changed after the run started at real time
-    /// `start_ns`. An older modification time was set explicitly by a program and is preserved.
+    /// Returns the metadata to report for a file that changed during the run, and records the file.
+    ///
+    /// `start_ns` is the real time at which the run started, and `now_ns` is the node's virtual
+    /// wall clock. Both are relative to the Unix epoch. A modification time before `start_ns` was
+    /// set explicitly by a program and is preserved.
     pub(crate) fn virtualize(
         &mut self,
         host: HostMetadata,
         start_ns: i128,
         now_ns: TimeNs,
     ) -> VirtualMetadata {
-        let (now_ns, next) = (i128::from(now_ns), FIRST_INODE + self.entries.len() as u64);
+        let (now_ns, next_inode) = (i128::from(now_ns), FIRST_INODE + self.entries.len() as u64);
         let has_explicit_mtime = host.modified_ns < start_ns;
         let key = (host.device, host.inode, host.created_ns);
         let entry = self.entries.entry(key).or_insert(FileEntry {
             size: host.size,
             modified_ns: host.modified_ns,
             reported: VirtualMetadata {
-                inode: next,
+                inode: next_inode,
                 created_ns: now_ns,
                 modified_ns: now_ns,
             },

@@ -15,8 +15,8 @@ pub(crate) struct PidMap {
     next: Vec<i32>,
     to_real: BTreeMap<i32, i32>,
     to_virtual: BTreeMap<i32, i32>,
-    /// Maps a real ID to its node and to the ID in that node's PID namespace, which is the one that
-    /// the node's system calls take.
+    /// Maps a real ID to `(node, ID in that node's PID namespace)`. The kernel expects the latter
+    /// in the node's system calls.
     namespace_ids: BTreeMap<i32, (usize, i32)>,
 }
 

@@ -29,7 +29,9 @@ impl PollBackoff {
         self.empty_polls
     }
 
-    /// Adopts the count from the clock page. A lower count means that a poll has succeeded.
+    /// Sets the count to that of the clock page, which counts the empty polls that the process
+    /// makes without trapping. A lower count means that a poll has succeeded, and clears the
+    /// tracked paths.
     pub(crate) fn set_empty_polls(&mut self, empty_polls: u32) {
         if empty_polls < self.empty_polls {
             self.paths.clear();

@@ -92,9 +92,11 @@ impl SignalActions {
     }
 }
 
-/// Picks the thread that receives a process-directed signal. Prefers `main_thread`, and then the
-/// first thread that does not block the signal. Returns `None` if all threads block the signal, in
-/// which case it stays pending.
+/// Picks the thread that receives a process-directed signal. `threads` yields each thread with its
+/// signal mask.
+///
+/// Prefers `main_thread`, and then the first thread that does not block the signal. Returns `None`
+/// if all threads block the signal, in which case it stays pending.
 pub(crate) fn choose_receiver<T: Copy + PartialEq>(
     signal: i32,
     main_thread: T,
@@ -152,11 +154,11 @@ mod tests {
         signal: i32,
         action: SignalAction,
         blocked: u64,
-        waiting: BlockedCallKind,
+        call_kind: BlockedCallKind,
     ) -> SignalEffect {
         let mut actions = SignalActions::default();
         actions.set(signal, action);
-        actions.effect(signal, blocked, waiting)
+        actions.effect(signal, blocked, call_kind)
     }
 
     #[test]

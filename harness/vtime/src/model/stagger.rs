@@ -4,15 +4,17 @@ use super::clock::CLOCK_READ_COST_NS;
 use super::entropy::Entropy;
 use crate::command::TimeNs;
 
-/// Minimum time between two starts. Start times differ even when rounded to milliseconds.
+/// Minimum time between two node starts, so that start times differ even when rounded to
+/// milliseconds.
 pub(crate) const START_GAP_NS: TimeNs = 1_000_000;
 const MAX_JITTER_NS: TimeNs = 250_000;
 
-/// Coprime to [`CLOCK_READ_COST_NS`], so that up to that many nodes get distinct offsets.
+/// The step between the clock offsets of consecutive nodes. It is coprime to
+/// [`CLOCK_READ_COST_NS`], the modulus of the offsets, so up to 1,000 nodes get distinct offsets.
 const OFFSET_STRIDE_NS: u64 = 383;
 
-/// Returns the seeded delay before a node starts, in nanoseconds. `start` is the node's start
-/// count.
+/// Returns the seeded delay before a node starts, in nanoseconds. `start` is the number of times
+/// that the node has been started.
 pub(crate) fn start_jitter_ns(seed: u64, node: usize, start: u32) -> TimeNs {
     sample(seed, node, start) % MAX_JITTER_NS
 }

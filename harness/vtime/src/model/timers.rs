@@ -186,7 +186,8 @@ mod tests {
         prop::collection::vec(action, 0..60)
     }
 
-    /// Reference model: checks every timer at every nanosecond, and reports in expiration order.
+    /// Reference model: checks every timer at every nanosecond. Returns `(key, expirations)` pairs
+    /// in order of first expiration.
     fn step_through(list: &mut BTreeMap<u8, Timer>, from_ns: u64, to_ns: u64) -> Vec<(u8, u64)> {
         let mut expired: Vec<(u8, u64)> = Vec::new();
         for now_ns in from_ns..=to_ns {

@@ -28,7 +28,7 @@ pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
 }
 
 /// Sets `O_NONBLOCK` on a pipe end and converts it to a `File`.
-pub(crate) fn set_nonblocking(end: OwnedFd) -> io::Result<File> {
+pub(crate) fn into_nonblocking_file(end: OwnedFd) -> io::Result<File> {
     fcntl(
         &end,
         FcntlArg::F_SETFL(status_flags(&end)? | OFlag::O_NONBLOCK),
@@ -68,8 +68,8 @@ pub(crate) fn pidfd_getfd(pidfd: &OwnedFd, fd: i32) -> io::Result<OwnedFd> {
     }
 }
 
-/// Returns whether each descriptor has any events, using a single non-blocking `poll`. A missing
-/// descriptor has none.
+/// Polls `(descriptor, requested events)` pairs with a single non-blocking `poll`, and returns
+/// whether each has any events. A `None` descriptor has none.
 pub(crate) fn poll_all(fds: &[(Option<BorrowedFd<'_>>, c_short)]) -> Vec<bool> {
     let mut entries: Vec<PollFd<'_>> = fds
         .iter()

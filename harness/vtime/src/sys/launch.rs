@@ -68,7 +68,11 @@ pub(crate) struct LaunchError {
     pub(crate) errno: i32,
 }
 
-/// A status or error report that the child writes to a pipe: `[step, errno, flags]`.
+/// A report that the child writes to a pipe: `[step, errno, flags]`.
+///
+/// `step` identifies the failed step (see the `match` in `launch`), and is 0 just before `execve`.
+/// Bit 0 of `flags` means that ASLR is disabled, and bit 1 that reads of the timestamp counter are
+/// trapped.
 type ChildReport = [i32; 3];
 
 /// Spawns a program and returns once it is in its `PTRACE_EVENT_EXEC` stop.
@@ -79,7 +83,8 @@ pub(crate) fn launch(launch: &LaunchConfig<'_>) -> Result<Tracee, LaunchError> {
     // SAFETY: the child makes only async-signal-safe calls until it execs or exits.
     let (tid, init) =
         match unsafe { Sandbox::fork(launch.sandbox) }.map_err(step_error(LaunchStep::Fork))? {
-            // SAFETY: this is the child. `launch` keeps the strings of both arrays alive.
+            // SAFETY: this is the child. `args` and `env` are null-terminated, and point to the
+            // strings in `launch`, which outlives the call.
             ForkResult::Child => unsafe { exec_child(launch, &args, &env, &report_writer) },
             ForkResult::Parent { child, init } => (child, init),
         };
@@ -196,8 +201,9 @@ unsafe fn exec_child(
         libc::syscall(libc::SYS_close_range, 3, report_fd - 1, 0);
         libc::syscall(libc::SYS_close_range, report_fd + 1, u32::MAX, 0);
         reset_signals();
-        // Without a tracer, the child would stay stopped forever. If the tracer is already dead,
-        // writing this report kills the child with `SIGPIPE`. Later reports supersede this one.
+        // Without a tracer, the child would stay stopped forever, so it must die with its parent.
+        // If the parent died before the `prctl`, the report's pipe has no reader, and writing to it
+        // kills the child with `SIGPIPE`. Later reports supersede this one.
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
         send_report(4, 0);
         libc::setsid();
@@ -207,7 +213,8 @@ unsafe fn exec_child(
         let aslr_disabled =
             persona >= 0 && libc::personality(persona as c_ulong | ADDR_NO_RANDOMIZE) >= 0;
         let tsc = libc::prctl(libc::PR_SET_TSC, TSC_SIGSEGV, 0, 0, 0) == 0;
-        // A sandbox has already changed to the directory, whose path may differ inside it.
+        // `Sandbox::confine` has already changed to the working directory, whose path may differ
+        // inside the sandbox.
         if launch.sandbox.is_none() && libc::chdir(launch.directory.as_ptr()) != 0 {
             send_report(2, 0);
             libc::_exit(126);

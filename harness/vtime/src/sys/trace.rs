@@ -179,8 +179,9 @@ pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     process_vm_writev(Pid::from_raw(tid), &local, &[RemoteIoVec { base, len }]) == Ok(len)
 }
 
-/// Writes 8-byte words with `PTRACE_POKEDATA`, which also works on read-only pages. The kernel
-/// flushes the range from the instruction cache.
+/// Writes `bytes` as 8-byte words with `PTRACE_POKEDATA`, which also works on read-only pages. The
+/// kernel flushes the range from the instruction cache. Returns `false` if a write fails or the
+/// length is not a multiple of 8.
 pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let (words, rest) = bytes.as_chunks();
     let write = |(word, at): (&[u8; 8], usize)| {
@@ -203,7 +204,8 @@ pub(crate) fn kill(process: Tid, signal: c_int) {
     unsafe { libc::kill(process, signal) };
 }
 
-/// Queues an `SI_TIMER` signal with the timer's ID and value for `thread`, or else for the process.
+/// Queues an `SI_TIMER` signal that carries the POSIX timer's ID and its `sigev_value`. The signal
+/// goes to `thread`, or to the whole process if that is `None`.
 pub(crate) fn queue_timer_signal(
     process: Tid,
     thread: Option<Tid>,

@@ -16,15 +16,15 @@ impl World {
         Duration::from_millis(ticks * TICK_MS)
     }
 
-    /// Returns the CPU time that the node has spent in long computations since the last call. A
-    /// long computation is a time slice without a system call and without a clock read.
+    /// Returns and resets the CPU time that the node has spent in long computations. A long
+    /// computation is a time slice without a system call and without a clock read.
     pub fn take_compute_time(&mut self, node: usize) -> Duration {
         Duration::from_millis(std::mem::take(&mut self.nodes[node].compute_ticks) * TICK_MS)
     }
 
     /// Sets whether the caller is waiting for output from the node. Virtual time does not advance
-    /// while such a node computes and [`World::is_self_contained`] holds, so the caller must
-    /// enforce a limit on [`World::take_compute_time`].
+    /// while an awaited node computes and [`World::is_self_contained`] is true for it. The caller
+    /// must therefore detect endless loops by enforcing a limit on [`World::take_compute_time`].
     pub fn set_awaited(&mut self, node: usize, is_awaited: bool) {
         self.nodes[node].is_awaited = is_awaited;
     }

@@ -104,7 +104,8 @@ impl World {
         if is_retry && !matches!(action, SyscallAction::Block(..)) {
             self.thread_mut(id).watched_fds.clear();
         }
-        // An emulated call shows that the thread is past any call that blocked in the kernel.
+        // If the tracer handles this call itself, the thread has finished any earlier call that
+        // blocked in the kernel. Reset the backoff for such calls.
         if !matches!(
             action,
             SyscallAction::PassThrough | SyscallAction::PassWithFixups(_)
@@ -121,8 +122,8 @@ impl World {
                 self.resume_or_yield(id);
             }
             SyscallAction::PassThrough => self.pass_to_kernel(id),
-            SyscallAction::PassWithFixups(amend) => {
-                self.thread_mut(id).fixups = amend;
+            SyscallAction::PassWithFixups(fixups) => {
+                self.thread_mut(id).fixups = fixups;
                 self.pass_to_kernel(id);
             }
             SyscallAction::Block(wait, deadline_ns) => {
@@ -145,8 +146,9 @@ impl World {
         }
     }
 
-    /// Returns whether a futex call by a busy thread ends its time slice. This applies even if no
-    /// thread was woken, because a waiter may be runnable and not yet asleep.
+    /// Returns whether the current call is a futex call by a busy thread (see `Thread::is_busy`),
+    /// which ends its time slice. This applies even if no thread was woken, because a waiter may be
+    /// runnable and not yet asleep.
     ///
     /// This models Linux's wake-up preemption. Without it, a thread that releases and reacquires a
     /// lock such as Python's GIL in a busy loop holds the lock at the end of every time slice and
@@ -180,8 +182,9 @@ impl World {
 
     fn charge_syscalls(&mut self, id: ThreadId, calls: u32) {
         self.charge_time(id, u64::from(calls) * SYSCALL_COST_NS);
-        // This slice may have unblocked another thread. Check now, as the run queue may never
-        // empty.
+        // The thread may have unblocked another one during this time slice. Blocked threads are
+        // normally checked when the run queue is empty, but a busy thread can prevent that
+        // indefinitely.
         self.needs_wakeup_check |= calls >= MAX_CONSECUTIVE_SYSCALLS;
         self.thread_mut(id).is_busy |= calls >= MAX_CONSECUTIVE_SYSCALLS;
     }

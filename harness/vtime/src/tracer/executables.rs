@@ -7,16 +7,18 @@ use std::os::unix::fs::MetadataExt;
 
 use crate::sys::trace::Tid;
 
-/// The mangled name of C++'s `std::random_device`, which prefers the CPU's generator in libstdc++.
-/// In a symbol, the length of a member name follows. The trailing space keeps this constant from
-/// matching itself, because Splitbrain's reference nodes run from this binary.
+/// The mangled name of C++'s `std::random_device`, which libstdc++ implements with the CPU's random
+/// number generator. In a real symbol, a digit follows (the length of the member's name). The
+/// trailing space keeps the scan from matching this constant in Splitbrain's own binary, which also
+/// runs the reference nodes.
 const RANDOM_DEVICE_SYMBOL: &[u8] = b"St13random_device ";
 
 /// Size limit for scanning. Larger files are assumed to be interpreters that do not use
 /// `std::random_device`.
 const MAX_SCAN_BYTES: u64 = 32 << 20;
 
-/// Cached scan results, keyed by the executable's device, inode number and modification time.
+/// Caches whether an executable uses `std::random_device`, keyed by its device, inode number and
+/// modification time.
 #[derive(Debug, Default)]
 pub(super) struct ExecutableCache(BTreeMap<(u64, u64, i64), bool>);
 

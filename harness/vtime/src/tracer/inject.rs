@@ -18,9 +18,9 @@ impl World {
     /// exited.
     pub(crate) fn inject(&mut self, id: ThreadId, number: i64, args: [u64; 6]) -> Option<i64> {
         let thread = self.thread(id);
-        let (tid, saved, at_call) = (thread.tid, thread.registers, thread.at_syscall_entry);
+        let (tid, saved, at_syscall_entry) = (thread.tid, thread.registers, thread.at_syscall_entry);
         let mut registers = saved;
-        if at_call {
+        if at_syscall_entry {
             registers.set_syscall_number(number);
         } else {
             registers.restart_syscall(number);
@@ -29,7 +29,7 @@ impl World {
             registers.set_arg(index, value);
         }
         arch::set_registers(tid, &registers);
-        if !at_call {
+        if !at_syscall_entry {
             self.run_to_syscall_entry(id, number)?;
         }
         trace::cont_to_syscall(tid, 0);

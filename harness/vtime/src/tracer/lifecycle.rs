@@ -95,6 +95,7 @@ impl World {
             }
         }
         // The child has written its own time to the clock page that it shared with the parent.
+        // Reset the tracer's cached copy, so that the page is rewritten when the parent resumes.
         let process = self.thread_process_mut(id);
         process.page = process.page.map(|_| PageState::default());
         self.apply_fixups(id);

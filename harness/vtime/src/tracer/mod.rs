@@ -84,7 +84,7 @@ pub struct World {
     pub(crate) capabilities: HostCapabilities,
     stats: Stats,
     next_id: u32,
-    /// Earliest time of the next start, if nodes are staggered.
+    /// Earliest virtual time at which the next node may start, if `Settings::stagger_nodes` is set.
     next_start_ns: TimeNs,
     /// The `errno` of a system call that failed because the tracer ran out of a resource.
     resource_errno: Cell<Option<i32>>,
@@ -92,7 +92,8 @@ pub struct World {
     needs_wakeup_check: bool,
     /// Scratch buffer for reading pipes.
     buffer: Box<[u8]>,
-    /// Ticks since the world was created. `run` returns when this reaches `return_at_tick`.
+    /// Number of `ticker` ticks since the world was created. `run` returns when this reaches
+    /// `return_at_tick`.
     ticks: u64,
     return_at_tick: u64,
     /// The thread that was running when `run` last returned, and is still running.
@@ -117,10 +118,10 @@ pub struct Stats {
 impl World {
     /// Creates a world without probing for `ptrace` support.
     pub(crate) fn new_unprobed(settings: Settings, nodes: usize) -> Result<Self, Error> {
-        let unavailable = |what: &str| {
-            let what = what.to_owned();
+        let unavailable = |context: &str| {
+            let context = context.to_owned();
             move |error: std::io::Error| Error::Unavailable {
-                reason: format!("{what}: {error}"),
+                reason: format!("{context}: {error}"),
                 hint: "use --time real".to_owned(),
             }
         };
@@ -197,7 +198,8 @@ impl World {
         node.paused = false;
     }
 
-    /// Records a source of nondeterminism if an unconfined node left files outside its directory.
+    /// Records a source of nondeterminism if a node left files outside its working directory, which
+    /// is possible unless a sandbox confines its files.
     fn record_leftover_files(&mut self, node: usize) {
         let written = std::mem::take(&mut self.nodes[node].external_files);
         if let Some(leftover) = written

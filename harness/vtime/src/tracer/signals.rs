@@ -11,7 +11,7 @@ use crate::model::signals::{
 use crate::sys::trace;
 use crate::sys::trace::SignalInfo;
 
-/// Byte offsets of the fields in a signal information structure.
+/// Byte offsets of the fields in `siginfo_t` or `signalfd_siginfo`.
 struct SiginfoLayout {
     sender: usize,
     timer: usize,
@@ -99,15 +99,16 @@ impl World {
         updated.is_some()
     }
 
-    /// Rewrites the signal information that the kernel has stored in the tracee's memory, replacing
-    /// real values with virtual ones.
+    /// Rewrites the signal information that the kernel has stored at `location` in the tracee's
+    /// memory, replacing real values with virtual ones. `result` is the system call's return value,
+    /// which for a signalfd is the number of bytes read.
     pub(super) fn virtualize_stored_siginfo(
         &mut self,
         id: ThreadId,
-        sender: SiginfoLocation,
+        location: SiginfoLocation,
         result: u64,
     ) {
-        let (at, layout, count) = match sender {
+        let (at, layout, count) = match location {
             SiginfoLocation::Siginfo(at) => (at, &SIGINFO, 1),
             SiginfoLocation::Signalfd(at) => (at, &SIGNALFD_SIGINFO, result / SIGINFO_BYTES),
         };
@@ -128,7 +129,8 @@ impl World {
             info[at..at + 4].copy_from_slice(&value.to_le_bytes());
         };
         let is_child = signal == libc::SIGCHLD && (1..=6).contains(&code);
-        // With `SI_QUEUE`, the sender fills in this field itself, using its virtual PID.
+        // Translate the sender's PID. `SI_QUEUE` is excluded, because the sender fills in that
+        // field itself, with its virtual PID.
         if is_child || matches!(code, libc::SI_USER | libc::SI_TKILL) {
             put(
                 layout.sender,
@@ -291,7 +293,7 @@ impl World {
         let Some(wait) = self.wait_reason(id) else {
             return;
         };
-        let waiting = match wait {
+        let call_kind = match wait {
             WaitReason::Futex if self.thread(id).deadline_ns.is_some() => {
                 BlockedCallKind::NonRestartable
             }
@@ -318,7 +320,7 @@ impl World {
         let effect = self
             .thread_process(id)
             .signal_actions
-            .effect(signal, blocked, waiting);
+            .effect(signal, blocked, call_kind);
         if let Some(awaited) = self.awaited_signals(id)
             && (effect != SignalEffect::None || signal_bit(signal) & awaited != 0)
         {

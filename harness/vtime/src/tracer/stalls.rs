@@ -85,8 +85,8 @@ impl World {
     }
 
     /// Interrupts a CPU-bound thread and, unless it can resume deterministically, charges it
-    /// virtual time. The arguments are the first and last samples of its CPU time in this time
-    /// slice.
+    /// virtual time. `first_ticks` and `last_ticks` are the first and last samples of its CPU time
+    /// in this time slice.
     fn preempt(&mut self, id: ThreadId, first_ticks: u64, last_ticks: u64) {
         let node = self.node_index(id);
         let start_ns = self.thread_process(id).local_ns;
@@ -108,11 +108,13 @@ impl World {
         let thread = self.thread_mut(id);
         thread.preempted_at_ticks = previous_ticks.and(Some(last_ticks));
         thread.slices_with_clock_reads += u32::from(has_read_clock);
-        // A single read may have come before the computation.
+        // One slice with a clock read does not imply busy-waiting, because the read may have come
+        // before the computation.
         let needs_time =
             thread.slices_with_clock_reads > 1 || !self.nodes[node].stdout_buffer.is_empty();
         if self.nodes[node].is_awaited && !needs_time && self.is_self_contained(node) {
-            // Nothing else runs and no time passes, so the run stays deterministic.
+            // The node has no other thread or timer, so the thread can resume without virtual time
+            // passing. The run stays deterministic.
             return self.resume_thread(id);
         }
         let reason = "ran for a long time without a system call, and was preempted at a point that \

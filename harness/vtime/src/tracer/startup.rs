@@ -20,7 +20,7 @@ use crate::model::poll_backoff::PollBackoff;
 use crate::model::runtimes;
 use crate::model::signals::SignalActions;
 use crate::model::stagger::{START_GAP_NS, start_jitter_ns};
-use crate::sys::fd::{pidfd_open, pipe, set_nonblocking};
+use crate::sys::fd::{pidfd_open, pipe, into_nonblocking_file};
 use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
 use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid, WaitResult};
@@ -31,8 +31,8 @@ const AT_IGNORE: u64 = 1;
 impl World {
     /// Spawns the node's first process and leaves it stopped before its first instruction.
     pub(super) fn launch(&mut self, node: usize, command: &Command) -> Result<(), Error> {
-        let setup_error = |what: &str, error: &std::io::Error| Error::Setup {
-            reason: format!("{what}: {error}"),
+        let setup_error = |context: &str, error: &std::io::Error| Error::Setup {
+            reason: format!("{context}: {error}"),
         };
         let pipe_error = |error| setup_error("pipe", &error);
         let (in_read, in_write) = pipe().map_err(pipe_error)?;
@@ -101,9 +101,9 @@ impl World {
         node_state.start_count += 1;
         node_state.process_count = 0;
         node_state.compute_ticks = 0;
-        node_state.stdin = Some(set_nonblocking(pipes.0)?);
-        node_state.stdout = Some(set_nonblocking(pipes.1)?);
-        node_state.stderr = Some(set_nonblocking(pipes.2)?);
+        node_state.stdin = Some(into_nonblocking_file(pipes.0)?);
+        node_state.stdout = Some(into_nonblocking_file(pipes.1)?);
+        node_state.stderr = Some(into_nonblocking_file(pipes.2)?);
         node_state.stdin_closing = false;
         node_state.exit_status = None;
         let process = self.add_process(node, tid, None);
@@ -127,7 +127,8 @@ impl World {
         self.park(thread, WaitReason::GlobalClock, Some(at_ns));
     }
 
-    /// Registers a new process, which inherits its parent's settings.
+    /// Registers a new process. It inherits the process group, session, local time, signal actions
+    /// and clock page of `parent`, if there is one.
     pub(super) fn add_process(
         &mut self,
         node: usize,

@@ -32,7 +32,8 @@ pub(crate) struct Thread {
     pub(crate) resume: ResumeAction,
     /// Registers saved on entry to the most recent intercepted system call.
     pub(crate) registers: Registers,
-    /// Whether the thread is stopped at entry to that call, rather than before the instruction.
+    /// Whether the thread is stopped at entry to the system call in `registers`. If `false`, it was
+    /// rewound to just before the system call instruction to run an injected call.
     pub(crate) at_syscall_entry: bool,
     /// Whether to pass the next intercepted system call straight to the kernel.
     pub(crate) pass_next_syscall: bool,
@@ -60,7 +61,8 @@ pub(crate) struct Thread {
     pub(crate) preempted_at_ticks: Option<u64>,
     /// Number of CPU-bound time slices in which the thread read a clock.
     pub(crate) slices_with_clock_reads: u32,
-    /// Whether the thread has used up a time slice since it last blocked, ignoring futex waits.
+    /// Whether the thread has used up a time slice or run ahead of the global clock since it last
+    /// blocked. Futex waits do not reset this.
     pub(crate) is_busy: bool,
     /// The global time slice count when the thread was last parked to retry a blocked call.
     pub(crate) last_attempt_slice: Option<u64>,
@@ -154,15 +156,18 @@ pub(crate) struct Process {
     pub(crate) tid: Tid,
     pub(crate) parent: Option<ProcessId>,
     pub(crate) threads: BTreeSet<ThreadId>,
-    /// Virtual process group ID. The `session` ID is also virtual.
+    /// Virtual process group ID.
     pub(crate) group: i32,
+    /// Virtual session ID.
     pub(crate) session: i32,
     /// A pidfd for duplicating the process's file descriptors, or `None` if unavailable.
     pub(crate) pidfd: Option<OwnedFd>,
-    /// Whether polling must happen in the tracee, because it or an ancestor created a signalfd.
+    /// Whether descriptors must be polled through system calls injected into the tracee, because
+    /// this process or an ancestor created a signalfd.
     pub(crate) needs_injected_polls: bool,
     /// Local virtual time, which runs ahead of the global clock as the process does work.
     pub(crate) local_ns: TimeNs,
+    /// Virtual CPU time that the process has used.
     pub(crate) cpu_ns: TimeNs,
     /// Last known contents of the clock page, or `None` if the process has no clock page.
     pub(crate) page: Option<PageState>,
@@ -172,7 +177,8 @@ pub(crate) struct Process {
     pub(crate) entropy: Entropy,
     pub(crate) signal_actions: SignalActions,
     pub(crate) poll_backoff: PollBackoff,
-    /// Whether the process has ever yielded, and so may yield again without a ptrace stop.
+    /// Whether the process has ever yielded. `PageState::has_runnable_sibling` is only computed
+    /// once it has.
     pub(crate) has_yielded: bool,
     /// The process's timerfds, by file descriptor number.
     pub(crate) timer_fds: BTreeMap<i32, TimerFd>,
@@ -190,7 +196,7 @@ pub(crate) struct PatchState {
     pub(crate) calls: u32,
     /// Sites already considered for patching, by the address after the system call instruction.
     pub(crate) seen: BTreeSet<u64>,
-    /// Address of the next free trampoline slot, by area.
+    /// Maps the start address of each trampoline area to the address of its next free slot.
     pub(crate) next_slots: BTreeMap<u64, u64>,
 }
 
@@ -219,11 +225,11 @@ pub(crate) struct PosixTimer {
 pub(crate) enum TimerKey {
     /// The deadline of a parked thread.
     Thread(ThreadId),
-    /// A timerfd.
+    /// A timerfd, identified by its process and file descriptor number.
     TimerFd(ProcessId, i32),
     /// The timer shared by `setitimer` and `alarm`.
     Alarm(ProcessId),
-    /// A POSIX timer created by `timer_create`.
+    /// A POSIX timer created by `timer_create`, identified by its process and timer ID.
     Posix(ProcessId, i32),
 }
 
@@ -234,6 +240,7 @@ pub(crate) struct Node {
     pub(crate) start_count: u32,
     /// Number of processes created since the node last started.
     pub(crate) process_count: u32,
+    /// The process that `World::start` spawned, or `None` if the node is not running.
     pub(crate) main: Option<ProcessId>,
     /// The init process that keeps the node's namespaces alive, if it has any.
     pub(crate) init: Option<sandbox::InitProcess>,

@@ -164,7 +164,9 @@ impl World {
             process.poll_backoff.set_empty_polls(empty_polls);
             let elapsed_ns = ns.saturating_sub(process.local_ns);
             process.cpu_ns += elapsed_ns;
-            // The page ignores drift, and a clock must not fall behind a value it has returned.
+            // The page's code counts time on the node's clock, without drift. Convert it to world
+            // time, so that a drifting clock never reads less than a value that the page already
+            // returned.
             process.local_ns += clock.to_world_duration_ns(elapsed_ns);
         }
     }

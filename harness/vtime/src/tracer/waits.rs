@@ -12,7 +12,7 @@ use crate::model::timers::Timer;
 use crate::sys::fd::poll_all;
 
 impl World {
-    /// Parks a thread on `wait`, with an optional deadline in virtual time.
+    /// Suspends a thread for the reason `wait`, with an optional deadline in virtual time.
     pub(crate) fn park(&mut self, id: ThreadId, wait: WaitReason, deadline_ns: Option<TimeNs>) {
         let thread = self.thread_mut(id);
         debug_assert!(
@@ -20,7 +20,7 @@ impl World {
                 thread.state,
                 ThreadState::Running | ThreadState::Parked(WaitReason::Kernel)
             ),
-            "only a running thread blocks, or one whose retry is postponed"
+            "only a running thread, or one parked with `WaitReason::Kernel`, can be parked"
         );
         thread.state = ThreadState::Parked(wait);
         thread.deadline_ns = deadline_ns;
@@ -172,7 +172,7 @@ impl World {
             }
         }
         let may_wake = |p: &&Process| self.nodes[p.node].may_wake && !self.nodes[p.node].paused;
-        let may_end = |id: &ThreadId| {
+        let is_pollable_wait = |id: &ThreadId| {
             matches!(
                 self.wait_reason(*id),
                 Some(
@@ -185,7 +185,7 @@ impl World {
         };
         let processes = self.processes.values().filter(may_wake);
         let threads = processes.flat_map(|process| &process.threads).copied();
-        let mut waiting: Vec<ThreadId> = threads.filter(may_end).collect();
+        let mut waiting: Vec<ThreadId> = threads.filter(is_pollable_wait).collect();
         waiting.sort_unstable();
         for id in &waiting {
             let watched = &self.threads[id].watched_fds;
@@ -196,18 +196,18 @@ impl World {
             );
         }
         let mut results = poll_all(&poll_fds).into_iter();
-        let mut any = |count| {
+        let mut next_any_ready = |count| {
             results
                 .by_ref()
                 .take(count)
                 .fold(false, |all, one| all | one)
         };
         for index in active {
-            self.nodes[index].output_readable = [any(1), any(1)];
+            self.nodes[index].output_readable = [next_any_ready(1), next_any_ready(1)];
         }
         let ready = |id: &ThreadId| {
             let count = self.threads[id].watched_fds.len();
-            count == 0 || any(count)
+            count == 0 || next_any_ready(count)
         };
         waiting.into_iter().filter(ready).collect()
     }

@@ -78,7 +78,7 @@ fn killed_node_restarts_in_same_directory() {
         ("pid 10000, start 1", "pid 10001, start 2")
     );
     assert_ne!(lines[1], lines[4], "a restart gets different random bytes");
-    assert_eq!(output.exit(0), None, "a kill emits no exit event");
+    assert_eq!(output.exit_time_and_status(0), None, "a kill emits no exit event");
 }
 
 #[test]
@@ -120,8 +120,8 @@ fn clock_skew_affects_only_one_node() {
     let expected = [
         ("100 100", 100),
         ("200 -4800", 200),
-        // A sleep that is already in progress keeps its deadline. The drift applies to its last 50
-        // ms.
+        // A sleep that is already in progress keeps its deadline. The clocks drift only during the
+        // last 50 ms of that sleep.
         ("312 312", 300),
         ("412 412", 380),
         ("512 512", 460),

@@ -113,8 +113,8 @@ pub(crate) struct RunOutput {
 impl RunOutput {
     /// Returns everything that a node wrote to stdout.
     pub(crate) fn stdout(&self, node: usize) -> String {
-        let written = self.events.iter().filter(|event| event.node == node);
-        let text = written.filter_map(|event| match &event.kind {
+        let node_events = self.events.iter().filter(|event| event.node == node);
+        let text = node_events.filter_map(|event| match &event.kind {
             EventKind::Stdout(bytes) => Some(String::from_utf8_lossy(bytes)),
             _ => None,
         });
@@ -124,7 +124,7 @@ impl RunOutput {
     /// Returns the exit time in milliseconds and the exit status of a node's main process. The time
     /// is rounded down, because C libraries differ by a few microseconds in the clock reads that
     /// they make at startup.
-    pub(crate) fn exit(&self, node: usize) -> Option<(u64, ExitStatus)> {
+    pub(crate) fn exit_time_and_status(&self, node: usize) -> Option<(u64, ExitStatus)> {
         let mut exits = self.events.iter().filter_map(|event| match event.kind {
             EventKind::Exited(exit) if event.node == node => {
                 Some((event.time_ns / NS_PER_MS, exit))
@@ -190,9 +190,9 @@ pub(crate) fn run_twice(settings: &Settings, command: &Command) -> RunOutput {
     first
 }
 
-/// Runs a program with the fair schedule, with injected polls and with two random schedules, and
-/// asserts that the results agree. Returns the output under the default settings, or `None` if the
-/// test is skipped.
+/// Runs a program with the default settings, with `force_injected_polls` and with two random
+/// schedules, and asserts that the results agree. Returns the output under the default settings, or
+/// `None` if the test is skipped.
 pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
     let program = Program::compile(name)?;
     let command = program.command(args);
@@ -219,7 +219,7 @@ pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
             &command,
         );
         assert_eq!(explored.stdout(0), output.stdout(0), "schedule {seed}");
-        let exit_status = |output: &RunOutput| output.exit(0).map(|(_, exit)| exit);
+        let exit_status = |output: &RunOutput| output.exit_time_and_status(0).map(|(_, exit)| exit);
         assert_eq!(
             exit_status(&explored),
             exit_status(&output),
@@ -237,6 +237,6 @@ pub(crate) fn assert_conforms(name: &str) {
         return;
     };
     assert_eq!(output.stdout(0), expected_stdout(name), "{output:?}");
-    assert_eq!(output.exit(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+    assert_eq!(output.exit_time_and_status(0).map(|end| end.1), Some(ExitStatus::Code(0)));
     assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
 }

@@ -40,7 +40,7 @@ fn fifo_without_writer_does_not_hang() {
         return;
     };
     assert_eq!(output.stdout(0), "");
-    assert_eq!(output.exit(0), None);
+    assert_eq!(output.exit_time_and_status(0), None);
     assert_eq!(output.diagnostics, [""; 0]);
 }
 
@@ -71,11 +71,11 @@ fn spinning_thread_is_preempted() {
         return;
     };
     assert_eq!(output.stdout(0), "the other thread had its turn\n");
-    assert_eq!(output.exit(0).map(|end| end.1), Some(ExitStatus::Code(0)));
-    let [remark] = &output.diagnostics[..] else {
+    assert_eq!(output.exit_time_and_status(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+    let [diagnostic] = &output.diagnostics[..] else {
         panic!("{:?}", output.diagnostics);
     };
-    assert!(remark.starts_with("ran for a long time"), "{remark}");
+    assert!(diagnostic.starts_with("ran for a long time"), "{diagnostic}");
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn external_file_is_reported_unless_removed() {
         run_until(&mut world, &mut events, 60_000 * NS_PER_MS);
         world.kill(0);
         let output = collect_output(&world, events);
-        assert_eq!(output.exit(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+        assert_eq!(output.exit_time_and_status(0).map(|end| end.1), Some(ExitStatus::Code(0)));
         assert_eq!(
             output.diagnostics.len(),
             expected_count,
@@ -115,7 +115,7 @@ fn external_file_is_reported_unless_removed() {
             output
                 .diagnostics
                 .iter()
-                .all(|remark| remark.contains(path))
+                .all(|diagnostic| diagnostic.contains(path))
         );
     }
 }
@@ -143,7 +143,7 @@ fn shell_wrappers_run_deterministically() {
         } else {
             ExitStatus::Code(code)
         };
-        assert_eq!(output.exit(0), Some((ms, exit)), "{script}");
+        assert_eq!(output.exit_time_and_status(0), Some((ms, exit)), "{script}");
         assert_eq!(
             (output.stdout(0).as_str(), output.is_nondeterministic),
             ("", false),

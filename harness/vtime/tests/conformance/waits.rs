@@ -34,11 +34,11 @@ fn bytewise_writes_cause_few_traps() {
     let mut world = start_world(&Settings::default(), &[program.command(&[])]);
     let mut events = Vec::new();
     run_until(&mut world, &mut events, MAX_DURATION_NS);
-    let letters = events.iter().filter_map(|event| match &event.kind {
+    let write_sizes = events.iter().filter_map(|event| match &event.kind {
         EventKind::Stderr(bytes) => Some(bytes.len()),
         _ => None,
     });
-    assert_eq!(letters.sum::<usize>(), 10_000);
+    assert_eq!(write_sizes.sum::<usize>(), 10_000);
     let stops = world.stats().traps;
     assert!(stops < 200, "{stops} stops");
 }

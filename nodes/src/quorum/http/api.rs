@@ -45,8 +45,8 @@ pub(super) fn client_response(reply: &Reply) -> Response<Body> {
 }
 
 /// Converts a response for a peer to an HTTP response.
-pub(super) fn peer_response(answer: &PeerResponse) -> Response<Body> {
-    match answer {
+pub(super) fn peer_response(response: &PeerResponse) -> Response<Body> {
+    match response {
         PeerResponse::Current(Some(entry)) => {
             json_response(StatusCode::OK, json!(entry).to_string())
         }

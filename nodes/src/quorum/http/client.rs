@@ -98,7 +98,10 @@ impl Client<'_> {
     }
 
     /// Retries a request until it receives a response other than 503 or `MAX_RETRY_TIME` has
-    /// passed. Returns the outcome of the last attempt.
+    /// passed.
+    ///
+    /// The inner result is that of the last attempt: the status and body, or the message of a
+    /// transport error. The outer result is an error if `peer` has no address.
     async fn send_with_retry(
         &self,
         method: Method,

@@ -83,7 +83,8 @@ impl HttpClient {
         }
     }
 
-    /// Sends a request for a key to a peer's internal API. Returns `None` on any error.
+    /// Sends a request for a key to a peer's internal API. Returns `None` if the request fails or
+    /// the response is unexpected.
     pub(super) async fn send_to_peer(
         &self,
         peer: &Authority,

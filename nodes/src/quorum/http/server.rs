@@ -50,6 +50,7 @@ struct State {
     /// `None` after a failed write. From then on, no request is acknowledged.
     storage: Option<File>,
     last_operation_id: u64,
+    /// The channel to the waiting client of each operation, by operation ID.
     pending_replies: BTreeMap<u64, oneshot::Sender<Reply>>,
 }
 
@@ -226,22 +227,22 @@ impl Server {
     /// function is mutually recursive with `apply_effects`.
     fn call_peer(
         self: Arc<Self>,
-        ask: OutboundRequest,
+        outbound: OutboundRequest,
     ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(async move {
-            if ask.delay_ms > 0 {
-                sleep(Duration::from_millis(ask.delay_ms)).await;
+            if outbound.delay_ms > 0 {
+                sleep(Duration::from_millis(outbound.delay_ms)).await;
             }
-            let response = match self.peers.get(&ask.call.peer) {
+            let response = match self.peers.get(&outbound.call.peer) {
                 Some(peer) => {
                     self.peer_client
-                        .send_to_peer(peer, &ask.key, &ask.request)
+                        .send_to_peer(peer, &outbound.key, &outbound.request)
                         .await
                 }
                 None => None,
             };
             let mut state = self.lock_state();
-            let effects = state.replica.on_response(&ask.call, response);
+            let effects = state.replica.on_response(&outbound.call, response);
             self.apply_effects(&mut state, effects);
         })
     }

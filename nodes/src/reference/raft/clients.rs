@@ -22,9 +22,11 @@ const REQUEST_TIMEOUT_NS: u64 = 10_000_000_000;
 /// The requests that this node has accepted from its clients.
 #[derive(Default)]
 pub(super) struct ClientRequests {
+    /// The number of requests accepted since this node started, used as the sequence number in
+    /// `OpId`.
     count: u64,
     pending: BTreeMap<OpId, PendingRequest>,
-    /// Cached read responses by command. Used only by an injected bug.
+    /// Cached read responses, by the command's JSON encoding. Used only by `Bug::CachesReads`.
     cache: BTreeMap<String, Response>,
 }
 
@@ -108,7 +110,8 @@ impl<M: StateMachine> Raft<M> {
         pending.retain(|_, request| ctx.now_ns() < request.received_ns + REQUEST_TIMEOUT_NS);
         if !pending.is_empty() {
             ctx.set_timer(FORWARD_TIMER, RETRY_INTERVAL_NS);
-            // Only a follower has a leader to resend to. A leader cannot lose its own proposals.
+            // Only a follower resends. A leader proposes commands locally, so they cannot be lost
+            // in transit.
             if let Role::Follower(_) = self.role {
                 self.forward_older_than(ctx, RETRY_INTERVAL_NS);
             }
@@ -121,8 +124,8 @@ impl<M: StateMachine> Raft<M> {
             return;
         };
         if M::is_read_only(&op.command) {
-            leader.round += 1;
-            leader.reads.push_back((leader.round, op));
+            leader.read_seq += 1;
+            leader.reads.push_back((leader.read_seq, op));
             self.advance(ctx);
         } else if let Some(response) = self.responses.get(&op.id) {
             self.respond(ctx, op.id, response.clone());
@@ -171,12 +174,12 @@ impl<M: StateMachine> Raft<M> {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let round = match self.log.term_at(self.commit_index) == Some(self.log.term()) {
-            _ if self.bugs.has(Bug::ReadsWithoutBarrier) => leader.round,
-            true => leader.confirmed_round(majority(ctx)),
+        let read_seq = match self.log.term_at(self.commit_index) == Some(self.log.term()) {
+            _ if self.bugs.has(Bug::ReadsWithoutBarrier) => leader.read_seq,
+            true => leader.confirmed_read_seq(majority(ctx)),
             false => 0,
         };
-        let count = leader.reads.partition_point(|read| read.0 <= round);
+        let count = leader.reads.partition_point(|read| read.0 <= read_seq);
         for (_, op) in leader.reads.drain(..count).collect::<Vec<_>>() {
             let response = self.machine.respond(&op.command);
             self.respond(ctx, op.id, response);

@@ -30,6 +30,7 @@ pub(super) struct Entry {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Record {
+    /// The current term, and the candidate that the node voted for in that term.
     Term(u64, Option<String>),
     /// An entry that replaces the log from the given index onwards.
     Entry(usize, Entry),
@@ -45,6 +46,7 @@ pub(super) struct Log {
 }
 
 impl Log {
+    /// Replays one storage record after a restart. Malformed records are ignored.
     pub(super) fn recover(&mut self, record: &str, bugs: InjectedBug) {
         match serde_json::from_str(record) {
             Ok(Record::Term(..)) if bugs.has(Bug::ForgetsTerm) => {}
@@ -76,6 +78,7 @@ impl Log {
         self.voted_for.as_deref()
     }
 
+    /// Sets and persists the current term and the vote in that term.
     pub(super) fn set_term(&mut self, ctx: &mut Context, term: u64, vote: Option<String>) {
         self.write(ctx, Record::Term(term, vote));
     }
@@ -97,6 +100,7 @@ impl Log {
         self.entries.last().map_or(0, |entry| entry.term)
     }
 
+    /// Returns the term of the entry at `index`, or `None` if the log is shorter than that.
     pub(super) fn term_at(&self, index: usize) -> Option<u64> {
         match index.checked_sub(1) {
             None => Some(0),

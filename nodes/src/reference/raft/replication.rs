@@ -40,8 +40,8 @@ pub(super) struct Leader {
     followers: BTreeMap<String, Progress>,
     /// The commands that were appended but not yet applied, so that a retry is not appended again.
     pub(super) proposed: BTreeSet<OpId>,
-    /// The sequence number of the latest read.
-    pub(super) round: u64,
+    /// The sequence number of the most recent read request. Each read increments it.
+    pub(super) read_seq: u64,
     /// The reads that wait for a majority to confirm leadership, each with its sequence number.
     pub(super) reads: VecDeque<(u64, Op)>,
 }
@@ -50,31 +50,31 @@ pub(super) struct Leader {
 /// accumulate meanwhile are sent as a batch.
 #[derive(Default)]
 struct Progress {
-    /// The `prev_log_index` of the next call.
+    /// The `prev_log_index` of the next `append_entries` RPC.
     prev_index: usize,
     match_index: usize,
     /// The base-2 logarithm of the batch limit. It grows with each success and resets on a
     /// rejection, so probes carry only one entry.
     batch_size_log2: u32,
-    /// The leader's `round` when the in-flight RPC was sent, or `None` if there is no such RPC.
-    in_flight_round: Option<u64>,
-    /// The leader's `round` when the last completed RPC was sent.
-    confirmed_round: u64,
+    /// The leader's `read_seq` when the in-flight RPC was sent, or `None` if there is no such RPC.
+    in_flight_read_seq: Option<u64>,
+    /// The leader's `read_seq` when the last completed RPC was sent.
+    confirmed_read_seq: u64,
 }
 
 impl Leader {
-    /// Returns the greatest value that at least `count` nodes have reached. The leader counts with
-    /// the value `own`.
+    /// Returns the greatest value that at least `count` nodes have reached. `value` gives the value
+    /// of a follower, and `own` is that of the leader.
     fn quorum_value<T: Ord + Copy>(&self, count: usize, own: T, value: fn(&Progress) -> T) -> T {
         let mut all: Vec<T> = self.followers.values().map(value).chain([own]).collect();
         all.sort_unstable();
         all[all.len() - count.max(1)]
     }
 
-    /// Returns the sequence number of the latest read after whose arrival a majority confirmed this
-    /// leader.
-    pub(super) fn confirmed_round(&self, majority: usize) -> u64 {
-        self.quorum_value(majority, self.round, |follower| follower.confirmed_round)
+    /// Returns the highest read sequence number for which a majority has confirmed this leader. A
+    /// follower confirms a read by responding to an RPC that was sent after the read arrived.
+    pub(super) fn confirmed_read_seq(&self, majority: usize) -> u64 {
+        self.quorum_value(majority, self.read_seq, |follower| follower.confirmed_read_seq)
     }
 }
 
@@ -98,6 +98,7 @@ impl<M: StateMachine> Raft<M> {
         self.forward_all(ctx);
     }
 
+    /// Appends `op` to the leader's log and starts to replicate it. `None` appends a no-op entry.
     pub(super) fn append(&mut self, ctx: &mut Context, op: Option<Op>) {
         let term = self.log.term();
         self.log
@@ -120,8 +121,8 @@ impl<M: StateMachine> Raft<M> {
         };
         for (id, follower) in &mut leader.followers {
             let entries = self.log.entries_after(follower.prev_index);
-            let has_pending = !entries.is_empty() || follower.confirmed_round < leader.round;
-            if follower.in_flight_round.is_some() || !(has_pending || is_heartbeat) {
+            let has_pending = !entries.is_empty() || follower.confirmed_read_seq < leader.read_seq;
+            if follower.in_flight_read_seq.is_some() || !(has_pending || is_heartbeat) {
                 continue;
             }
             let request = AppendEntries {
@@ -132,7 +133,7 @@ impl<M: StateMachine> Raft<M> {
                 entries: entries[..entries.len().min(1 << follower.batch_size_log2)].into(),
                 leader_commit: self.commit_index,
             };
-            follower.in_flight_round = Some(leader.round);
+            follower.in_flight_read_seq = Some(leader.read_seq);
             let call = ctx.call(id, "append_entries", request, HEARTBEAT_INTERVAL_NS);
             self.pending_calls.insert(call);
         }
@@ -185,10 +186,10 @@ impl<M: StateMachine> Raft<M> {
     pub(super) fn on_append_entries_response(&mut self, ctx: &mut Context, reply: &Message) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(&*reply.src)
-            && let Some(round) = follower.in_flight_round.take()
+            && let Some(read_seq) = follower.in_flight_read_seq.take()
             && let Ok(AppendEntriesResponse { success, index, .. }) = reply.parse_body()
         {
-            (follower.confirmed_round, follower.prev_index) = (round, index);
+            (follower.confirmed_read_seq, follower.prev_index) = (read_seq, index);
             if success {
                 follower.match_index = index;
                 follower.batch_size_log2 =

@@ -4,7 +4,7 @@ use checker::Verdict;
 use serde_json::json;
 
 use super::report::TestReport;
-use crate::quote::truncate_middle;
+use crate::quote::escape_and_truncate_middle;
 
 /// The number of annotations of one kind that GitHub shows per step.
 const MAX_ANNOTATIONS: usize = 10;
@@ -34,7 +34,7 @@ fn workflow_command(kind: &str, title: &str, message: &str) -> String {
             .replace('\n', "%0A")
             .replace("##[", "## [")
     };
-    let title = escape_data(&truncate_middle(title, 200))
+    let title = escape_data(&escape_and_truncate_middle(title, 200))
         .replace(':', "%3A")
         .replace(',', "%2C");
     format!("::{kind} title={title}::{}\n", escape_data(message))
@@ -53,7 +53,7 @@ impl TestReport {
                 .filter(|case| case.verdict == verdict)
                 .take(MAX_ANNOTATIONS)
             {
-                let note = [truncate_middle(&case.note, 1000)];
+                let note = [escape_and_truncate_middle(&case.note, 1000)];
                 let lines = [&note[..], &case.steps].concat().join("\n");
                 let message = format!("{lines}\n{}", case.replay);
                 text += &workflow_command(

@@ -59,8 +59,10 @@ pub struct ReportCase {
     /// The steps that explain the first anomaly.
     #[serde(skip)]
     pub(super) steps: Vec<String>,
+    /// The messages that the first anomaly refers to.
     #[serde(skip)]
     pub(super) witness: Vec<EvidenceMessage>,
+    /// The Gradescope visibility, if the suite sets one.
     #[serde(skip)]
     pub(super) visibility: Option<String>,
     /// The points earned for each item. Set only for a submission.
@@ -91,11 +93,11 @@ impl ReportCase {
         let Some(run) = run.filter(|_| self.verdict != Verdict::Valid) else {
             return self;
         };
-        let own = run
+        let same_name = run
             .failed_checks()
             .into_iter()
             .find(|check| check.name == self.name);
-        if let Some(check) = own.or(VerdictDocument::primary_failure(&run.checks)) {
+        if let Some(check) = same_name.or(VerdictDocument::primary_failure(&run.checks)) {
             let first = check.anomalies.first();
             self.steps = first.map_or_else(Vec::new, |anomaly| explanation_steps(&anomaly.steps));
             let ids = first.map_or(&[][..], |anomaly| &anomaly.messages);
@@ -144,8 +146,9 @@ impl TestReport {
                 Self::from_campaign(campaign, records, CampaignDir(&outcome.dir))
             }
         };
-        // Consumers look only at the cases, so add one to keep an interrupted or void result from
-        // appearing to pass.
+        // Consumers look only at the cases. If their combined verdict differs from the overall one,
+        // as after an interruption or a failed self-check, add a case that carries the overall
+        // verdict.
         if Verdict::merge(report.cases.iter().map(|case| case.verdict)) != report.verdict {
             report
                 .cases
@@ -222,9 +225,9 @@ impl TestReport {
                     .find_map(ItemResult::failed_run),
             )
         });
-        let parts = Some(class.item_ids().map(str::to_owned).collect());
+        let ids = Some(class.item_ids().map(str::to_owned).collect());
         Self {
-            item_ids: parts,
+            item_ids: ids,
             ..Self::new(&class.suite, class.verdict(), &class.summary(), cases)
         }
     }

@@ -2,7 +2,7 @@
 
 use super::report::{ReportCase, TestReport};
 use crate::document::EvidenceMessage;
-use crate::quote::{escape_control, truncate_middle};
+use crate::quote::{escape_control, escape_and_truncate_middle};
 
 /// The maximum number of failures whose evidence is included in Markdown.
 const MAX_DETAILED_FAILURES: usize = 10;
@@ -108,7 +108,7 @@ impl TestReport {
 /// Truncates `text` to a single line and escapes Markdown syntax.
 fn escape_markdown(text: &str) -> String {
     let mut line = String::new();
-    for c in truncate_middle(text, 400).chars() {
+    for c in escape_and_truncate_middle(text, 400).chars() {
         line.extend("\\`*_[]<>|~&#$@!".contains(c).then_some('\\'));
         line.push(c);
     }
@@ -140,7 +140,7 @@ fn sequence_diagram(witness: &[EvidenceMessage]) -> String {
                 format!("#{};", u32::from(c))
             }
         };
-        truncate_middle(text, 70).chars().map(escape_char).collect()
+        escape_and_truncate_middle(text, 70).chars().map(escape_char).collect()
     };
     let (mut names, mut head, mut arrows) = (Vec::new(), String::new(), String::new());
     for message in &witness[witness.len().saturating_sub(MAX_DIAGRAM_MESSAGES)..] {

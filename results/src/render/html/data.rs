@@ -15,7 +15,8 @@ use serde_json::{Value, json};
 use crate::render::messages::explanation_steps;
 use crate::trace::{Op, Trace};
 
-/// A writer that builds a JSON object one column at a time.
+/// A writer that appends fields to a JSON object. Most fields are columns, which are arrays with
+/// one value per message, event or operation.
 struct ColumnWriter(Vec<u8>);
 
 impl ColumnWriter {

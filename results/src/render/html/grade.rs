@@ -47,7 +47,8 @@ pub fn grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
     page(&format!("{}: {points}", grade.suite), &body)
 }
 
-/// Renders the points lost to one cause, with the evidence of the first affected item.
+/// Renders the points lost by `cause`, a non-empty group of items that failed for the same reason,
+/// with the evidence of the first item.
 fn cause_section(cause: &[&ItemResult], links: &LinkBase) -> Markup {
     let points: u64 = cause
         .iter()
@@ -113,7 +114,7 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
                 @let label = item.verdict.label();
                 td { span class={ "badge " (item.verdict) } title=(label) { (item.points) } }
             }
-            td.wide.soft { (crate::quote::truncate_end(&submission.first_failure(), 90)) }
+            td.wide.soft { (crate::quote::escape_and_truncate_end(&submission.first_failure(), 90)) }
         }
     });
     let body = html! {

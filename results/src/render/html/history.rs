@@ -8,17 +8,17 @@ use super::layout::{badge, headline, page, render_code_spans};
 use super::viewer::render_viewer;
 use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
-use crate::quote::truncate_middle;
+use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
     describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
-    headline_text, key_suffix, level_rows, truncate_message,
+    headline_text, key_suffix, level_rows, escape_and_truncate_message,
 };
 use crate::trace::Trace;
 
 /// The maximum number of violations to show, and likewise of undecided objects.
 const MAX_OBJECTS: usize = 3;
-/// The size of the explanation above which only one violation is shown.
+/// The size in bytes of the rendered explanation above which only one violation is shown.
 const MAX_EXPLANATION_BYTES: usize = 150_000;
 /// Maximum number of operations listed per violation.
 const MAX_OPS: usize = 24;
@@ -48,7 +48,7 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
         &format!(
             "{}: {}",
             check.verdict.label(),
-            truncate_middle(&check.file, MAX_TITLE_CHARS)
+            escape_and_truncate_middle(&check.file, MAX_TITLE_CHARS)
         ),
         &body,
     )
@@ -63,7 +63,7 @@ fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
     html! {
         @if !headline_is_summary { p { (check.summary) } }
         @if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
-            p { "Only part of the file was checked: " (render_code_spans(&truncate_message(error))) }
+            p { "Only part of the file was checked: " (render_code_spans(&escape_and_truncate_message(error))) }
         }
         @for violation in shown { (render_violation(violation, headline_is_summary)) }
         @if more > 0 { (omission_note(more, "more violation")) }
@@ -100,11 +100,11 @@ fn render_levels(check: &CheckDocument) -> Markup {
     }
 }
 
-fn render_violation(violation: &AnomalyView, has_summary: bool) -> Markup {
+fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
     html! {
         section {
             h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
-            @if has_summary { p { (truncate_message(&violation.summary)) } }
+            @if show_summary { p { (escape_and_truncate_message(&violation.summary)) } }
             ol { @for step in explanation_steps(&violation.steps) { li { (step) } } }
             div.scroll { (operations_table(violation)) }
         }

@@ -6,7 +6,7 @@ use checker::Verdict;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::quote::{truncate_end, truncate_middle};
+use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
 use crate::run_dir::REPORT_FILE;
 
 const STYLE: &str = include_str!("page.css");
@@ -50,20 +50,20 @@ pub(super) fn page(title: &str, body: &Markup) -> String {
     page.into_string()
 }
 
-/// Renders the page header: the facts in `about`, then the verdict with the first sentence of
-/// `text`. Further sentences are shown in smaller type.
+/// Renders the page header: a line of metadata from `about`, such as the workload and seed, then
+/// the verdict with the first sentence of `text`. Further sentences are shown in smaller type.
 pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup {
     let (first, rest) = text.split_at(text.find(". ").map_or(text.len(), |at| at + 1));
     // Keep a short suffix such as "(48 more anomalies)" in the heading.
     let is_count = rest.starts_with(" (") && rest.ends_with(')') && rest.len() < 40;
     html! {
-        p.about { @for fact in about { span { (truncate_middle(fact, 160)) } " " } }
+        p.about { @for fact in about { span { (escape_and_truncate_middle(fact, 160)) } " " } }
         h1.long[first.len() > 110] {
             span class=(verdict.as_str()) { (verdict.label()) ": " }
-            (render_code_spans(&truncate_end(first, 300)))
+            (render_code_spans(&escape_and_truncate_end(first, 300)))
             @if is_count { span.soft { (rest) } }
         }
-        @if !rest.is_empty() && !is_count { p.soft { (render_code_spans(&truncate_end(rest, 400))) } }
+        @if !rest.is_empty() && !is_count { p.soft { (render_code_spans(&escape_and_truncate_end(rest, 400))) } }
     }
 }
 

@@ -10,7 +10,7 @@ use maud::html;
 use super::layout::{badge, command_block, headline, page};
 use super::viewer::render_viewer;
 use crate::document::VerdictDocument;
-use crate::quote::truncate_end;
+use crate::quote::escape_and_truncate_end;
 use crate::render::terminal::text::format_duration_ms;
 use crate::trace::Trace;
 
@@ -90,7 +90,7 @@ fn check_note(check: &CheckResult) -> String {
         .map(|anomaly| anomaly.kind.as_str())
         .collect();
     match kinds.is_empty() {
-        true => truncate_end(&check.summary, 160),
+        true => escape_and_truncate_end(&check.summary, 160),
         false => Vec::from_iter(kinds).join(", "),
     }
 }

@@ -5,7 +5,7 @@ use checker::formatting::pluralize;
 use maud::html;
 
 use super::layout::{LinkBase, badge, page, table};
-use crate::quote::{truncate_end, truncate_middle};
+use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
 use crate::store::IndexedRun;
 
 const VERDICTS: [Verdict; 3] = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid];
@@ -41,9 +41,9 @@ pub fn store_page(
                     }
                 }
             }
-            td { (truncate_middle(&run.program, 60)) }
+            td { (escape_and_truncate_middle(&run.program, 60)) }
             td { (badge(verdict.unwrap_or(Verdict::Unknown))) }
-            td.wide.soft { (truncate_end(&run.summary, 140)) }
+            td.wide.soft { (escape_and_truncate_end(&run.summary, 140)) }
         }
     });
     let body = html! {

@@ -9,13 +9,13 @@ use super::message_body::format_body;
 use super::style::{Style, Tone};
 use super::text::format_paragraph;
 use crate::document::{Evidence, EvidenceMessage, EvidenceOp};
-use crate::quote::truncate_middle;
+use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::explanation_steps;
 
 /// The maximum number of anomalies shown per failed check. The rest are in `verdict.json`.
 const MAX_ANOMALIES: usize = 3;
 
-/// The number of lines above which the table of a short report is condensed.
+/// The number of lines above which `render_first_anomaly` condenses its table.
 const SHORT_TABLE_LINES: usize = 13;
 
 /// The maximum number of table rows in a short report.
@@ -65,7 +65,7 @@ pub(super) fn render_first_anomaly(
     }
     if is_long(&rows) {
         for row in &mut rows {
-            row.message = truncate_middle(&row.message, MAX_CONDENSED_CHARS);
+            row.message = escape_and_truncate_middle(&row.message, MAX_CONDENSED_CHARS);
         }
     }
     render_section(check, anomaly, &render(&rows), style)
@@ -99,13 +99,14 @@ fn render_title(check: &CheckResult, anomaly: &Anomaly, style: Style) -> String 
 /// One row of an anomaly's table: a request, a response or another message.
 #[derive(Clone)]
 struct Row {
+    /// The time in nanoseconds since the start of the run.
     time: u64,
     op: String,
     route: String,
     message: String,
     tone: Tone,
-    /// Whether the operation's other row implies this one, as with a request without arguments or a
-    /// bare acknowledgement.
+    /// Whether the row can be omitted because the other row of the same operation implies it.
+    /// Examples are a request without arguments and a response that only acknowledges.
     is_redundant: bool,
 }
 

@@ -7,7 +7,7 @@ use super::run::join_sections;
 use super::style::{Style, Tone};
 use super::text::{footer_line, wrap_to_terminal};
 use crate::campaign::{CampaignDir, CampaignDocument};
-use crate::quote::truncate_end;
+use crate::quote::escape_and_truncate_end;
 
 /// The maximum number of failures that are described above the table.
 const MAX_DETAILED_FAILURES: usize = 3;
@@ -36,7 +36,7 @@ pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style:
                     "{}, seed {}: {}",
                     result.cell.program,
                     crate::seed::display(&first.seed),
-                    truncate_end(&first.summary, 300)
+                    escape_and_truncate_end(&first.summary, 300)
                 ),
                 style,
             );

@@ -12,7 +12,7 @@ use crate::document::check::AnomalyView;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
     describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
-    headline_text, level_rows, truncate_message,
+    headline_text, level_rows, escape_and_truncate_message,
 };
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -75,7 +75,7 @@ fn render_summary(
         sentences.extend((!verbose && !check.strongest.is_empty()).then_some(more));
     }
     if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
-        let error = truncate_message(error);
+        let error = escape_and_truncate_message(error);
         sentences.push(format!("Only part of the file was checked: {error}"));
     }
     if check.verdict == Verdict::Valid {
@@ -109,10 +109,10 @@ fn render_levels(check: &CheckDocument, style: Style) -> String {
     })
 }
 
-fn render_violation(violation: &AnomalyView, has_summary: bool, style: Style) -> String {
+fn render_violation(violation: &AnomalyView, show_summary: bool, style: Style) -> String {
     let mut text = String::new();
-    if has_summary {
-        text += &format_paragraph(&truncate_message(&violation.summary), 0, style.columns());
+    if show_summary {
+        text += &format_paragraph(&escape_and_truncate_message(&violation.summary), 0, style.columns());
     }
     for step in explanation_steps(&violation.steps) {
         text += &format_paragraph(&step, 2, style.columns());

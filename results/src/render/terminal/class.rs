@@ -7,11 +7,12 @@ use super::run::join_sections;
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, wrap_to_terminal};
 use crate::document::{ClassDocument, FailureGroup};
-use crate::quote::{truncate_end, truncate_middle};
+use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
 
 /// The maximum number of failure causes shown, and of submission names per cause.
 const MAX_LISTED: usize = 8;
-/// The width, in terminal columns, reserved for the name, total and first failure.
+/// The width, in terminal columns, reserved for the table columns other than the items: submission,
+/// points and first failure.
 const RESERVED_WIDTH: usize = 50;
 
 /// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers
@@ -53,7 +54,7 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
     let mut grid = (1..head.len() - 1).fold(Grid::new(&head).truncate_rows(), Grid::align_right);
     for submission in &class.submissions {
         let mut row = vec![
-            truncate_middle(&submission.name, 24).into(),
+            escape_and_truncate_middle(&submission.name, 24).into(),
             Cell::new(
                 Tone::from_verdict(submission.grade.verdict),
                 submission.grade.points.to_string(),
@@ -84,7 +85,7 @@ fn render_failure_group(
     let title = format!(
         "{}: {}",
         pluralize(names.len(), "submission"),
-        truncate_middle(example.failure_kind(), 60)
+        escape_and_truncate_middle(example.failure_kind(), 60)
     );
     let more = if names.len() > MAX_LISTED {
         ", ..."
@@ -92,7 +93,7 @@ fn render_failure_group(
         ""
     };
     let name_list = names[..names.len().min(MAX_LISTED)].join(", ") + more;
-    let example = format!("{}: {}", names[0], truncate_end(&example.note, 220));
+    let example = format!("{}: {}", names[0], escape_and_truncate_end(&example.note, 220));
     let lines = [name_list, example]
         .into_iter()
         .skip(usize::from(names.len() == 1));

@@ -13,7 +13,7 @@ use super::text::{display_width, footer_line, format_paragraph, indent_lines, wr
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
 
-/// The marker for an item that passed but is only weakly checked.
+/// The marker in the score table for a weak item, which almost any program passes.
 const WEAK_MARKER: &str = "*";
 
 /// The maximum number of causes shown with evidence. Further causes get only a one-sentence note.
@@ -78,12 +78,12 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
     let failed_check = VerdictDocument::primary_failure(&start.checks);
     let first = failed_check.and_then(|check| check.anomalies.first());
     let reason = first.map_or(&start.summary, |anomaly| &anomaly.summary);
-    let record = footer_line("Run:", &start.run_dir, style);
+    let run_line = footer_line("Run:", &start.run_dir, style);
     join_sections(vec![
         render_header(grade, style),
         format_paragraph(reason, 0, style.columns())
             + &indent_lines(&stderr.collect::<Vec<_>>(), 2),
-        points + "\n" + &record,
+        points + "\n" + &run_line,
     ])
 }
 
@@ -131,7 +131,8 @@ fn render_cause_section(n: usize, cause: &ItemGroup<'_>, style: Style) -> String
     ])
 }
 
-/// Renders the evidence for an item, from its transcript or from its first failed run.
+/// Renders the evidence for an item: the diff of its transcript, or the cause of failure of its
+/// first failed run.
 pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String {
     let cause = item.failed_run().map(|run| render_cause(run, style));
     join_sections(vec![

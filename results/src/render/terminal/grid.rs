@@ -10,10 +10,10 @@ use tabled::settings::{Alignment, Color, Padding, Style as Frame};
 use super::style::{Style, Tone};
 use super::text::{display_width, wrap};
 
-/// Maximum width of all columns but the last.
+/// Maximum width of each table column but the last, in terminal columns.
 const MAX_COLUMN_WIDTH: usize = 28;
 
-/// Minimum width of the last column.
+/// Minimum width to which the last table column is wrapped, in terminal columns.
 const MIN_LAST_WIDTH: usize = 20;
 
 const COLUMN_GAP: usize = 2;
@@ -162,8 +162,8 @@ impl Grid {
     /// Returns the indexes of the rows that have a horizontal rule above them.
     fn rule_positions(&self) -> impl Iterator<Item = usize> {
         let head = self.has_header.then_some(1);
-        let sum = self.has_footer.then(|| self.rows.len().saturating_sub(1));
-        head.into_iter().chain(sum)
+        let footer = self.has_footer.then(|| self.rows.len().saturating_sub(1));
+        head.into_iter().chain(footer)
     }
 
     fn apply_colours(&self, table: &mut tabled::Table) {

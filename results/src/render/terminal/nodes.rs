@@ -20,8 +20,8 @@ const MAX_LINES: usize = 10;
 const MAX_ROWS_PER_LINE: usize = 2;
 
 /// Renders the stderr that is most relevant to the first anomaly: that of a crashed node, or else
-/// the lines written at the time of the anomaly. If the anomaly has no time, uses the last lines of
-/// a node that it names.
+/// the lines written at the time of the anomaly. If the anomaly refers to no operation or message,
+/// and so has no time, uses the last lines of a node that it names.
 pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> String {
     let groups = group_nodes(run);
     let first =
@@ -129,11 +129,11 @@ fn render_log_lines(lines: &[String], is_running: bool, style: Style) -> String 
 /// absolute paths to file names.
 pub(super) fn last_lines(stderr: &[String], max: usize) -> impl Iterator<Item = String> {
     const RUNTIME_MARKERS: [&str; 4] = ["(node:", "at node:", "at java.base/", "Node.js v"];
-    let is_own = |line: &&String| !RUNTIME_MARKERS.iter().any(|words| line.contains(words));
-    let own: Vec<&String> = stderr.iter().filter(is_own).collect();
+    let is_user_line = |line: &&String| !RUNTIME_MARKERS.iter().any(|words| line.contains(words));
+    let user_lines: Vec<&String> = stderr.iter().filter(is_user_line).collect();
     let is_text = |line: &&String| !line.trim().is_empty();
-    let end = own.iter().rposition(is_text).map_or(0, |last| last + 1);
-    let lines = own.into_iter().take(end);
+    let end = user_lines.iter().rposition(is_text).map_or(0, |last| last + 1);
+    let lines = user_lines.into_iter().take(end);
     lines
         .skip(end.saturating_sub(max))
         .map(|line| strip_directories(line))

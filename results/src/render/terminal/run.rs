@@ -72,8 +72,8 @@ pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
     join_sections(parts)
 }
 
-/// Renders the messages and stderr output behind the primary failure of a run. Returns an empty
-/// string if the run passed.
+/// Renders the first anomaly of the check that `VerdictDocument::primary_failure` selects, with its
+/// messages and the relevant stderr. Returns an empty string if the run passed.
 pub(super) fn render_cause(run: &VerdictDocument, style: Style) -> String {
     match VerdictDocument::primary_failure(&run.checks) {
         Some(check) => join_sections(vec![
@@ -174,8 +174,8 @@ pub(super) fn sandbox_warning(confinement: &SandboxInfo, verdict: Verdict, style
     }
 }
 
-/// Describes the sandbox. Returns an empty string for documents from older versions, which did not
-/// record it.
+/// Describes the sandbox. Returns an empty string if `sandbox_open` is empty, as it is in documents
+/// from older versions.
 pub(super) fn render_sandbox(confinement: &SandboxInfo, style: Style) -> String {
     match confinement.sandbox_open.is_empty() {
         true => String::new(),
@@ -201,8 +201,8 @@ pub(super) fn render_footer(run: &VerdictDocument, style: Style) -> String {
         .concat()
 }
 
-/// Returns the command that shrinks a failed run. Cluster runs cannot be shrunk, and the output of
-/// `shrink` does not need to be.
+/// Returns the command that shrinks a failed run. Returns `None` if the run did not fail, is a
+/// cluster run, or is itself the output of `shrink`.
 fn shrink_command(run: &VerdictDocument) -> Option<String> {
     let dir = &run.run_dir;
     let is_shrinkable = run.verdict == Verdict::Invalid && run.stats.links.is_none();

@@ -8,7 +8,8 @@ use super::style::{Style, Tone};
 use super::text::{footer_line, wrap_to_terminal};
 use crate::document::{SuiteCheckDocument, VariantOutcome, VariantResult};
 
-/// Renders a row for each variant with the items that it fails, followed by the findings.
+/// Renders a row for each variant with the items that it fails, followed by the problems found in
+/// the suite.
 #[must_use]
 pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
     let mut grid = Grid::new(&["variant", "result", "failed items or reason"]);
@@ -25,8 +26,8 @@ pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
         .iter()
         .map(|line| wrap_to_terminal(line, style))
         .collect();
-    let record = footer_line("Run:", &check.record, style);
-    join_sections(vec![grid.render(style, 0), findings, record])
+    let run_line = footer_line("Run:", &check.record, style);
+    join_sections(vec![grid.render(style, 0), findings, run_line])
 }
 
 fn details(variant: &VariantResult) -> String {

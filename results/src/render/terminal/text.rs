@@ -30,7 +30,8 @@ pub(super) fn indent_lines(lines: &[String], indent: usize) -> String {
         .collect()
 }
 
-/// Formats a footer line. It is never wrapped, so that paths and commands can be copied.
+/// Formats a labeled line for the end of a report, or an empty string if `value` is empty. It is
+/// never wrapped, so that paths and commands can be copied.
 pub(super) fn footer_line(label: &str, value: &str, style: Style) -> String {
     match value {
         "" => String::new(),

@@ -64,8 +64,9 @@ fn wrap_line(line: &str, columns: usize) -> Vec<String> {
     lines.into_iter().map(join).collect()
 }
 
-/// Splits the text from `start` to the last of `breaks` into pieces that fit in `columns`. Splits
-/// at the most preferred kind of break, and recurses into the parts that are still too wide.
+/// Splits the text from `start` to the last of `breaks` into pieces that fit in `columns`. Each
+/// break is a byte offset in `line` and its kind. Splits at the most preferred kind of break, and
+/// recurses into the parts that are still too wide.
 fn split_to_fit<'a>(
     line: &'a str,
     mut start: usize,
@@ -93,8 +94,9 @@ fn split_to_fit<'a>(
     pieces
 }
 
-/// Classifies the byte offset after each character. A break before spaces moves to their end, and
-/// the end of the line counts as a space.
+/// Returns the possible line breaks as `(byte offset, kind)`, with one after each character. A
+/// break that precedes spaces is moved past them, and the end of the line counts as
+/// `BreakKind::Space`.
 fn classify_breaks(line: &str) -> Vec<(usize, BreakKind)> {
     let indent = line.len() - line.trim_start_matches(' ').len();
     let mut string_end = 0;

@@ -13,8 +13,8 @@ use super::tracker::{SetTracker, parse_elements};
 use crate::event::Event;
 use crate::monitor::Monitor;
 
-/// Checks convergence, using the last digest and the last list that each node returned in the final
-/// phase.
+/// Checks convergence, using the last digest and the last list of elements that each node returned
+/// in the final phase.
 #[derive(Debug, Default)]
 pub(super) struct ConvergenceCheck {
     nodes: Vec<String>,
@@ -50,8 +50,8 @@ impl ConvergenceCheck {
         }
     }
 
-    /// Returns the last list of `node`, provided that its last list, digest and push requests all
-    /// succeeded.
+    /// Returns the operation in which `node` last listed its elements, and those elements. Returns
+    /// `None` unless the node's last list, digest and push requests all succeeded.
     fn final_list(&self, node: &str) -> Option<(&Operation, BitSet)> {
         let op = self.lists.get(node)?;
         let responded = op.is_ok() && self.digests.get(node)?.is_ok();

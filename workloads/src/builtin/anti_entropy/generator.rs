@@ -20,10 +20,10 @@ const FAKE_DIGEST_BASE: u64 = 9_007_199_254_000_000;
 const WARMUP_OPS: u64 = 6;
 /// Maximum number of recent digests stored per node.
 const MAX_RECENT_DIGESTS: usize = 8;
-/// Pairs of sets on which weak digests collide. When added to equal sets, the two sides give the
-/// same count, minimum and concatenation (first pair), or the same count, extremes, sum and xor
-/// (second pair). Order-dependent checksums such as Adler-32 and polynomial hashes distinguish
-/// them.
+/// Two pairs of two-element sets on which weak digests collide. Adding either set of a pair to the
+/// same base set gives the same count, minimum and concatenation (first pair), or the same count,
+/// extremes, sum and xor (second pair). Order-dependent checksums such as Adler-32 and polynomial
+/// hashes distinguish them.
 const COLLISIONS: [[[u64; 2]; 2]; 2] = [
     [[999_990, 99_999_990], [9_999_909, 9_999_990]],
     [[134_196, 135_460], [133_172, 136_484]],
@@ -42,12 +42,13 @@ pub(super) struct AntiEntropyGenerator {
     digests: Vec<Vec<Value>>,
     fake_digest_count: u64,
     rounds: RoundScheduler<FinalOp>,
-    /// Whether nodes had exchanged any messages when the current final pass started.
+    /// Whether nodes had exchanged any messages when the current pass of final operations started.
     nodes_communicate: bool,
     in_final_phase: bool,
-    /// Whether the probes for weak digests were sent. They follow the first pass with equal sets.
+    /// Whether the operations from `collision_probes` were sent. They follow the first pass in
+    /// which all nodes list equal sets.
     has_probed: bool,
-    /// The latest responses of each node in the current final pass.
+    /// The latest responses of each node in the current pass of final operations, by node index.
     final_states: BTreeMap<usize, FinalState>,
 }
 
@@ -88,6 +89,7 @@ impl AntiEntropyGenerator {
         }
     }
 
+    /// Returns the number of nodes that receive final operations, one client each.
     fn reader_count(&self) -> usize {
         self.node_count.min(self.client_count)
     }
@@ -107,7 +109,7 @@ impl AntiEntropyGenerator {
         let other = random.below(self.node_count as u64) as usize;
         let other_digest = random.choose(&self.digests[other]).cloned();
         match random.below(10) {
-            // A digest without a list, which is the first step of a sync in the exercise.
+            // A digest without a list of elements, as in the first step of a sync.
             0..4 => {
                 let digest = other_digest.unwrap_or_else(|| self.next_fake_digest());
                 sync_op(&digest, None)
@@ -150,7 +152,7 @@ impl AntiEntropyGenerator {
             1 if self.nodes_communicate => Some(ClientQueues::new()),
             1 => Some(
                 (0..self.reader_count())
-                    .map(|n| self.push_missing(n).collect())
+                    .map(|n| self.missing_elements_op(n).collect())
                     .collect(),
             ),
             2 => Some(everyone(FinalOp::Digest)),
@@ -160,7 +162,7 @@ impl AntiEntropyGenerator {
                 Some((0..self.reader_count()).map(compare).collect())
             }
             4 => Some(everyone(FinalOp::List)),
-            5 if !self.has_probed && self.have_equal_sets() => {
+            5 if !self.has_probed && self.has_equal_sets() => {
                 self.has_probed = true;
                 Some((0..self.reader_count()).map(collision_probes).collect())
             }
@@ -169,7 +171,7 @@ impl AntiEntropyGenerator {
     }
 
     /// Returns whether there are several nodes, and all listed the same elements in this pass.
-    fn have_equal_sets(&self) -> bool {
+    fn has_equal_sets(&self) -> bool {
         let list = |node| {
             self.final_states
                 .get(&node)
@@ -181,12 +183,12 @@ impl AntiEntropyGenerator {
 
     /// Returns an operation that pushes the known elements that `node` did not list, if there are
     /// any.
-    fn push_missing(&self, node: usize) -> impl Iterator<Item = FinalOp> {
+    fn missing_elements_op(&self, node: usize) -> impl Iterator<Item = FinalOp> {
         let mut missing: BTreeSet<u64> = self.known.iter().flatten().copied().collect();
         let listed = self
             .final_states
             .get(&node)
-            .and_then(|shown| shown.list.as_ref());
+            .and_then(|state| state.list.as_ref());
         let present = listed.cloned().unwrap_or_default();
         missing.retain(|element| !present.contains(element));
         if !missing.is_empty() {
@@ -312,9 +314,9 @@ impl Generator for AntiEntropyGenerator {
     }
 }
 
-/// Returns the operations that push one side of each pair in [`COLLISIONS`] to a node, request its
-/// digest, and make the sets equal again. Nodes receive them in lockstep, faster than they can
-/// gossip.
+/// Returns the operations that, for each pair in [`COLLISIONS`], push one of its sets to a node,
+/// request the node's digest, and push the other set. Even and odd nodes start with different sets.
+/// Nodes receive the operations in lockstep, faster than they can gossip.
 fn collision_probes(node: usize) -> VecDeque<FinalOp> {
     let probe = |pair: &[[u64; 2]; 2]| {
         let [own, other] = [node % 2, 1 - node % 2].map(|side| FinalOp::Push(pair[side].into()));

@@ -64,7 +64,8 @@ struct NodeSets {
     certain: BitSet,
     /// The upper bound, ignoring elements that the node may have received from other nodes.
     possible: BitSet,
-    /// For each element, the number of requests that sent it and did not definitely fail.
+    /// For each interned element ID, the number of requests that sent it to this node and did not
+    /// definitely fail.
     request_counts: BTreeMap<usize, u32>,
     /// The elements that the node first received in a sync rather than in a broadcast.
     synced: BitSet,
@@ -154,6 +155,8 @@ impl SetTracker {
 }
 
 impl NodeSets {
+    /// Removes the elements of a definitely failed request from the upper bound, unless another
+    /// request also sent them.
     fn retract(&mut self, sent: &BitSet) {
         for n in sent.iter() {
             let Some(count) = self.request_counts.get_mut(&n) else {

@@ -10,7 +10,8 @@ use super::{CheckContext, CompletedOp, ExerciseCheck, NANOS_PER_MILLI, TOLERANCE
 /// job that is no longer queued.
 #[derive(Default)]
 pub(super) struct AvailabilityCheck {
-    /// The jobs that are certainly in the queue, each with the time from which it is visible.
+    /// The IDs of the jobs that are certainly in the queue, each with the time from which the job
+    /// is visible to `receive`.
     visible_ns: BTreeMap<i128, u64>,
     /// The jobs that were received before their `enqueue` completed. They are not tracked.
     received_early: BTreeSet<i128>,
@@ -58,7 +59,7 @@ impl ExerciseCheck for AvailabilityCheck {
     const UNTESTED_REASON: &str = "the queue was never empty";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
-        let visible_again_ns = call.end_ns() + run.setting("hidden_ms") * NANOS_PER_MILLI;
+        let visible_again_ns = call.end_ns() + run.init_field("hidden_ms") * NANOS_PER_MILLI;
         let jobs = [&call.request, &call.response].map(|body| json_integer(&body["job"]));
         match (call.request["type"].as_str(), jobs) {
             (Some("enqueue"), [Some(job), _]) if call.op.is_ok() => {

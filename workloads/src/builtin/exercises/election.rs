@@ -22,9 +22,12 @@ const HEARTBEAT_WINDOW_NS: u64 = 1250 * NANOS_PER_MILLI;
 const MIN_TIMEOUT_NS: u64 = 100 * NANOS_PER_MILLI;
 const MAX_TIMEOUT_NS: u64 = 5 * NANOS_PER_SEC;
 
+/// An election term, or `None` if the message has no integer `term`.
 type Term = Option<i128>;
 
 /// Checks that a leader sends `append_entries` to every other node at least ten times per second.
+///
+/// The map is keyed by leader and term.
 #[derive(Default)]
 pub(super) struct HeartbeatCheck(BTreeMap<(String, Term), Leadership>);
 
@@ -175,6 +178,8 @@ impl ExerciseCheck for ElectionTimeoutCheck {
 
 /// Checks that, after all faults are healed, one node is the leader and all others follow it in the
 /// same term.
+///
+/// Maps each node to its final state, its term, and the operation that reported them.
 #[derive(Default)]
 pub(super) struct LeaderConvergenceCheck(BTreeMap<String, (String, Term, Operation)>);
 

@@ -27,8 +27,11 @@ struct NodeState {
 /// The lock messages that a node has received from one peer.
 #[derive(Default)]
 struct PeerState {
+    /// The greatest timestamp in a `reply`.
     reply: Option<Value>,
+    /// The timestamps of the `request` messages, in increasing order.
     requests: Vec<Value>,
+    /// Number of `release` messages. Each one ends the oldest request that is still open.
     releases: usize,
 }
 

@@ -135,13 +135,14 @@ struct CheckContext {
     reader_count: usize,
     /// The body of the latest `init`.
     init: Value,
-    /// The pending operations with their request bodies, oldest first.
+    /// The pending operations with their request bodies, keyed by history index.
     pending: BTreeMap<u64, (Invocation, Value)>,
     /// Whether the options allow slow or lost messages, or any other fault.
     is_unreliable: bool,
     /// The number of active faults that stop a node's timers or change their speed.
     timer_faults: usize,
-    /// The time at which the last such fault ended, or the last node became ready.
+    /// The time at which a kill, pause or skew fault last started or ended, or a node last became
+    /// ready.
     timers_reliable_since_ns: u64,
     /// The number of cases checked, each of which could have failed.
     tested: u64,
@@ -149,8 +150,8 @@ struct CheckContext {
 }
 
 impl CheckContext {
-    /// Returns how much of the interval from `start_ns` to `end_ns` passed since timers last became
-    /// reliable. Returns 0 during a timer fault.
+    /// Returns how much of the interval from `start_ns` to `end_ns` lies after
+    /// `timers_reliable_since_ns`. Returns 0 during a fault that affects timers.
     fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
         match self.timer_faults {
             0 => end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns)),
@@ -159,7 +160,7 @@ impl CheckContext {
     }
 
     /// Returns an integer field of the `init` body, or 0 if it is missing.
-    fn setting(&self, name: &str) -> u64 {
+    fn init_field(&self, name: &str) -> u64 {
         self.init[name].as_u64().unwrap_or_default()
     }
 

@@ -25,17 +25,18 @@ struct GrantLog(Vec<Grant>);
 #[derive(Clone, Copy)]
 struct Grant {
     time_ns: u64,
-    /// The maximum of `time(i - k * rate) + k * second` over all `k`, for the grant at index `i`.
+    /// The earliest time of this grant if grants were paced at `rate` per period. For the grant at
+    /// index `i`, this is the maximum of `time(i - k * rate) + k * period` over all `k >= 0`.
     due_ns: u64,
-    /// The index `i - k * rate` at which that maximum is reached.
+    /// The index of the grant from which `due_ns` was derived.
     origin: usize,
 }
 
 impl GrantLog {
-    fn push(&mut self, time_ns: u64, second_ns: u64, run: &CheckContext) {
+    fn push(&mut self, time_ns: u64, period_ns: u64, run: &CheckContext) {
         let own = (time_ns, self.0.len());
-        let earlier = self.nth_latest(run.setting("rate") as usize);
-        let carried = earlier.map(|grant| (grant.due_ns + second_ns, grant.origin));
+        let earlier = self.nth_latest(run.init_field("rate") as usize);
+        let carried = earlier.map(|grant| (grant.due_ns + period_ns, grant.origin));
         let (due_ns, origin) = carried.map_or(own, |carried| carried.max(own));
         self.0.push(Grant {
             time_ns,
@@ -51,7 +52,7 @@ impl GrantLog {
 }
 
 fn describe_limit(run: &CheckContext) -> String {
-    let [rate, burst] = ["rate", "burst"].map(|name| run.setting(name));
+    let [rate, burst] = ["rate", "burst"].map(|name| run.init_field(name));
     format!("{rate} per second with a burst of {burst}")
 }
 
@@ -71,7 +72,7 @@ impl ExerciseCheck for LimitCheck {
         run.tested += 1;
         let address = to_plain_string(&call.request["address"]);
         let allowed = self.0.entry(address.clone()).or_default();
-        let per_second = (run.setting("burst") + run.setting("rate")) as usize;
+        let per_second = (run.init_field("burst") + run.init_field("rate")) as usize;
         if let Some(grant) = allowed.nth_latest(per_second)
             && call.end_ns() + TOLERANCE_NS < grant.due_ns + NANOS_PER_SEC
         {
@@ -119,7 +120,7 @@ impl ExerciseCheck for FairnessCheck {
         let pending = requests
             .filter(|other| other["address"] == *address)
             .count();
-        let needed = (run.setting("burst") as usize).saturating_sub(pending);
+        let needed = (run.init_field("burst") as usize).saturating_sub(pending);
         let is_recent = |grant: Grant| call.start_ns() < grant.due_ns + MAX_REFILL_PERIOD_NS;
         if needed > 0 && !allowed.nth_latest(needed).is_some_and(is_recent) {
             let policy = describe_limit(run);

@@ -109,8 +109,8 @@ impl ExerciseCheck for MembershipCheck {
     }
 }
 
-/// Minimum number of keys per node for the check to apply. With fewer, random variation could
-/// explain an uneven distribution.
+/// Minimum number of keys per node for `KeyDistributionCheck` to apply. With fewer, random
+/// variation could explain an uneven distribution.
 const MIN_KEYS_PER_NODE: usize = 30;
 
 /// Checks that every `hash-ring` node owns between 0.25 and 2.5 times an equal share of the keys.
@@ -166,6 +166,8 @@ impl ExerciseCheck for KeyDistributionCheck {
 const MAX_TXNS_PER_COMMIT: u64 = 20;
 
 /// Checks that `two-phase-commit` does not abort nearly all transactions in a run without faults.
+///
+/// The field counts the committed transactions.
 #[derive(Default)]
 pub(super) struct CommitRateCheck(u64);
 

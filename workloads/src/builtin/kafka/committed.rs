@@ -40,7 +40,7 @@ struct KeyCommits {
     listed_ahead: BTreeMap<(Option<u64>, u64), Witness>,
     /// The lowest offset among the acknowledged commits of the final phase.
     final_commit: Option<(u64, Witness)>,
-    /// The greatest offset listed since that commit. The inner `None` means that the response
+    /// The greatest offset listed since `final_commit`. The inner `None` means that the response
     /// omitted the key.
     max_listed: Option<(Option<u64>, Witness)>,
 }

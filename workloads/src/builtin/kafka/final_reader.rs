@@ -23,8 +23,8 @@ pub(super) struct LogExtent {
 #[derive(Debug, Clone)]
 struct Cursor {
     key: String,
-    /// Each non-empty poll decrements `send_count`, so that polling ends even if a node keeps
-    /// inventing messages.
+    /// The extent of the log. Each non-empty poll decrements its `send_count`, so that polling ends
+    /// even if a node keeps inventing messages.
     extent: LogExtent,
     /// The greatest offset that was polled.
     polled: Option<u64>,

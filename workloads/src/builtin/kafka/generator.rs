@@ -15,7 +15,7 @@ use crate::client::key_pool::KeyPool;
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
 
-/// A client is assigned new keys in one out of this many turns, on average.
+/// A client is assigned new keys in one out of this many sampled operations, on average.
 const ASSIGN_ONE_IN: u64 = 16;
 /// One out of this many assignments follows a simulated client crash, which discards the client's
 /// offsets.
@@ -32,7 +32,7 @@ pub(super) struct KafkaGenerator {
     logs: BTreeMap<String, LogExtent>,
     /// Number of clients that read in the final phase.
     reader_count: usize,
-    /// The progress of those clients. Empty until the final phase starts.
+    /// The progress of each client that reads in the final phase. Empty until that phase starts.
     readers: Vec<FinalReader>,
 }
 
@@ -97,7 +97,7 @@ impl Generator for KafkaGenerator {
             self.logs.entry(key).or_default().send_count += 1;
             return Some(op);
         }
-        // Only half of the turns get here, so the probability is doubled.
+        // The other half of the sampled operations are sends, so the probability is doubled here.
         if !random.random_ratio(2, ASSIGN_ONE_IN) && !consumer.positions.is_empty() {
             return Some(wire::poll_op(&consumer.positions));
         }

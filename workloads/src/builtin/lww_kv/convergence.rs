@@ -81,8 +81,9 @@ impl ConvergenceCheck {
 
     /// Checks that every node has the same, newest entry for every key.
     ///
-    /// The values of tie keys are compared only if `with_ties` is set. That keeps the final phase
-    /// going while nodes disagree on a tie, but leaves the verdict on ties to the `ties` check.
+    /// For keys that test timestamp ties, values are compared only if `with_ties` is set.
+    /// `has_converged` sets it, so that the final phase continues while nodes disagree. `finish`
+    /// does not, because the `ties` check reports that disagreement.
     fn check(&self, with_ties: bool) -> ConvergenceReport<'_> {
         let mut report = ConvergenceReport::default();
         for (key, acknowledged) in &self.acknowledged {

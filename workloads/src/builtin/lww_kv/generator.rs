@@ -17,11 +17,10 @@ use crate::random::RandomStream;
 
 /// Fields of a read response that are not part of the entry.
 const NON_ENTRY_FIELDS: &[&str] = &["type", "msg_id", "in_reply_to", "key"];
-/// Base of the integer timestamps that clients generate. They lie far in the past for any wall
-/// clock.
+/// Base of the integer timestamps that clients generate. It is far in the past for any wall clock.
 const BASE_TS: u64 = 1000;
-/// Maximum random offset of a generated timestamp, in turns. It makes timestamps arrive out of
-/// order.
+/// Exclusive upper bound for the random offset that is added to a client's operation count to
+/// generate a timestamp. The offset makes timestamps arrive out of order.
 const MAX_TS_JITTER: u64 = 16;
 
 /// The operation generator for the `lww-kv` workload.
@@ -116,11 +115,11 @@ impl LwwKvGenerator {
     fn generate_synthetic_merge(
         &mut self,
         slot: usize,
-        turn: u64,
+        op_count: u64,
         random: &mut RandomStream,
     ) -> GeneratedOp {
         let jitter = random.below(MAX_TS_JITTER);
-        let unique = (turn + jitter) * MAX_TS_JITTER + jitter;
+        let unique = (op_count + jitter) * MAX_TS_JITTER + jitter;
         let ts = BASE_TS + unique * self.client_count as u64 + slot as u64;
         let key = sample_key(&self.keys.merge_only, random).to_owned();
         // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
@@ -155,7 +154,7 @@ impl LwwKvGenerator {
     }
 
     /// Returns the two entries of a tie key, creating them on first use. Returns `None` if the pool
-    /// cannot supply their origin fields yet.
+    /// cannot yet supply the extra fields that make them appear to come from different nodes.
     fn get_or_create_tie_pair(&mut self, tie: usize) -> Option<&[Entry; 2]> {
         if !self.tie_pairs.contains_key(&tie) {
             let pair = new_tie_pair(
@@ -236,13 +235,13 @@ impl LwwKvGenerator {
 
 impl Generator for LwwKvGenerator {
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
-        let turn = self.op_counts[process.slot];
+        let op_count = self.op_counts[process.slot];
         self.op_counts[process.slot] += 1;
         let key = sample_key(&self.keys.written, random).to_owned();
         let generated = match random.below(100) {
             0..30 => Some(self.generate_read(random)),
             30..52 => self.generate_relay_merge(process, random),
-            52..61 => Some(self.generate_synthetic_merge(process.slot, turn, random)),
+            52..61 => Some(self.generate_synthetic_merge(process.slot, op_count, random)),
             61..70 => self.generate_tie_merge(process.node, random),
             _ => None,
         };
@@ -351,7 +350,8 @@ impl LwwKvGenerator {
     }
 }
 
-/// Creates two entries for a tie key, with the same timestamp and different values.
+/// Creates two entries for a tie key, with the same timestamp and different values. `origins` holds
+/// the extra fields of each, such as the ID of its writer.
 fn new_tie_pair(tie: usize, origins: [Map<String, Value>; 2]) -> [Entry; 2] {
     let mut which = ["left", "right"].into_iter();
     origins.map(|extras| {

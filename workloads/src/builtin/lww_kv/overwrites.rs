@@ -15,30 +15,34 @@ use super::entry::Timestamp;
 use super::write_tracker::{merge_entries, op_key, response_entry};
 use crate::event::Event;
 
-/// Time after which every clock is ahead of every earlier reading of any clock.
+/// Maximum assumed difference between any two clocks, including their granularity. Writes that are
+/// further apart must get strictly increasing timestamps.
 const CLOCK_TOLERANCE_NS: u64 = 1_100_000_000;
-/// Writes that are closer than this may tie even with a fine clock, and either may win.
+/// Writes that are closer than this may get equal timestamps even from a high-resolution clock, and
+/// either may win.
 const TIE_WINDOW_NS: u64 = 20_000_000;
 
 /// An acknowledged write.
 #[derive(Debug)]
 struct Write {
+    /// The history index of the invocation.
     op: u64,
     node: String,
     value: Value,
     ts: Timestamp,
     start_ns: u64,
     end_ns: u64,
-    /// Index of the write with the greatest timestamp, among this one and the earlier ones.
+    /// Index of the write with the greatest timestamp in the key's list, up to and including this
+    /// write.
     max_ts_index: usize,
 }
 
 /// Checks that later writes win, based on the acknowledged writes of a run.
 #[derive(Debug, Default)]
 pub(super) struct OverwriteChecker {
-    /// By key, in the order of completion.
+    /// The acknowledged writes of each key, in order of completion.
     writes: BTreeMap<String, Vec<Write>>,
-    /// Node, key and value of every entry that a client offered in a merge.
+    /// The node, key and value of every entry that a client sent in a merge.
     offered: BTreeSet<(String, String, String)>,
     /// Whether nodes have exchanged messages, which may bring an overwritten value back.
     has_peer_messages: bool,

@@ -20,19 +20,21 @@ pub(super) struct ObservedEntry {
     pub(super) node: usize,
 }
 
-/// Extra fields that are the same in this many reads do not identify the writer of an entry.
+/// Number of reads after which extra fields that never varied are assumed not to identify the
+/// writer of an entry.
 const MIN_READS_FOR_CONSTANT_EXTRAS: usize = 30;
 
 /// The entries that clients have observed in responses.
 #[derive(Debug, Default)]
 pub(super) struct EntryPool {
     seen: VecDeque<ObservedEntry>,
-    /// By key: the newest entries, several if they are tied.
+    /// The newest entries of each key. There are several if their timestamps are tied.
     newest: BTreeMap<String, Vec<Entry>>,
     /// The fields that each node returns in addition to `value` and `ts`.
     extras: BTreeMap<usize, Body>,
-    /// The number of reads that have returned such fields, and whether they ever differed.
+    /// Number of reads whose extra fields were recorded.
     reads: usize,
+    /// Whether the extra fields ever differed between reads.
     have_extras_varied: bool,
 }
 

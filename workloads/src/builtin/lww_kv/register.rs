@@ -21,7 +21,8 @@ const KEY_DOES_NOT_EXIST: i64 = 20;
 #[derive(Debug, Default)]
 pub(super) struct RegisterCheck {
     tracker: WriteTracker,
-    /// `None` if clocks are skewed, because a later write may then lose.
+    /// The check that later writes win. `None` if clocks are skewed, because a later write may then
+    /// lose.
     overwrites: Option<OverwriteChecker>,
     anomalies: AnomalyCollector,
     reads: u64,
@@ -48,8 +49,8 @@ impl Monitor for RegisterCheck {
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (bounds, acknowledged) = self.tracker.on_complete(op);
-        if let Err(observed) = acknowledged {
+        let (bounds, ack_result) = self.tracker.on_complete(op);
+        if let Err(observed) = ack_result {
             self.anomalies.push(ack_timestamp_anomaly(op, &observed));
         }
         if op.invocation.f != "kv_read" {

@@ -16,7 +16,7 @@ pub(super) struct LowerBound {
     pub(super) value: Value,
     /// The invocation index of the operation that established this bound.
     pub(super) op: u64,
-    /// The function name of that operation.
+    /// The function of the operation that established this bound, such as `write`.
     pub(super) f: String,
 }
 
@@ -106,7 +106,7 @@ impl WriteTracker {
             .pending
             .remove(&op.invocation.process)
             .unwrap_or_default();
-        let acknowledged = match op.invocation.f.as_str() {
+        let ack_result = match op.invocation.f.as_str() {
             "write" => self.on_write(op),
             "kv_merge" => {
                 self.on_merge(op);
@@ -114,7 +114,7 @@ impl WriteTracker {
             }
             _ => Ok(()),
         };
-        (bounds, acknowledged)
+        (bounds, ack_result)
     }
 
     fn on_write(&mut self, op: &Operation) -> Result<(), Timestamp> {

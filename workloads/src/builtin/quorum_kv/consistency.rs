@@ -193,8 +193,8 @@ impl Analysis {
     }
 }
 
-/// Identifies operations by the index of their invocation, and quotes the whole witness as
-/// evidence.
+/// Converts a checker violation, which refers to operations by their position in `ops`, to an
+/// anomaly that uses history indices. Every operation of the witness becomes evidence.
 fn to_run_anomaly(violation: Anomaly<u32>, ops: &[CompletedOp]) -> Anomaly {
     let op = |index: u32| &ops[index as usize].op;
     let witness: Vec<_> = violation.witness.iter().copied().map(op).collect();

@@ -124,10 +124,11 @@ fn no_read_anomaly(settings: &Settings, ops: &[CompletedOp], counts: OpCounts) -
     )
 }
 
-/// Returns the first violation of the threshold: by kind of request, by replica, or by both.
+/// Returns the first violation of the availability threshold. Requests are grouped by kind, by
+/// replica, and by both.
 ///
-/// Replicas count separately because a timeout blocks a client, so a replica that hangs gets only
-/// a small share of the requests.
+/// Replicas count separately because a timeout blocks a client, so a replica that hangs gets only a
+/// small share of the requests.
 fn check_availability(settings: &Settings, ops: &[CompletedOp]) -> Option<Anomaly> {
     let mut groups: BTreeMap<(u8, String), RequestTally> = BTreeMap::new();
     for completed in ops {
@@ -190,7 +191,8 @@ fn most_common_error<'a>(
     (first, error, format!("{} of {count} times", most.len()))
 }
 
-/// Returns the display text of an error. The text in the history must not change.
+/// Returns an error as it is shown to users. It is reworded here because the text that histories
+/// record must stay stable.
 fn describe_error(error: &OpError) -> String {
     match (error.name.as_str(), error.code) {
         ("refused", _) => "connection refused".to_owned(),
@@ -201,7 +203,8 @@ fn describe_error(error: &OpError) -> String {
     }
 }
 
-/// Returns a likely cause of `error` and a suggested fix.
+/// Returns a likely cause of `error` and a suggested fix. `table` is the TOML table that configures
+/// the request, such as `workload.read`.
 fn error_hint(error: &OpError, table: &str) -> String {
     match (error.name.as_str(), error.code) {
         ("status", Some(404 | 405 | 501)) => {

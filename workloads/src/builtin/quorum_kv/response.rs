@@ -67,12 +67,12 @@ impl HttpMapping {
         op: &KvOp,
         response: &Result<HttpResponse, HttpRequestError>,
     ) -> OpCompletion {
-        let answer = match response {
-            Ok(answer) => answer,
+        let http_response = match response {
+            Ok(http_response) => http_response,
             Err(error) => return classify_request_error(op, error),
         };
-        let (exchange, mut error) = (self.exchange(op), answer.to_op_error());
-        let has_failed = match exchange.match_response(&answer.to_value(), &op.bindings()) {
+        let (exchange, mut error) = (self.exchange(op), http_response.to_op_error());
+        let has_failed = match exchange.match_response(&http_response.to_value(), &op.bindings()) {
             Some((ResponseKind::Ok, captured)) => {
                 // Go encodes an absent value as an empty string, which clients never write.
                 let value = captured
@@ -83,11 +83,11 @@ impl HttpMapping {
                     version: value.and(captured.get("version")).cloned(),
                 };
             }
-            Some((meaning, _)) => meaning == ResponseKind::Fail,
-            None if (200..300).contains(&answer.status) => {
+            Some((kind, _)) => kind == ResponseKind::Fail,
+            None if (200..300).contains(&http_response.status) => {
                 let comparisons = exchange.responses[0]
                     .1
-                    .compare(&answer.to_value(), &op.bindings());
+                    .compare(&http_response.to_value(), &op.bindings());
                 for field in comparisons.iter().filter(|field| !field.is_match) {
                     error.text += &format!(" without {} in `{}`", field.expected, field.path);
                 }
@@ -95,7 +95,7 @@ impl HttpMapping {
                 false
             }
             None => {
-                (400..500).contains(&answer.status) && !TIMEOUT_STATUSES.contains(&answer.status)
+                (400..500).contains(&http_response.status) && !TIMEOUT_STATUSES.contains(&http_response.status)
             }
         };
         match has_failed || op.value.is_none() {

@@ -42,6 +42,7 @@ pub struct Settings {
     pub availability: f64,
     /// Replicas that are exempt from `availability`, because faults leave them without a quorum.
     pub may_refuse: Vec<String>,
+    // The `write` and `read` tables as deserialized. They are parsed into `mapping`.
     #[serde(flatten)]
     pub(crate) written: RawHttpMapping,
     /// The parsed HTTP request templates and response patterns.
@@ -69,11 +70,11 @@ pub struct ClientSetup {
 }
 
 fn level<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Level, D::Error> {
-    let word = String::deserialize(deserializer)?;
+    let name = String::deserialize(deserializer)?;
     let known = || Level::CONSISTENCY.into_iter().map(Level::as_str);
-    Level::from_name(&word)
+    Level::from_name(&name)
         .filter(|level| !level.is_isolation())
-        .ok_or_else(|| D::Error::custom(unknown_name_message("level", &word, known())))
+        .ok_or_else(|| D::Error::custom(unknown_name_message("level", &name, known())))
 }
 
 impl Default for Settings {

@@ -4,7 +4,7 @@
 //! could belong to several requests can justify a node's later actions, but never counts as a
 //! violation.
 
-use super::elections::Promise;
+use super::elections::TermRecord;
 use super::message::Request;
 use crate::rules::BoundedMap;
 
@@ -14,8 +14,8 @@ pub(super) struct DeliveredRequest {
     /// The message ID.
     pub(super) id: u64,
     pub(super) request: Request,
-    /// The receiver's promise at the first delivery, before it could have read the request.
-    pub(super) promise: Option<Promise>,
+    /// The latest term that the receiver had acted in when the request was first delivered.
+    pub(super) receiver_term: Option<TermRecord>,
 }
 
 /// The requests that a reply may belong to.
@@ -33,7 +33,7 @@ struct Call {
     pending: u32,
 }
 
-/// Identifies a call by its caller, callee, whether it is a `request_vote`, and `msg_id`.
+/// Identifies a call as `(caller index, callee index, is a request_vote, msg_id)`.
 pub(super) type CallKey = (usize, usize, bool, u64);
 
 /// The recently delivered requests, for matching with replies.

@@ -20,7 +20,7 @@ struct Commit {
 /// The replication state of a term that has a leader.
 #[derive(Default)]
 struct TermState {
-    /// The last entry that each follower may have acknowledged.
+    /// The last entry that each follower may have acknowledged, keyed by node index.
     matched: BTreeMap<usize, (LogPosition, Witness)>,
     /// The terms of the entries that the leader has referred to but not yet committed, by index.
     uncommitted: BTreeMap<i64, i64>,
@@ -57,7 +57,7 @@ impl CommitChecker {
         self.committed.len()
     }
 
-    /// Records a possible acknowledgment of the log up to `last`.
+    /// Records that the node of `action` may have acknowledged the leader's log up to `last`.
     pub(super) fn record_match(&mut self, action: &Action<'_>, last: LogPosition) {
         let matched = &mut self.terms.entry(action.term).or_default().matched;
         let old = matched.entry(action.node).or_insert((last, action.witness));

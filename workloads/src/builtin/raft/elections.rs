@@ -9,28 +9,28 @@ use rustc_hash::FxHashMap;
 use super::message::LogPosition;
 use super::{Action, SafetyResult, SafetyViolation, Witness, majority};
 
-/// The latest term in which a node has been a candidate, voter, leader or follower. The node must
-/// reject older terms.
+/// A term in which a node has acted as candidate, voter, leader or follower, with the messages that
+/// show it. From then on, the node must reject older terms.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Promise {
+pub(super) struct TermRecord {
     pub(super) term: i64,
     witness: Witness,
-    /// The number of times that the node had been killed when it made the promise.
+    /// The number of times that the node had been killed before it acted in this term.
     kills: u32,
 }
 
 #[derive(Debug, Clone, Default)]
 struct NodeState {
-    promise: Option<Promise>,
-    /// The node's promise when it was last killed.
-    before_kill: Option<Promise>,
+    latest_term: Option<TermRecord>,
+    /// The value of `latest_term` when the node was last killed.
+    term_before_kill: Option<TermRecord>,
     kills: u32,
 }
 
 /// A candidate in one term.
 #[derive(Default)]
 struct Candidate {
-    /// Its last log entry, and the `request_vote` that reported it.
+    /// The candidate's last log entry, and the `request_vote` that reported it.
     last: Option<(LogPosition, Witness)>,
     /// The votes received, by voter, including its own.
     votes: BTreeMap<usize, Witness>,
@@ -39,8 +39,9 @@ struct Candidate {
 /// Tracks terms and votes, and checks the election rules.
 pub(super) struct ElectionChecker {
     nodes: Vec<NodeState>,
-    /// The first vote of each term and voter: the candidate, and the voter's promise.
-    votes: FxHashMap<(i64, usize), (usize, Promise)>,
+    /// Maps `(term, voter)` to the candidate that the voter first voted for, and the record of that
+    /// vote.
+    votes: FxHashMap<(i64, usize), (usize, TermRecord)>,
     /// The candidates, by term and node.
     candidates: FxHashMap<(i64, usize), Candidate>,
     terms: BTreeSet<i64>,
@@ -59,19 +60,20 @@ impl ElectionChecker {
     /// Records that `node` was killed.
     pub(super) fn on_kill(&mut self, node: usize) {
         let node = &mut self.nodes[node];
-        node.before_kill = node.promise;
+        node.term_before_kill = node.latest_term;
         node.kills += 1;
     }
 
-    /// Returns the node's current promise, if it has acted in any term.
-    pub(super) fn promise(&self, node: usize) -> Option<Promise> {
-        self.nodes[node].promise
+    /// Returns the latest term in which `node` has acted, if any.
+    pub(super) fn latest_term(&self, node: usize) -> Option<TermRecord> {
+        self.nodes[node].latest_term
     }
 
-    /// Returns the node's promise when it was last killed. Only this promise constrains its
-    /// requests, because threads of the current process may still send in older terms.
-    pub(super) fn promise_before_kill(&self, node: usize) -> Option<Promise> {
-        self.nodes[node].before_kill
+    /// Returns the latest term in which `node` had acted when it was last killed. The requests that
+    /// it sends are checked against this term instead of the current one, because a slow thread of
+    /// a running process may still send a request from an older term.
+    pub(super) fn term_before_kill(&self, node: usize) -> Option<TermRecord> {
+        self.nodes[node].term_before_kill
     }
 
     /// Returns whether `entry` is from a term that had an election. Any other entry is a
@@ -100,15 +102,15 @@ impl ElectionChecker {
         self.candidates.get(&(term, node))?.last
     }
 
-    /// Checks that the action's term is not below that of `earlier`, and updates the node's
-    /// promise.
+    /// Checks that the action's term is not below that of `earlier`, and updates the node's latest
+    /// term. `verb` describes the action in the violation message, as in "voted in".
     pub(super) fn check_term(
         &mut self,
         action: &Action<'_>,
-        earlier: Option<Promise>,
+        earlier: Option<TermRecord>,
         verb: &str,
     ) -> SafetyResult {
-        let (new, node) = (self.new_promise(action), &mut self.nodes[action.node]);
+        let (new, node) = (self.new_term_record(action), &mut self.nodes[action.node]);
         if let Some(earlier) = earlier.filter(|earlier| earlier.term > action.term) {
             let (name, term, newer) = (action.node_name(), action.term, earlier.term);
             let text = format!("{name} {verb} term {term}, but had already reached term {newer}");
@@ -124,14 +126,14 @@ impl ElectionChecker {
             };
             return Err(violation.with_witnesses([earlier.witness]));
         }
-        if node.promise.is_none_or(|old| old.term <= action.term) {
-            node.promise = Some(new);
+        if node.latest_term.is_none_or(|old| old.term <= action.term) {
+            node.latest_term = Some(new);
         }
         Ok(())
     }
 
-    fn new_promise(&self, action: &Action<'_>) -> Promise {
-        Promise {
+    fn new_term_record(&self, action: &Action<'_>) -> TermRecord {
+        TermRecord {
             term: action.term,
             witness: action.witness,
             kills: self.nodes[action.node].kills,
@@ -162,7 +164,7 @@ impl ElectionChecker {
 
     /// Checks that a definite vote does not conflict with an earlier vote in the same term.
     pub(super) fn check_vote(&mut self, action: &Action<'_>, candidate: usize) -> SafetyResult {
-        let vote = self.new_promise(action);
+        let vote = self.new_term_record(action);
         let first = self.votes.entry((action.term, action.node));
         let (other, first) = *first.or_insert((candidate, vote));
         if other == candidate {

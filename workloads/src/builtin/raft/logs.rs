@@ -46,7 +46,8 @@ impl NodeState {
 pub(super) struct LogChecker {
     nodes: Vec<NodeState>,
     entries: FxHashMap<LogPosition, Entry>,
-    /// The number of deliveries that were not rejected, by node and entry.
+    /// Maps `(node, entry)` to the number of times that the entry was delivered to the node and not
+    /// rejected.
     offered: FxHashMap<(usize, LogPosition), u32>,
 }
 

@@ -8,8 +8,8 @@
 //! - `message` parses the four message types, and `calls` matches replies to requests.
 //! - `elections`, `logs`, `commits` and `writes` implement the rules.
 //!
-//! The tests are in the zoo, which runs a correct Raft under many interleavings as well as buggy
-//! variants.
+//! The tests are in `harness/tests/zoo`. They run a correct Raft under many interleavings, as well
+//! as buggy variants.
 
 mod calls;
 mod commits;
@@ -100,7 +100,8 @@ struct RaftMonitor {
     /// Whether each of [`MESSAGE_TYPES`] was sent. If a program uses a different name for one, the
     /// verdict is unknown.
     was_sent: [bool; 4],
-    /// The first violation, or the reason that no verdict is possible.
+    /// The first violation (`Ok`), or the reason that no verdict is possible (`Err`). `None` until
+    /// either is found.
     outcome: Option<Result<Anomaly, String>>,
 }
 
@@ -136,7 +137,8 @@ impl RaftMonitor {
             .map(|i| MESSAGE_TYPES[i])
     }
 
-    /// Checks a message between two nodes. Fails with the name of a missing or invalid field.
+    /// Checks a message between two nodes, whose indices are `link = [source, destination]`. Fails
+    /// with the name of a missing or invalid field.
     fn on_message(&mut self, message: &MessageEvent, link: [usize; 2]) -> Result<(), &'static str> {
         let (fields, [src, dest]) = (RawFields::from_body(&message.body), link);
         let (kind, is_sent) = (
@@ -192,7 +194,7 @@ impl RaftMonitor {
             witness: [id; 2],
             names: &self.names,
         };
-        let earlier = self.elections.promise_before_kill(node);
+        let earlier = self.elections.term_before_kill(node);
         if request.is_vote() {
             self.elections
                 .check_term(action, earlier, "started an election in")?;
@@ -204,7 +206,7 @@ impl RaftMonitor {
         self.elections.check_leader(action)?;
         // A thread from an earlier leadership may send its old term along with parts of a newer
         // log.
-        let newest = self.elections.promise(node).map(|promise| promise.term);
+        let newest = self.elections.latest_term(node).map(|record| record.term);
         if newest > Some(action.term) || self.logs.has_newer_leader(node, action.term) {
             return Ok(());
         }
@@ -220,7 +222,7 @@ impl RaftMonitor {
         let delivered = DeliveredRequest {
             id,
             request,
-            promise: self.elections.promise(dest),
+            receiver_term: self.elections.latest_term(dest),
         };
         self.calls.on_delivery(key, delivered);
     }
@@ -255,11 +257,11 @@ impl RaftMonitor {
                 let name = &self.names[caller];
                 let result = match request.is_vote() {
                     true => elections
-                        .check_term(action, delivered.promise, "voted in")
+                        .check_term(action, delivered.receiver_term, "voted in")
                         .and_then(|()| elections.check_vote(action, caller))
                         .and_then(|()| logs.check_vote(action, caller, request.base)),
                     false => elections
-                        .check_term(action, delivered.promise, &format!("followed {name} in"))
+                        .check_term(action, delivered.receiver_term, &format!("followed {name} in"))
                         .and_then(|()| logs.check_accept(action, request, elections)),
                 };
                 result.map_err(|violation| violation.with_witnesses([action.witness]))?;
@@ -309,8 +311,8 @@ impl Monitor for RaftMonitor {
     fn finish(&mut self) -> CheckResult {
         let (terms, entries) = (self.elections.term_count(), self.commits.committed_count());
         let missing = self.missing_type();
-        // Prefer a message-level violation, such as a minority commit, because it causes early
-        // responses.
+        // Prefer a violation found in the messages, such as a minority commit, over a write that
+        // was acknowledged too early, which is usually its consequence.
         let end = self.outcome.take().or(self.writes.violation.take().map(Ok));
         let result = match (end, missing) {
             (Some(Err(reason)), _) => CheckResult::unknown(NAME, reason),

@@ -15,7 +15,8 @@ use super::message::{LogPosition, Request};
 pub(super) struct WriteChecker {
     /// The ID of the message in which each entry was first sent.
     first_sent: FxHashMap<LogPosition, u64>,
-    /// For each node, the highest such ID among the entries that it has accepted as a follower.
+    /// For each node, the highest `first_sent` message ID among the entries that it has accepted as
+    /// a follower.
     newest_accepted: Vec<Option<u64>>,
     /// The first write that was acknowledged too early.
     pub(super) violation: Option<Anomaly>,

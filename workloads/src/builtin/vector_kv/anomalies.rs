@@ -10,6 +10,7 @@ use super::op_key;
 use super::wire::{Sibling, describe_outcome, describe_outcomes};
 
 /// Describes how the clock of a put relates to the stored clocks, to explain the expected status.
+/// Each stored clock is paired with the history index of its write.
 pub(super) fn describe_relation(stored: &[(u64, VectorClock)], clock: &VectorClock) -> String {
     let newer = stored.iter().find(|(_, old)| old.dominates(clock));
     let concurrent = stored.iter().find(|(_, old)| old.compare(clock).is_none());
@@ -96,8 +97,8 @@ pub(super) fn unresolved_conflict(op: &Operation, list: &[Sibling], resolve: u64
     )
 }
 
-/// Returns the anomaly for a sibling that was never written. `same_value` is a write of that value
-/// with another clock, if there is one.
+/// Returns the anomaly for a sibling that was never written. `same_value` is the history index and
+/// clock of a write of the same value with another clock, if there is one.
 pub(super) fn unexpected_sibling(
     op: &Operation,
     sibling: &Sibling,

@@ -86,8 +86,8 @@ impl ClockGenerator {
     }
 
     /// Returns a clock that dominates one sibling of a client's private key and is concurrent with
-    /// the others. That sibling has the greatest own entry, so each of the others is greater in
-    /// some other entry.
+    /// the others. It picks the sibling that is greatest in the entry that this client owns, so
+    /// each of the others is greater in some other entry.
     pub(super) fn dominate_one(
         &self,
         key: &mut KeyState,

@@ -107,7 +107,8 @@ impl VectorKvGenerator {
         let state = self.key_states.entry(key.to_owned()).or_default();
         let is_final = random.is_none();
         let random = random.unwrap_or(&mut self.final_random);
-        // As if a concurrent put had arrived between the client's get and its resolve.
+        // A partial resolve dominates only one sibling. It simulates a concurrent put that arrives
+        // between the client's get and its resolve.
         let is_partial = !is_final && random.random_ratio(1, 2);
         let partial = is_partial
             .then(|| clocks.dominate_one(state, random))
@@ -188,7 +189,7 @@ impl VectorKvGenerator {
     fn record_get(&mut self, process: ClientContext, key: &str, siblings: &[Sibling]) {
         let clocks = self.clock_generator(process.slot);
         let state = self.key_states.entry(key.to_owned()).or_default();
-        // No client wrote a malformed clock, so the `siblings` check reports it as a phantom.
+        // Skip malformed clocks. No client wrote them, so the `siblings` check reports them.
         for sibling in siblings.iter().filter(|s| clocks.is_well_formed(&s.clock)) {
             state.record_stored(&sibling.clock);
         }

@@ -26,7 +26,7 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
 ];
 
 /// The constructor of this workload's generator.
-pub(crate) const NEW_GENERATOR: GeneratorFactory =
+pub(crate) const GENERATOR: GeneratorFactory =
     |setup| Box::new(generator::VectorKvGenerator::new(setup));
 
 /// Returns the key of an operation, or an empty string if it has none.

@@ -8,8 +8,8 @@ use checker::models::{MvResponse, VectorClock};
 use protocol::number;
 use serde_json::{Value, json};
 
-/// The error codes that do not reject a clock, because the node did not serve the request or its
-/// outcome is unknown.
+/// The error codes that do not mean that a put was rejected as stale: timeout (0), node not found
+/// (1), not supported (10), temporarily unavailable (11) and crash (13).
 const NON_REJECTION_CODES: &[i64] = &[0, 1, 10, 11, 13];
 
 /// A value and its clock, as a client puts it or a node returns it.

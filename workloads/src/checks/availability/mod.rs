@@ -89,7 +89,8 @@ struct Outage {
 
 impl PerKindMonitor {
     fn record(&mut self, op: &Operation) {
-        // `crash` and `protocol` report these, and the end of the run is not the node's fault.
+        // The `crash` and `protocol` checks report lost nodes and malformed replies. An interrupted
+        // request is not the node's fault.
         let is_reported_elsewhere = match error_name(op) {
             Some("node-down" | "node-lost" | "interrupted") => true,
             Some("malformed-reply") => !self.is_lenient,
@@ -169,8 +170,8 @@ impl PerKindMonitor {
     }
 
     /// Returns an anomaly for each node that hangs. Its clients are blocked, so they send too few
-    /// requests to exceed the slack. A node that responded at first only fails if the workload
-    /// promises availability under faults.
+    /// requests to exceed the allowed number of failures. A node that responded at first only fails
+    /// if the workload requires availability under faults.
     fn unresponsive_nodes(&self) -> impl Iterator<Item = Anomaly> {
         self.outages.iter().filter_map(|(node, outage)| {
             let headline = match (outage.has_served, outage.tally.failed()) {

@@ -19,7 +19,7 @@ const DISCOVERY_NS: u64 = 1_000_000_000;
 pub(super) enum FaultState {
     /// No fault was active.
     Healthy,
-    /// A fault was active, and the workload promises availability under faults.
+    /// A fault was active, and the workload requires availability under faults.
     Faulty,
 }
 
@@ -51,7 +51,8 @@ impl FaultTracker {
 #[derive(Debug)]
 pub(super) struct AvailabilityScope {
     under_faults: bool,
-    /// No workload promises availability while Maelstrom's services fail.
+    /// Whether failures of Maelstrom's services are injected. If so, every request is allowed to
+    /// fail.
     has_service_failures: bool,
     faults: FaultTracker,
     /// The faults that stop each node's process or skew its clock.
@@ -94,8 +95,9 @@ impl AvailabilityScope {
         }
     }
 
-    /// Returns the conditions of an operation that has just ended, or `None` if it was allowed to
-    /// fail. Final reads may fail because they are retried, and `progress` checks the last one.
+    /// Returns the fault state during an operation that has just ended, or `None` if it was allowed
+    /// to fail. Final reads may fail because they are retried, and the `progress` check covers the
+    /// last attempt.
     pub(super) fn classify(&mut self, op: &Operation, is_completed: bool) -> Option<FaultState> {
         let request = &op.invocation;
         if request.is_final || self.has_service_failures {

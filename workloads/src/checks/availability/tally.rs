@@ -64,8 +64,9 @@ impl RequestTally {
         }
     }
 
-    /// Returns an anomaly if too many requests failed. `requests` names the group, and
-    /// `conditions` follows the word "failed".
+    /// Returns an anomaly if too many requests failed. `threshold` is the fraction that must
+    /// complete. The summary names the group with `requests`, such as "read requests", and appends
+    /// `conditions`, such as " with no fault active".
     pub(crate) fn violation(
         &self,
         threshold: f64,

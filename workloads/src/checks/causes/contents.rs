@@ -13,7 +13,7 @@ use super::timeline::Timeline;
 /// Minimum length of an element that is unlikely to be a constant, such as `"hops": 0`.
 const MIN_DISTINCTIVE_LEN: usize = 3;
 
-/// The indices of the messages that contain each update's element, in order, by update.
+/// Maps the index of an update to the sorted indices of the messages that contain its element.
 pub(super) type MessagesByUpdate = FxHashMap<usize, Vec<usize>>;
 
 /// The values at one path in the messages of one type.
@@ -21,12 +21,12 @@ pub(super) type MessagesByUpdate = FxHashMap<usize, Vec<usize>>;
 struct FieldStats {
     has_other_values: bool,
     has_distinctive_element: bool,
-    /// Pairs of a wanted update and a message that contains it.
+    /// Pairs of `(update index, message index)`, for each wanted update that appears in this field.
     mentions: Vec<(usize, usize)>,
 }
 
 struct ElementSearch<'a> {
-    /// The update that added each element, by the element without quotes.
+    /// Maps each element, without its JSON quotes, to the index of the update that added it.
     elements: FxHashMap<&'a str, usize>,
     wanted: FxHashSet<usize>,
     /// The fields seen so far, by the hash of their path.

@@ -24,7 +24,8 @@ fn format_short_list(items: Vec<String>) -> String {
     format_truncated_list(items.into_iter(), max)
 }
 
-/// Describes the dropped messages that carried `updates`, which is a pronoun such as "it".
+/// Describes dropped messages in one sentence. `updates` is the phrase that refers to the updates
+/// that they carried, such as "it" or "2 of them".
 pub(super) fn describe_drops(
     timeline: &Timeline<'_>,
     drops: &DroppedMessages,

@@ -8,8 +8,9 @@ use super::timeline::Timeline;
 /// Dropped messages that would have delivered missing updates to a node.
 #[derive(Default)]
 pub(super) struct DroppedMessages {
+    /// The indices of the dropped messages in the timeline.
     pub(super) messages: Vec<usize>,
-    /// The number of missing updates that they carried.
+    /// The number of missing updates that the messages carried.
     pub(super) update_count: usize,
     /// Whether it is certain that no update was resent to the same node.
     pub(super) is_never_resent: bool,

@@ -12,7 +12,8 @@ use crate::workload::GuaranteeSpec;
 /// Maximum size of a log. The anomalies of a longer run are not explained.
 const MAX_BYTES: usize = 48 << 20;
 
-/// The steps and operations of a run. Bodies are shared with the router, and not copied.
+/// The message events, kills, operations and faults of a run. Message bodies are shared with the
+/// router, not copied.
 pub(super) struct EventLog {
     pub(super) nodes: Vec<String>,
     pub(super) is_counter: bool,
@@ -27,12 +28,14 @@ pub(super) struct EventLog {
     bytes: usize,
 }
 
-/// A journal event. `check RUN_DIR` sees these in the same order as the original run.
+/// An event from the journal. `splitbrain check RUN_DIR` sees these in the same order as the
+/// original run.
 pub(super) enum Step {
-    /// The request or response with this id was delivered.
+    /// The client request or response with this message ID was delivered.
     Client(u64),
+    /// A message between nodes was sent, delivered or dropped.
     Peer(MessageEvent),
-    /// A node was killed at this time.
+    /// The node with this name was killed at this time, in nanoseconds.
     Kill(Arc<str>, u64),
 }
 
@@ -44,7 +47,9 @@ pub(super) struct LoggedOp {
     pub(super) outcome: EventKind,
     pub(super) is_final: bool,
     pub(super) time_ns: u64,
+    /// The message ID of the request.
     pub(super) request: Option<u64>,
+    /// The message ID of the response.
     pub(super) response: Option<u64>,
 }
 

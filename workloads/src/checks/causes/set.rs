@@ -11,7 +11,8 @@ use super::strategy::StrategyFit;
 use super::timeline::Timeline;
 use super::{Explanation, describe};
 
-/// Explains the element of `add` by the messages that carried it to the nodes of `reads`.
+/// Explains why the element of `add` is missing from `reads`, using the messages that carried it to
+/// the nodes that served them.
 pub(super) fn explain(
     timeline: &Timeline<'_>,
     fits: &[StrategyFit],

@@ -61,7 +61,7 @@ pub(super) struct StrategyFit {
 }
 
 impl StrategyFit {
-    /// Returns the updates that a message carried.
+    /// Returns the indices of the updates that the message at index `message` carried.
     pub(super) fn carried_updates(&self, timeline: &Timeline<'_>, message: usize) -> &[usize] {
         &self.outboxes[timeline.messages[message].from][self.payloads[message].clone()]
     }
@@ -110,6 +110,7 @@ pub(super) fn fit_strategies(timeline: &Timeline<'_>) -> Vec<StrategyFit> {
 /// The state of a directed link, as positions in the sender's outbox.
 #[derive(Default)]
 struct LinkState {
+    /// The end of the prefix that has been sent on this link.
     sent: usize,
     /// The end of the largest [`PayloadMode::FullState`] payload that the receiver has merged.
     merged: usize,

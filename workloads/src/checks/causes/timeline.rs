@@ -89,14 +89,14 @@ impl<'a> Timeline<'a> {
         };
         let client_events = timeline.index_ops();
         for step in &log.steps {
-            let moment = match *step {
+            let timeline_event = match *step {
                 Step::Client(id) => client_events.get(&id).copied(),
                 Step::Peer(ref event) => timeline.push_message(event),
                 Step::Kill(ref node, time_ns) => timeline
                     .node_index(node)
                     .map(|node| TimelineEvent::Kill { node, time_ns }),
             };
-            timeline.events.extend(moment);
+            timeline.events.extend(timeline_event);
         }
         timeline
     }

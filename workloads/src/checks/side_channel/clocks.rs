@@ -43,9 +43,9 @@ impl ClockTracker {
         self.clocks.len() - 1
     }
 
-    /// Returns the vector clock of a participant.
-    pub(super) fn clock(&self, node: usize) -> &[usize] {
-        &self.clocks[node]
+    /// Returns the vector clock of the participant with this index.
+    pub(super) fn clock(&self, participant: usize) -> &[usize] {
+        &self.clocks[participant]
     }
 
     /// Records a client request to `node`, and returns its zero-based index among that node's

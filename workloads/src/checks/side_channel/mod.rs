@@ -67,8 +67,8 @@ pub(crate) struct SideChannelMonitor {
     /// The requests to each node. A node is assumed to know a request from the time of its
     /// invocation.
     requests: Vec<Vec<Request>>,
-    /// For each value, the nodes that received it from a client, each with the index of the first
-    /// such request.
+    /// Maps each value to the nodes that received it from a client, as pairs of `(node index, index
+    /// of the first such request in that node's list)`.
     origins: FxHashMap<String, Vec<(usize, usize)>>,
     /// Values that every node knows from the start.
     initial: Vec<String>,
@@ -76,7 +76,10 @@ pub(crate) struct SideChannelMonitor {
     last_response: Option<(u64, usize)>,
     checked_values: u64,
     anomalies: AnomalyCollector<Anomaly>,
+    /// Whether a node returned a value that it could not know and that is too long to be a
+    /// coincidence.
     has_distinctive: bool,
+    /// Whether a node returned a value that no client ever sent.
     has_thin_air_read: bool,
 }
 

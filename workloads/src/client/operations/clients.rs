@@ -20,7 +20,7 @@ use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
 pub(crate) struct TemplateGenerator {
     operations: &'static Operations,
     node_ids: Vec<String>,
-    readers: usize,
+    reader_count: usize,
     /// The values of `{nodes}` and `{topology}`.
     builtins: OwnedBindings,
     sampler: ValueSampler,
@@ -29,7 +29,9 @@ pub(crate) struct TemplateGenerator {
     keys: BTreeMap<String, Value>,
     /// The random stream for final reads and lease expiries, which have no client stream.
     fallback_random: RandomStream,
-    /// The number of further drain operations allowed. Each call to `next` adds one.
+    /// The number of times that the final phase may still repeat a draining operation, such as
+    /// `dequeue`. Each call to `next` adds one, which bounds the drain of a node that never reports
+    /// that it is empty.
     drain_budget: u64,
 }
 
@@ -70,7 +72,7 @@ impl TemplateGenerator {
         Self {
             operations,
             node_ids: setup.node_ids.to_vec(),
-            readers: setup.reader_count(),
+            reader_count: setup.reader_count(),
             builtins: OwnedBindings::from_iter([
                 ("nodes", nodes.cloned().collect()),
                 ("topology", setup.topology().into()),
@@ -99,11 +101,12 @@ impl TemplateGenerator {
         ops.filter(move |(_, op)| op.after == after && op.share > 0.0 && is_allowed(op))
     }
 
-    /// Picks a candidate, weighted by share, given a random number from 0 to 1.
-    fn choose(&self, after: Option<usize>, slot: usize, mut unit: f64) -> Option<usize> {
+    /// Picks the candidate whose interval contains `point`, when the shares of all candidates are
+    /// laid end to end. Returns `None` if `point` is beyond their sum.
+    fn choose(&self, after: Option<usize>, slot: usize, mut point: f64) -> Option<usize> {
         let chosen = self.candidates(after, slot).find(|(_, op)| {
-            unit -= op.share;
-            unit < 0.0
+            point -= op.share;
+            point < 0.0
         });
         Some(chosen?.0)
     }
@@ -114,7 +117,7 @@ impl TemplateGenerator {
         &mut self,
         (index, mut bindings): BoundOp,
         inherited: OwnedBindings,
-        view: ClientContext,
+        process: ClientContext,
         random: &mut RandomStream,
     ) -> Option<GeneratedOp> {
         let op = &self.operations.ops[index];
@@ -122,8 +125,8 @@ impl TemplateGenerator {
             bindings.set(
                 name,
                 match *name {
-                    "client" => self.client_name(view.slot).into(),
-                    "node" => self.node_ids[view.node].as_str().into(),
+                    "client" => self.client_name(process.slot).into(),
+                    "node" => self.node_ids[process.node].as_str().into(),
                     other => self.builtins.get_or_null(other).clone(),
                 },
             );
@@ -140,7 +143,7 @@ impl TemplateGenerator {
                 ),
                 _ => self
                     .sampler
-                    .sample(source, (view.slot, name), &bindings, random),
+                    .sample(source, (process.slot, name), &bindings, random),
             };
             match value {
                 Some(value) => bindings.set(name, value),
@@ -164,7 +167,7 @@ impl TemplateGenerator {
             reply_kind: op.exchange.reply_kind(),
             is_read_only: op.is_read_only,
         };
-        let slot = &mut self.slots[view.slot];
+        let slot = &mut self.slots[process.slot];
         (slot.should_resend, slot.has_resent) =
             (op.resend > 0.0 && random.random_bool(op.resend), false);
         (slot.pending, slot.inherited) = (Some((index, bindings)), inherited);
@@ -175,16 +178,16 @@ impl TemplateGenerator {
     /// runs the follow-up.
     fn start_follow_up(
         &mut self,
-        view: ClientContext,
+        process: ClientContext,
         random: &mut RandomStream,
     ) -> Option<GeneratedOp> {
-        let (last, inherited) = self.slots[view.slot].last_ok.take()?;
-        let (first, _) = self.candidates(Some(last), view.slot).next()?;
-        let index = match self.slots[view.slot].final_ops {
+        let (last, inherited) = self.slots[process.slot].last_ok.take()?;
+        let (first, _) = self.candidates(Some(last), process.slot).next()?;
+        let index = match self.slots[process.slot].final_ops {
             Some(_) => first,
-            None => self.choose(Some(last), view.slot, random.next_f64())?,
+            None => self.choose(Some(last), process.slot, random.next_f64())?,
         };
-        self.start_op((index, OwnedBindings::default()), inherited, view, random)
+        self.start_op((index, OwnedBindings::default()), inherited, process, random)
     }
 
     /// Returns a client's operations for one final pass. The first client of each node reads every
@@ -194,7 +197,7 @@ impl TemplateGenerator {
         for (index, op) in self.operations.ops.iter().enumerate() {
             let for_key = |key: &Value| (index, OwnedBindings::from_iter([("key", key.clone())]));
             match op.has_key() {
-                _ if slot >= self.readers
+                _ if slot >= self.reader_count
                     || op.final_mode == FinalMode::Skip
                     || !op.client_names.is_empty() => {}
                 true => finals.extend(self.keys.values().map(for_key)),
@@ -285,41 +288,41 @@ impl Generator for TemplateGenerator {
             .collect()
     }
 
-    fn next(&mut self, view: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         self.drain_budget += 1;
-        self.start_follow_up(view, random).or_else(|| {
-            let shares = || self.candidates(None, view.slot).map(|(_, op)| op.share);
-            let unit = if shares().count() > 1 {
+        self.start_follow_up(process, random).or_else(|| {
+            let shares = || self.candidates(None, process.slot).map(|(_, op)| op.share);
+            let fraction = if shares().count() > 1 {
                 random.next_f64()
             } else {
                 0.0
             };
-            let index = self.choose(None, view.slot, unit * shares().sum::<f64>())?;
+            let index = self.choose(None, process.slot, fraction * shares().sum::<f64>())?;
             self.start_op(
                 (index, OwnedBindings::default()),
                 OwnedBindings::default(),
-                view,
+                process,
                 random,
             )
         })
     }
 
-    fn next_final_op(&mut self, _: u32, round: u32, view: ClientContext) -> Option<GeneratedOp> {
+    fn next_final_op(&mut self, _: u32, round: u32, process: ClientContext) -> Option<GeneratedOp> {
         if round == 0 {
-            self.slots[view.slot].final_ops = Some(self.final_ops(view.slot));
+            self.slots[process.slot].final_ops = Some(self.final_ops(process.slot));
         }
         let mut random = self.fallback_random.clone();
-        let mut op = self.start_follow_up(view, &mut random);
+        let mut op = self.start_follow_up(process, &mut random);
         while op.is_none() {
-            let bound_op = self.slots[view.slot].final_ops.as_mut()?.pop_front()?;
-            op = self.start_op(bound_op, OwnedBindings::default(), view, &mut random);
+            let bound_op = self.slots[process.slot].final_ops.as_mut()?.pop_front()?;
+            op = self.start_op(bound_op, OwnedBindings::default(), process, &mut random);
         }
         self.fallback_random = random;
         op
     }
 
-    fn follow_up_request(&mut self, view: ClientContext, reply: &Reply) -> Option<Request> {
-        let slot = &mut self.slots[view.slot];
+    fn follow_up_request(&mut self, process: ClientContext, reply: &Reply) -> Option<Request> {
+        let slot = &mut self.slots[process.slot];
         let (index, bindings) = slot.pending.as_mut()?;
         let op = &self.operations.ops[*index];
         if !slot.should_resend {
@@ -342,15 +345,15 @@ impl Generator for TemplateGenerator {
         }
     }
 
-    fn lease_expiry(&mut self, view: ClientContext) -> Option<(GeneratedOp, u64)> {
-        let (last, _) = self.slots[view.slot].last_ok.as_ref()?;
+    fn lease_expiry(&mut self, process: ClientContext) -> Option<(GeneratedOp, u64)> {
+        let (last, _) = self.slots[process.slot].last_ok.as_ref()?;
         let mut ops = self.operations.ops.iter().enumerate();
         let (index, op) = ops.find(|(_, op)| op.after == Some(*last) && op.expires_ns.is_some())?;
-        let (_, inherited) = self.slots[view.slot].last_ok.take()?;
+        let (_, inherited) = self.slots[process.slot].last_ok.take()?;
         self.start_op(
             (index, OwnedBindings::default()),
             inherited,
-            view,
+            process,
             &mut self.fallback_random.clone(),
         )
         .zip(op.expires_ns)
@@ -365,42 +368,42 @@ impl Generator for TemplateGenerator {
         Ok(op.value.clone())
     }
 
-    fn on_op_error(&mut self, view: ClientContext, _: &GeneratedOp, error: &OpError) {
-        let pending = self.slots[view.slot].pending.take();
+    fn on_op_error(&mut self, process: ClientContext, _: &GeneratedOp, error: &OpError) {
+        let pending = self.slots[process.slot].pending.take();
         if let Some((index, _)) = pending.filter(|_| error.name == "node-down") {
-            self.retry_release(view.slot, index);
+            self.retry_release(process.slot, index);
         }
     }
 
     fn interpret_response(
         &mut self,
-        view: ClientContext,
+        process: ClientContext,
         op: &GeneratedOp,
         reply: &Reply,
     ) -> OpOutcome {
-        let Some((index, bindings)) = self.slots[view.slot].pending.take() else {
-            return default_interpret_response(self, view, op, reply);
+        let Some((index, bindings)) = self.slots[process.slot].pending.take() else {
+            return default_interpret_response(self, process, op, reply);
         };
         let refused = || OpError {
             code: reply.error_code(),
             name: "refused".to_owned(),
             text: reply.get("text").map(to_plain_string).unwrap_or_default(),
         };
-        let meaning = self.operations.ops[index].match_response(reply, &bindings);
-        let outcome = meaning.and_then(|meaning| match meaning {
-            Some((ResponseKind::Ok, captured)) => self.complete_op(view.slot, (index, captured)),
+        let matched = self.operations.ops[index].match_response(reply, &bindings);
+        let outcome = matched.and_then(|matched| match matched {
+            Some((ResponseKind::Ok, captured)) => self.complete_op(process.slot, (index, captured)),
             Some((ResponseKind::Fail, _)) => Ok(OpOutcome::Fail(refused())),
             Some(_) => Ok(OpOutcome::Info(refused())),
-            None => Ok(default_interpret_response(self, view, op, reply)),
+            None => Ok(default_interpret_response(self, process, op, reply)),
         });
         match outcome.unwrap_or_else(OpOutcome::Malformed) {
             // The resend failed, but the original request took effect.
-            OpOutcome::Fail(error) if self.slots[view.slot].has_resent => OpOutcome::Info(error),
+            OpOutcome::Fail(error) if self.slots[process.slot].has_resent => OpOutcome::Info(error),
             OpOutcome::Fail(error) => {
-                self.retry_release(view.slot, index);
+                self.retry_release(process.slot, index);
                 OpOutcome::Fail(error)
             }
-            answer => answer,
+            other => other,
         }
     }
 }

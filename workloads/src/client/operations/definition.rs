@@ -136,7 +136,8 @@ impl Operations {
         self.ops.iter().filter_map(|op| op.model).collect()
     }
 
-    /// Returns the message types of either the read-only operations or all the others.
+    /// Returns the message types of the read-only operations if `is_read_only` is set, and of all
+    /// other operations otherwise.
     pub(crate) fn request_types(&self, is_read_only: bool) -> Vec<&str> {
         let sent = self.ops.iter().filter(|op| op.expires_ns.is_none());
         let ops = sent.filter(|op| op.is_read_only == is_read_only);

@@ -34,13 +34,13 @@ impl Operations {
         let mut all = Vec::new();
         if let Some(init) = &self.init {
             let standard_fields = r#"{"type":"init","node_id":"{node}","node_ids":"{nodes}"}"#;
-            let answers = vec![(
+            let responses = vec![(
                 ResponseKind::Ok,
                 Pattern::from_json_str(r#"{"type":"init_ok"}"#),
             )];
             let exchange = Exchange {
                 invoke: with_fields(init, standard_fields),
-                responses: answers,
+                responses,
             };
             all.push(rpc_example(
                 "In this workload, `init` has additional fields.",
@@ -84,7 +84,7 @@ impl Operations {
                 .chain(&self.ops)
                 .find_map(|op| op.example.get(name))
         };
-        let responses = op.exchange.responses.iter().map(|(_, answer)| answer);
+        let responses = op.exchange.responses.iter().map(|(_, response)| response);
         for pattern in responses.chain([&op.exchange.invoke]).chain(&op.poll) {
             pattern.visit(&mut |part| {
                 if let Pattern::Variable(variable) = part
@@ -119,8 +119,8 @@ impl Operations {
                 );
             }
         }
-        if let Some(player) = op.client_names.first() {
-            bindings.set("client", Value::from(player.as_str()));
+        if let Some(name) = op.client_names.first() {
+            bindings.set("client", Value::from(name.as_str()));
         }
         bindings
     }
@@ -167,7 +167,7 @@ fn rpc_example(doc: &str, exchange: &Exchange, bindings: &OwnedBindings) -> RpcE
     };
     let responses = exchange.responses.iter();
     let replies = responses
-        .map(|(meaning, answer)| (meaning.as_str(), render(answer, r#"{"in_reply_to":1}"#)));
+        .map(|(kind, response)| (kind.as_str(), render(response, r#"{"in_reply_to":1}"#)));
     RpcExample {
         doc: doc.to_owned(),
         request: render(&exchange.invoke, r#"{"msg_id":1}"#),

@@ -86,16 +86,16 @@ impl Exchange {
         response: &Value,
         bindings: &OwnedBindings,
     ) -> Option<(ResponseKind, OwnedBindings)> {
-        let matches = self.responses.iter().filter_map(|(meaning, pattern)| {
+        let matches = self.responses.iter().filter_map(|(kind, pattern)| {
             Some((
                 pattern.match_response(response, bindings)?,
                 pattern.specificity(bindings),
-                *meaning,
+                *kind,
             ))
         });
-        let (captured, _, meaning) =
-            matches.max_by_key(|(_, weight, meaning)| (*weight, *meaning))?;
-        Some((meaning, captured))
+        let (captured, _, kind) =
+            matches.max_by_key(|(_, weight, kind)| (*weight, *kind))?;
+        Some((kind, captured))
     }
 }
 
@@ -109,14 +109,14 @@ impl RawExchange {
     pub(crate) fn parse(&self, at: &mut TableCursor<'_, '_>, defaults: [&Value; 2]) -> Exchange {
         let invoke = parse_request(at, "invoke", self.invoke.as_ref().unwrap_or(defaults[0]));
         let mut responses: Vec<(ResponseKind, Pattern)> = Vec::new();
-        for (meaning, raw) in [
+        for (response_kind, raw) in [
             (ResponseKind::Ok, self.ok.as_ref().or(Some(defaults[1]))),
             (ResponseKind::Fail, self.fail.as_ref()),
             (ResponseKind::Info, self.info.as_ref()),
             (ResponseKind::NotYet, self.not_yet.as_ref()),
         ] {
-            let key = meaning.as_str();
-            if raw.is_some_and(|written| one_or_many(written).is_empty()) {
+            let key = response_kind.as_str();
+            if raw.is_some_and(|value| one_or_many(value).is_empty()) {
                 at.error(
                     key,
                     "an empty list matches no response: use {} to match any response of the \
@@ -126,7 +126,7 @@ impl RawExchange {
             for raw in raw.into_iter().flat_map(one_or_many) {
                 let mut response = parse_message(at, key, raw);
                 if is_http(&invoke) {
-                    normalize_http_response(at, meaning, &mut response);
+                    normalize_http_response(at, response_kind, &mut response);
                 } else {
                     let kind = format!(
                         "{}_ok",
@@ -149,7 +149,7 @@ impl RawExchange {
                     );
                     at.error(key, error);
                 }
-                responses.push((meaning, response));
+                responses.push((response_kind, response));
             }
         }
         Exchange { invoke, responses }
@@ -189,12 +189,12 @@ pub(super) fn parse_request(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value
 /// status matches any 2xx status.
 fn normalize_http_response(
     at: &mut TableCursor<'_, '_>,
-    meaning: ResponseKind,
+    kind: ResponseKind,
     response: &mut Map<String, Value>,
 ) {
     reject_unknown_fields(
         at,
-        meaning.as_str(),
+        kind.as_str(),
         response.keys().map(String::as_str),
         &["status", "headers", "body"],
     );
@@ -202,7 +202,7 @@ fn normalize_http_response(
         let all = std::mem::take(headers).into_iter();
         headers.extend(all.map(|(name, value)| (name.to_lowercase(), value)));
     }
-    match meaning {
+    match kind {
         ResponseKind::Ok => _ = response.entry("status").or_insert("{_: 200..299}".into()),
         ResponseKind::NotYet => at.error("not_yet", "HTTP clients do not poll: use `info` instead"),
         _ => {}

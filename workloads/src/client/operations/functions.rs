@@ -5,7 +5,8 @@ use checker::ModelKind;
 
 use crate::options::unknown_name_message;
 
-/// A function of a model, such as `read` or `cas`. All strings except `f` are patterns in JSON.
+/// A function of a model, such as `read` or `cas`. `argument`, `result`, `invoke` and `ok` hold
+/// patterns as JSON text.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ModelFunction {
     /// The function name recorded in histories.

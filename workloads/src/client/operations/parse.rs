@@ -13,7 +13,7 @@ use super::variables;
 use crate::options::unknown_name_message;
 use crate::syntax::pattern::Pattern;
 use crate::syntax::pattern::raw::{one_or_many, parse_template};
-use crate::syntax::toml_file::{TableCursor, TomlFile, leak_unwrapped};
+use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
 
 impl Operations {
     /// Parses the operations of a workload file. If it defines none, uses all functions of its
@@ -27,7 +27,7 @@ impl Operations {
         let model = common
             .model
             .as_ref()
-            .and_then(|word| parse_model(&mut file.cursor("workload"), word));
+            .and_then(|name| parse_model(&mut file.cursor("workload"), name));
         let (mut raw, default_op) = (file.tables_in_order("op", raw), RawOp::default());
         if raw.is_empty() {
             raw.extend(
@@ -175,14 +175,15 @@ impl RawOp {
             &exchange.response_variables(ResponseKind::Ok) - &exchange.invoke.variables();
         let result = format!("\"{{{}}}\"", captured.first().unwrap_or(&"value"));
         let op = OpDef {
-            name: leak_unwrapped(name),
-            // Operations on any other model are recorded under their own names.
-            f: leak_unwrapped(if model == default_model && function.is_some() {
+            name: leak_single_line(name),
+            // An operation is recorded under its function name only if it acts on the workload's
+            // default model. Otherwise, it is recorded under its own name.
+            f: leak_single_line(if model == default_model && function.is_some() {
                 f
             } else {
                 name
             }),
-            doc: leak_unwrapped(&self.doc),
+            doc: leak_single_line(&self.doc),
             model: model.filter(|_| function.is_some()),
             function,
             argument: Pattern::from_json_str(
@@ -234,8 +235,8 @@ impl RawOp {
         match (&self.at_the_end, function) {
             (Some(Value::Bool(true)), _) => FinalMode::Once,
             (Some(Value::Bool(false)), _) => FinalMode::Skip,
-            (Some(word), _) => {
-                if word != "drain" {
+            (Some(value), _) => {
+                if value != "drain" {
                     at.error("final", "expected true, false or \"drain\"");
                 }
                 FinalMode::Drain

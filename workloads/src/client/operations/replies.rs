@@ -24,8 +24,8 @@ impl OpDef {
         bindings: &OwnedBindings,
     ) -> Result<Option<(ResponseKind, OwnedBindings)>, String> {
         let mut body = Value::Object(reply.body.clone());
-        let patterns = self.exchange.responses.iter().map(|(_, answer)| answer);
-        let candidates = patterns.filter(|answer| answer.message_type() == Some(reply.kind()));
+        let patterns = self.exchange.responses.iter().map(|(_, pattern)| pattern);
+        let candidates = patterns.filter(|pattern| pattern.message_type() == Some(reply.kind()));
         // If several patterns share a type, each may require different fields. Try them before
         // filling in defaults.
         let is_unambiguous = candidates.clone().count() == 1;
@@ -96,7 +96,7 @@ impl OpDef {
             },
             _ => candidates
                 .iter()
-                .map(|answer| answer.to_display_string(bindings))
+                .map(|pattern| pattern.to_display_string(bindings))
                 .collect::<Vec<_>>()
                 .join(" or "),
         }
@@ -138,7 +138,8 @@ impl OpDef {
     }
 }
 
-/// Converts a vector clock that is keyed by node ID into the list form that histories use.
+/// Converts the clock of a `[value, clock]` pair from an object keyed by node ID into the list form
+/// that histories use.
 fn normalize_clock(version: &mut Value, node_ids: &[String]) {
     if let Some(Value::Object(clock)) = version.get(1)
         && clock.keys().all(|name| node_ids.contains(name))

@@ -33,10 +33,12 @@ pub(super) enum ValueSource {
     Key,
     /// One of a small set of integer keys.
     Index,
+    /// A uniformly distributed integer between these bounds, inclusive.
     Range(i64, i64),
     OneOf(Vec<Value>),
     Constant(Value),
-    /// The values in order, each for this many consecutive requests of a client.
+    /// The values in order, repeated cyclically. Each is used for the given number of consecutive
+    /// requests of a client.
     Cycle(Vec<Value>, u64),
     /// The first source with probability 15/16, and the second otherwise.
     Mostly(Box<[Self; 2]>),
@@ -152,7 +154,8 @@ pub(super) struct ValueSampler {
     values: ValueGenerator,
     /// The number of values sampled, by client and variable.
     counts: BTreeMap<(usize, VarName), u64>,
-    /// The index and variables of recent successful operations, by key, oldest first.
+    /// The recent successful operations on each key, oldest first, as pairs of the index of the
+    /// operation's definition and its variables.
     seen: BTreeMap<String, VecDeque<(usize, OwnedBindings)>>,
 }
 
@@ -213,7 +216,7 @@ impl ValueSampler {
         *count
     }
 
-    /// Records the variables of a successful operation.
+    /// Records the variables of a successful operation. `op` is the index of its definition.
     pub(super) fn record(&mut self, op: usize, mut record: OwnedBindings) {
         if let Some(to) = record.get("to").cloned() {
             record.set("value", to);

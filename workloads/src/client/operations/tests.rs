@@ -89,8 +89,8 @@ fn run_lin_kv_client(read_response: &Value) -> Vec<(GeneratedOp, OpOutcome)> {
             .then(|| read_response.as_object().cloned())
             .flatten();
         let body = read.unwrap_or_else(|| Body::from_iter([("type".into(), op.reply_kind.into())]));
-        let answer = clients.interpret_response(process, &op, &Reply::new(body));
-        Some((op, answer))
+        let outcome = clients.interpret_response(process, &op, &Reply::new(body));
+        Some((op, outcome))
     };
     (0..200).filter_map(step).take(100).collect()
 }
@@ -100,7 +100,7 @@ fn lin_kv_generates_reads_writes_and_cas() {
     let found = json!({"type": "read_ok", "value": 5});
     let all = run_lin_kv_client(&found);
     assert_eq!(all.len(), 100);
-    for (op, answer) in &all {
+    for (op, outcome) in &all {
         let body = Value::from(op.request.body.clone());
         let key = op.key.as_ref().expect("a key");
         let (expected, result) = match op.f {
@@ -118,7 +118,7 @@ fn lin_kv_generates_reads_writes_and_cas() {
             }
             other => panic!("no such function: {other}"),
         };
-        assert_eq!((&body, answer), (&expected, &OpOutcome::Ok(result)));
+        assert_eq!((&body, outcome), (&expected, &OpOutcome::Ok(result)));
     }
     let compared = all
         .iter()
@@ -132,10 +132,10 @@ fn lin_kv_generates_reads_writes_and_cas() {
 #[test]
 fn missing_key_reads_as_null() {
     let missing = json!({"type": "error", "code": 20, "text": "no such key"});
-    for (op, answer) in run_lin_kv_client(&missing) {
+    for (op, outcome) in run_lin_kv_client(&missing) {
         assert!(
-            !op.is_read_only || answer == OpOutcome::Ok(Value::Null),
-            "{answer:?}"
+            !op.is_read_only || outcome == OpOutcome::Ok(Value::Null),
+            "{outcome:?}"
         );
     }
 }
@@ -168,12 +168,12 @@ fn number_embedded_in_string_is_captured_as_number() {
          op.other = { model = 'none', ok = { name = 'slot-{value}' } }\n\
          op.read = { share = 0 }",
     );
-    let answer = clients.interpret_response(
+    let outcome = clients.interpret_response(
         view,
         &op,
         &reply(&json!({"type": "other_ok", "name": "slot-7"})),
     );
-    assert_eq!(answer, OpOutcome::Ok(json!(7)));
+    assert_eq!(outcome, OpOutcome::Ok(json!(7)));
 }
 
 #[test]

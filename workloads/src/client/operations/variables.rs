@@ -119,7 +119,7 @@ impl OpDef {
             .exchange
             .responses
             .iter()
-            .flat_map(|(_, answer)| answer.variables());
+            .flat_map(|(_, response)| response.variables());
         let in_responses: BTreeSet<VarName> = in_responses.collect();
         // The model may need a variable that is not in the request, such as a constant amount, or
         // the key when a response lists all keys.
@@ -176,8 +176,8 @@ impl OpDef {
                 at.error("invoke", error);
             }
         }
-        for (meaning, response) in &self.exchange.responses {
-            validate_operands(at, meaning.as_str(), response, &mut self.input_variables());
+        for (kind, response) in &self.exchange.responses {
+            validate_operands(at, kind.as_str(), response, &mut self.input_variables());
         }
         // A string literal that equals a variable's name is probably missing its braces.
         for (field, value) in self

@@ -78,7 +78,7 @@ impl RawCheck {
         if let Some(process) = &self.process {
             validate_process_name(at, "process", process, scenario);
         }
-        let subject = match (self.file, self.exit, self.get, self.process, self.traffic) {
+        let check_target = match (self.file, self.exit, self.get, self.process, self.traffic) {
             (Some(path), None, None, _, None) => {
                 validate_relative_path(at, "file", &path);
                 let Some(expected) = expected else {
@@ -118,7 +118,7 @@ impl RawCheck {
         Some(Check {
             name: self.name,
             points: self.points,
-            target: subject,
+            target: check_target,
             within_s: self.within_s,
             is_negated: self.not,
             is_required: self.required,

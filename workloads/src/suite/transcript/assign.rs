@@ -160,13 +160,13 @@ mod tests {
         best
     }
 
-    fn arb_candidates(keyed: bool) -> impl Strategy<Value = Vec<Candidates>> {
-        let fits = prop::collection::btree_set(0..6_usize, 0..4);
-        prop::collection::vec(fits, 0..6).prop_map(move |rows| {
+    fn arb_candidates(unordered: bool) -> impl Strategy<Value = Vec<Candidates>> {
+        let line_set = prop::collection::btree_set(0..6_usize, 0..4);
+        prop::collection::vec(line_set, 0..6).prop_map(move |rows| {
             rows.into_iter()
-                .map(|fits| Candidates {
-                    is_unordered: keyed,
-                    lines: fits.into_iter().collect(),
+                .map(|matches| Candidates {
+                    is_unordered: unordered,
+                    lines: matches.into_iter().collect(),
                 })
                 .collect()
         })

@@ -20,7 +20,8 @@ type RequestKey = (Option<String>, String);
 pub(super) fn find_duplicate_response(case: &Case, lines: &[ActualLine]) -> Option<String> {
     let mut responses: BTreeMap<RequestKey, Vec<usize>> = BTreeMap::new();
     for (line, actual) in lines.iter().enumerate() {
-        // A case that counts the responses to a request sets their allowed number itself.
+        // If a counted line matches this response, its range determines how many responses are
+        // allowed.
         let mut counted = case.counted.iter().map(|one| &one.line);
         let is_counted = counted.any(|one| {
             one.json().and_then(in_reply_to_key).is_some()

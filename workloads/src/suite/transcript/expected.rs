@@ -31,8 +31,11 @@ pub struct ExpectedLineError {
 /// The method by which an expected line is matched.
 #[derive(Debug, Clone)]
 pub(super) enum LineMatcher {
-    /// An object matches if the line contains all of its fields. Any other value must be equal. The
-    /// first pattern ignores a literal `msg_id`, and the second is for strict mode.
+    /// A JSON line: the value as written, and two patterns. The first pattern ignores a literal
+    /// `msg_id`, and the second is for strict mode.
+    ///
+    /// An object matches if the actual line contains all of its fields. Any other value must be
+    /// equal.
     Json(Value, Box<[Pattern; 2]>),
     /// The line must equal the text, ignoring surrounding whitespace.
     Text,
@@ -65,7 +68,7 @@ impl ExpectedLine {
     ) -> Result<Self, ExpectedLineError> {
         let text = line.trim().to_owned();
         let between_slashes = text.strip_prefix('/').and_then(|t| t.strip_suffix('/'));
-        let form = if let Some(pattern) = between_slashes {
+        let line_matcher = if let Some(pattern) = between_slashes {
             LineMatcher::Regex(Regex::new(pattern).map_err(|e| regex_error(&text, &e))?)
         } else if let Ok(value) = serde_json::from_str::<Value>(&text) {
             let pattern = |value| {
@@ -92,7 +95,7 @@ impl ExpectedLine {
         };
         Ok(Self {
             text,
-            matcher: form,
+            matcher: line_matcher,
         })
     }
 

@@ -45,7 +45,8 @@ pub struct Case {
     pub strict: bool,
     /// The timeout in milliseconds, measured from the start of the program.
     pub timeout_ms: u64,
-    /// Lines that must appear a given number of times, which may be zero.
+    /// Lines whose number of occurrences must be within a given range. A range of only zero forbids
+    /// the line.
     pub counted: Vec<CountedLine>,
     /// Whether lines that are not responses may also appear in any order.
     pub any_order: bool,
@@ -56,7 +57,7 @@ pub struct Case {
     /// The programs to run instead of the graded one, keyed by node name.
     pub peers: BTreeMap<String, PathBuf>,
     /// Determines which strings in the case are variables and which are literals.
-    pub notation: VariableScope,
+    pub scope: VariableScope,
 }
 
 /// An expected line with the allowed range for its number of occurrences.
@@ -83,15 +84,15 @@ impl Case {
     /// variable.
     pub fn parse(input: &str, output: &str) -> Result<Self, ExpectedLineError> {
         let (input, output) = (non_blank_lines(input), non_blank_lines(output));
-        let (notation, mut bound) = (VariableScope::infer(&input, &output), BTreeSet::new());
+        let (scope, mut bound) = (VariableScope::infer(&input, &output), BTreeSet::new());
         let expected = output.iter().map(|line| {
-            ExpectedLine::parse(line, &|part| notation.is_literal(part))?
+            ExpectedLine::parse(line, &|part| scope.is_literal(part))?
                 .validate(&input, &mut bound)
         });
         Ok(Self {
             expected: expected.collect::<Result<_, _>>()?,
             input,
-            notation,
+            scope,
             timeout_ms: DEFAULT_TIMEOUT_MS,
             ..Self::default()
         })
@@ -101,8 +102,8 @@ impl Case {
     fn parse_counted_line(&self, line: &str) -> Result<ExpectedLine, ExpectedLineError> {
         let mut output: Vec<String> = self.expected.iter().map(|one| one.text.clone()).collect();
         output.push(line.to_owned());
-        let notation = VariableScope::infer(&self.input, &output);
-        let parsed = ExpectedLine::parse(line, &|part| notation.is_literal(part))?;
+        let scope = VariableScope::infer(&self.input, &output);
+        let parsed = ExpectedLine::parse(line, &|part| scope.is_literal(part))?;
         if parsed.text.starts_with('{') && parsed.json().is_none() {
             let reason = "is not valid JSON, so it can never match a message".to_owned();
             return Err(ExpectedLineError {
@@ -125,7 +126,7 @@ impl Case {
     #[must_use]
     pub fn input_line<S: AsRef<str>>(&self, index: usize, output: &[S]) -> Option<String> {
         let line = self.input.get(index)?;
-        let Some(template) = self.notation.template(line) else {
+        let Some(template) = self.scope.template(line) else {
             return Some(line.clone());
         };
         let lines: Vec<ActualLine> = output

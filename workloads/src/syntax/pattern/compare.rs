@@ -112,8 +112,9 @@ impl Pattern {
         }
     }
 
-    /// Returns the number of fixed values, conditions and parts in the pattern. If several patterns
-    /// match a response, the lexicographically greatest result wins.
+    /// Returns how specific the pattern is, as the counts `[fixed values, variables with
+    /// conditions, all parts]`. If several patterns match a response, the one with the
+    /// lexicographically greatest counts wins.
     pub(crate) fn specificity(&self, bindings: &OwnedBindings) -> [usize; 3] {
         let [mut fixed, mut names, mut conditions, mut parts] = [0; 4];
         self.visit(&mut |part| {

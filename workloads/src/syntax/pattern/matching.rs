@@ -82,13 +82,13 @@ impl Pattern {
                         on_match,
                     );
                 }
-                let choice = ListMatcher {
+                let matcher = ListMatcher {
                     values,
                     is_ordered: *is_ordered,
                     taken: vec![Cell::new(false); values.len()],
                     tries: Cell::new(0),
                 };
-                choice.assign(items, 0, bindings, on_match)
+                matcher.assign(items, 0, bindings, on_match)
             }
             (Self::Map(fields), Value::Object(values)) => {
                 match_fields(fields, values, bindings, on_match)

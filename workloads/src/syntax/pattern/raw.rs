@@ -22,7 +22,7 @@ pub(crate) fn parse_message(
     key: &str,
     value: &Value,
 ) -> Map<String, Value> {
-    let read = match value {
+    let parsed = match value {
         Value::Object(fields) => Ok(fields.clone()),
         Value::String(text) if text.trim_start().starts_with('{') => {
             serde_json::from_str(text).map_err(|error| format!("invalid JSON: {error}"))
@@ -31,7 +31,7 @@ pub(crate) fn parse_message(
             "expected a message, such as {key} = {{ type = \"read\" }}"
         )),
     };
-    read.map_err(|error| at.error(key, error))
+    parsed.map_err(|error| at.error(key, error))
         .unwrap_or_default()
 }
 

@@ -145,7 +145,7 @@ impl Variable {
 
     /// Returns a value that satisfies the conditions, if one can be derived from them.
     pub(crate) fn example_value(&self) -> Option<Value> {
-        let mut named =
+        let mut candidates =
             self.conditions
                 .iter()
                 .filter_map(|condition| match condition {
@@ -153,7 +153,7 @@ impl Variable {
                     | Condition::Comparison(_, Operand::Number(value)) => Some(value),
                     _ => None,
                 });
-        named
+        candidates
             .find(|value| self.accepts(value, &Bindings::default()))
             .cloned()
     }
@@ -185,7 +185,7 @@ fn parse_conditions(text: &'static str) -> Result<Vec<Condition>, String> {
 
 /// Parses one condition. A range becomes two comparisons.
 fn parse_condition(text: &'static str) -> Option<Vec<Condition>> {
-    let compares = |orders, text: &'static str| {
+    let parse_comparison = |orders, text: &'static str| {
         let text = text.trim();
         let is_name =
             !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
@@ -196,7 +196,7 @@ fn parse_condition(text: &'static str) -> Option<Vec<Condition>> {
         Some(Condition::Comparison(orders, operand))
     };
     if let Some((low, high)) = text.split_once("..") {
-        return Some(vec![compares(AT_LEAST, low)?, compares(AT_MOST, high)?]);
+        return Some(vec![parse_comparison(AT_LEAST, low)?, parse_comparison(AT_MOST, high)?]);
     }
     Some(vec![match text {
         "any" => Condition::Type(|_| true, 3.into()),
@@ -207,7 +207,7 @@ fn parse_condition(text: &'static str) -> Option<Vec<Condition>> {
         "list" => Condition::Type(Value::is_array, Value::Array(Vec::new())),
         _ => {
             let mut all = COMPARISONS.iter();
-            all.find_map(|(sign, orders)| compares(orders, text.strip_prefix(sign)?))?
+            all.find_map(|(sign, orders)| parse_comparison(orders, text.strip_prefix(sign)?))?
         }
     }])
 }

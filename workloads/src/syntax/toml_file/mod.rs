@@ -28,7 +28,7 @@ pub(crate) fn number<const N: u16, T: From<u16>>() -> T {
 
 /// Collapses all whitespace in `text`, including line breaks, to single spaces. Leaks the result to
 /// give it a `'static` lifetime.
-pub(crate) fn leak_unwrapped(text: &str) -> &'static str {
+pub(crate) fn leak_single_line(text: &str) -> &'static str {
     text.split_whitespace().collect::<Vec<_>>().join(" ").leak()
 }
 

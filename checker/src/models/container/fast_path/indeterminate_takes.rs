@@ -26,8 +26,9 @@ use super::pairs::{Contradiction, ValueOps};
 use crate::history::NEVER;
 use crate::report::AnomalyKind;
 
-/// Checks a history that has both lost values and indeterminate takes. `takes` must be in
-/// invocation order. Returns `None` if the result is inconclusive.
+/// Checks a history that has both lost values and indeterminate takes. `takes` holds the operation
+/// indices of the indeterminate takes, in invocation order. Returns a linearization or a
+/// contradiction, or `None` if the result is inconclusive.
 pub(super) fn check<V: Copy + Eq + Hash, R: ContainerFastPath<V>>(
     input: &ContainerInput<'_, V>,
     takes: &[u32],
@@ -90,21 +91,21 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
     fn empty_take_positions(&self) -> Result<Vec<u32>, Contradiction> {
         let ContainerInput {
             values,
-            empty_takes: nothing,
+            empty_takes: empty_take_ops,
             ops,
             ..
         } = *self.input;
-        if nothing.is_empty() {
+        if empty_take_ops.is_empty() {
             return Ok(Vec::new());
         }
         let lost = self.lost_values();
         let known = (0..)
             .zip(values)
             .filter(|(_, value)| value.take.is_some() && value.has_presence_interval());
-        let known = known.map(|(what, value)| PresenceInterval {
+        let known = known.map(|(index, value)| PresenceInterval {
             start: value.put_ret,
             end: value.take_call,
-            value_index: what,
+            value_index: index,
         });
         let covers = IntervalCover::new(known.chain(self.surplus_intervals(&lost)).collect());
         let find_position = |empty_take: &u32| {
@@ -132,7 +133,7 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
                     (AnomalyKind::MissedValue, involved)
                 })
         };
-        nothing.iter().map(find_position).collect()
+        empty_take_ops.iter().map(find_position).collect()
     }
 
     /// Returns the intervals in which the lost values put so far outnumber the indeterminate takes
@@ -246,8 +247,8 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
             // cannot matter.
             let returns = involved.iter().map(|op| ops[*op as usize].ret);
             let end = returns.filter(|ret| *ret != NEVER).max().unwrap_or(NEVER);
-            let unseen = self.takes.iter().copied();
-            involved.extend(unseen.filter(|op| ops[*op as usize].call < end));
+            let takes = self.takes.iter().copied();
+            involved.extend(takes.filter(|op| ops[*op as usize].call < end));
         }
         Err((kind, involved))
     }

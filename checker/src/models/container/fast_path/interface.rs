@@ -9,9 +9,13 @@ use crate::report::AnomalyKind;
 /// found the container empty.
 #[derive(Clone, Copy)]
 pub(super) struct ContainerInput<'a, V> {
+    /// All operations on the container, sorted by invocation.
     pub(super) ops: &'a [TimedOp<ContainerOp<V>>],
+    /// The put and take of each value, sorted by the invocation of the put.
     pub(super) values: &'a [ValueOps],
+    /// The indices in `ops` of the takes that found the container empty.
     pub(super) empty_takes: &'a [u32],
+    /// Whether to build the linearization.
     pub(super) with_order: bool,
     /// Whether only the verdict is needed, so that building an accurate contradiction can be
     /// skipped.

@@ -13,6 +13,8 @@ pub(super) struct IntervalCover {
 pub(super) struct PresenceInterval {
     pub(super) start: u32,
     pub(super) end: u32,
+    /// The index of the value in the caller's list, or `NEVER` if the interval does not belong to
+    /// one specific value.
     pub(super) value_index: u32,
 }
 

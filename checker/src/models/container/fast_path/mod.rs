@@ -1,4 +1,4 @@
-//! The driver shared by all container fast paths.
+//! The part of the check that the fast paths for bags, queues, stacks and priority queues share.
 
 pub(crate) mod bag;
 mod empty_takes;
@@ -22,26 +22,26 @@ use interface::{ContainerFastPath, ContainerInput};
 use pairs::{ClassifiedOps, ValueOps, subhistory};
 
 /// Checks a container history, which must be sorted by invocation. Returns `None` if a value was
-/// put twice, an operation peeked, or the result depends on which values indeterminate takes
-/// removed in a way that needs a search.
+/// put twice, if an operation peeked, or if only a search can decide which values the indeterminate
+/// takes removed.
 fn check<V: Copy + Eq + Hash, R: ContainerFastPath<V>>(
     ops: &[TimedOp<ContainerOp<V>>],
     with_order: bool,
 ) -> Option<FastPathResult<ContainerOp<V>>> {
-    let parts = ClassifiedOps::from_ops(ops)?;
-    let result = parts.match_pairs(ops).map(|values| {
+    let classified = ClassifiedOps::from_ops(ops)?;
+    let result = classified.match_pairs(ops).map(|values| {
         let input = ContainerInput {
             ops,
             values: &values,
-            empty_takes: &parts.empty_takes,
+            empty_takes: &classified.empty_takes,
             with_order,
             is_verdict_only: false,
         };
         let is_lost = |value: &ValueOps| value.take.is_none();
-        if parts.indeterminate_takes.is_empty() || !values.iter().any(is_lost) {
+        if classified.indeterminate_takes.is_empty() || !values.iter().any(is_lost) {
             return Some(R::decide(&input));
         }
-        indeterminate_takes::check::<V, R>(&input, &parts.indeterminate_takes)
+        indeterminate_takes::check::<V, R>(&input, &classified.indeterminate_takes)
     });
     let result = match result {
         Ok(result) => result?,

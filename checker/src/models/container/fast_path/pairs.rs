@@ -13,9 +13,9 @@ pub(super) type Contradiction = (AnomalyKind, Vec<u32>);
 
 /// The indices of a container's operations, grouped by type and result.
 pub(super) struct ClassifiedOps<V> {
-    /// The put of each value.
+    /// The index of the operation that put each value.
     pub(super) puts: FxHashMap<V, u32>,
-    /// The takes that returned a value, with that value, in invocation order.
+    /// The takes that returned a value, as `(value, operation index)`, in invocation order.
     pub(super) takes: Vec<(V, u32)>,
     /// The takes that found the container empty.
     pub(super) empty_takes: Vec<u32>,
@@ -27,10 +27,11 @@ pub(super) struct ClassifiedOps<V> {
 /// `NEVER` if the event did not happen.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ValueOps {
+    /// The index of the operation that put the value.
     pub(super) put: u32,
     pub(super) put_call: u32,
     pub(super) put_ret: u32,
-    /// The operation that took the value, if known.
+    /// The index of the operation that took the value, if known.
     pub(super) take: Option<u32>,
     pub(super) take_call: u32,
     pub(super) take_ret: u32,

@@ -21,8 +21,8 @@ impl SuffixMinTree {
         Self { positions, nodes }
     }
 
-    /// Inserts a value whose take completes at `ret`, in `O(log n)`. `position` must be one of
-    /// those passed to `new`.
+    /// Inserts the value with index `value`, whose take completes at `ret`, in `O(log n)`.
+    /// `position` must be one of those passed to `new`.
     pub(super) fn insert(&mut self, position: u32, ret: u32, value: u32) {
         let mut at = self.suffix_len(position);
         while let Some(node) = self.nodes.get_mut(at) {

@@ -54,7 +54,7 @@ impl LowerBounds {
     /// Records an acknowledged add that was invoked at position `call`. Takes `O(log n)` for `n`
     /// reads, plus time linear in the number of reads that completed after `call`.
     pub(super) fn record_add(&mut self, call: u32, delta: i128) {
-        let later = self.reads.partition_point(|shown| shown.ret < call);
+        let later = self.reads.partition_point(|read| read.ret < call);
         if later == 0 || delta <= 0 {
             return;
         }
@@ -83,9 +83,9 @@ impl LowerBounds {
     /// bounds are increasing.
     pub(super) fn iter(&self) -> impl Iterator<Item = (i128, ObservedRead)> {
         let mut bound = 0_i128;
-        self.reads.iter().map(move |shown| {
-            bound = bound.saturating_add(shown.increment);
-            (bound, *shown)
+        self.reads.iter().map(move |read| {
+            bound = bound.saturating_add(read.increment);
+            (bound, *read)
         })
     }
 }

@@ -55,6 +55,7 @@ pub(crate) fn has_converged(history: &History) -> bool {
 struct CounterChecker<'a> {
     history: &'a History,
     replicas: Replicas,
+    /// The deltas of all adds invoked so far, except those that are known to have failed.
     attempted: DeltaSum,
     acknowledged: DeltaSum,
     /// Indexed by replica.
@@ -63,10 +64,12 @@ struct CounterChecker<'a> {
     /// Lower bounds from the non-final reads of all nodes. Final reads are compared with each other
     /// instead.
     lower_bounds: LowerBounds,
+    /// The bounds for each read in progress, by operation index.
     pending_reads: FxHashMap<u32, ReadBounds>,
     reads: u64,
     non_integer_count: u64,
     stale_reads: u64,
+    /// The largest amount by which a stale read fell short of the acknowledged adds.
     max_staleness: i128,
     out_of_bounds: AnomalyCollector<Anomaly<u32>>,
     regressions: AnomalyCollector<Anomaly<u32>>,
@@ -115,8 +118,11 @@ struct ReplicaState {
 /// The acknowledged adds and the lower bound at the time when a read was invoked.
 #[derive(Debug, Clone, Copy)]
 struct ReadBounds {
+    /// The adds acknowledged by the node that serves the read.
     local: DeltaSum,
+    /// The adds acknowledged by any node.
     global: DeltaSum,
+    /// The node's greatest lower bound, and the earlier read that establishes it.
     lower_bound: Option<(i128, ObservedRead)>,
 }
 
@@ -342,7 +348,8 @@ impl<'a> CounterChecker<'a> {
         self.nodes.iter().filter_map(|node| node.final_read)
     }
 
-    /// Groups the final reads by value. Each group is sorted by node name.
+    /// Maps each value that a final read returned to the operation indices of those reads, sorted
+    /// by node name.
     fn final_reads_by_value(&self) -> BTreeMap<i128, Vec<u32>> {
         let mut groups: BTreeMap<i128, Vec<u32>> = BTreeMap::new();
         for read in self.final_reads() {
@@ -354,8 +361,8 @@ impl<'a> CounterChecker<'a> {
         groups
     }
 
-    /// Checks the last final read of each node. Returns the violations and the number of values
-    /// that could not be decided.
+    /// Checks the last final read of each node. Returns the violations, and the number of distinct
+    /// values that could not be checked because the subset sums are approximate.
     fn check_final_reads(&self) -> (AnomalyCollector<Anomaly<u32>>, u64) {
         let groups = self.final_reads_by_value();
         let sum = self.acknowledged.sum();

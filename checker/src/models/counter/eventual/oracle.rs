@@ -49,8 +49,8 @@ impl CompletedOps {
     fn is_valid(&self) -> bool {
         let acknowledged = self.adds_matching(Operation::is_ok);
         let unknown = self.adds_matching(Operation::is_info);
-        let mut happened = subsets(unknown).map(|subset| acknowledged | subset);
-        happened.any(|happened| self.can_explain_reads(happened, &mut Vec::new()))
+        let mut applied_sets = subsets(unknown).map(|subset| acknowledged | subset);
+        applied_sets.any(|happened| self.can_explain_reads(happened, &mut Vec::new()))
     }
 
     /// Returns whether the remaining reads can be explained, by backtracking. `visible` holds the

@@ -16,6 +16,7 @@ pub(super) struct SubsetSums {
     /// Whether every integer in `ranges` is a subset sum. If not, `ranges` is an
     /// over-approximation.
     is_exact: bool,
+    /// The total number of ranges computed so far, which `MAX_WORK` limits.
     work: usize,
 }
 

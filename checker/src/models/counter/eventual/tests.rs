@@ -351,6 +351,8 @@ fn failed_add_must_not_be_visible() {
 /// One step in the generation of a random history.
 #[derive(Debug, Clone)]
 pub(super) enum Action {
+    /// An add whose outcome is chosen by `end`: 0 fails, 1 or 2 is indeterminate, and 3 or more
+    /// succeeds.
     Add { node: u8, delta: i64, end: u8 },
     Read { node: u8, value: i64 },
     InvokeRead { node: u8 },
@@ -412,8 +414,8 @@ pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestH
     history
 }
 
-/// Checks the requirements directly, by enumerating all pairs of reads and all subsets of
-/// indeterminate adds.
+/// Returns whether the history is eventually consistent, by enumerating all pairs of reads and all
+/// subsets of indeterminate adds.
 fn is_valid_by_brute_force(history: TestHistory) -> bool {
     let mut ops: Vec<Operation> = Vec::new();
     for step in history.into_events() {
@@ -465,10 +467,10 @@ fn is_valid_by_brute_force(history: TestHistory) -> bool {
     let finals: Vec<i64> = finals.map(|op| amount(&op.completion.value)).collect();
     let possible = (0..1u32 << unknown.len()).any(|subset| {
         let happened = |add: &Operation| {
-            let place = unknown
+            let bit = unknown
                 .iter()
                 .position(|index| *index == add.invocation.index);
-            add.is_ok() || place.is_some_and(|place| subset >> place & 1 == 1)
+            add.is_ok() || bit.is_some_and(|place| subset >> place & 1 == 1)
         };
         let reads_are_possible = reads.iter().all(|read| {
             let is_invoked = |add: &Operation| add.invocation.index < read.completion.index;
@@ -497,8 +499,8 @@ proptest! {
         prop_assert!(!is_tested || result.verdict != Verdict::Unknown, "{:?}", result);
     }
 
-    /// The oracle is stricter, because it also checks that each intermediate read is a possible
-    /// subset sum.
+    /// `check_node_views` serves as the oracle. It is stricter than the counter checker, because it
+    /// also checks that each intermediate read is a possible subset sum.
     #[test]
     fn violations_are_confirmed_by_generic_oracle(
         actions in prop::collection::vec(arb_action(), 0..9),

@@ -94,6 +94,7 @@ struct ReadBoundsIter<'a> {
     completed: [i128; 2],
     /// The sums of the positive and the negative adds invoked so far.
     invoked: [i128; 2],
+    /// For each pending read, by operation index, the value of `completed` when it was invoked.
     completed_at_call: rustc_hash::FxHashMap<u32, [i128; 2]>,
 }
 

@@ -34,10 +34,10 @@ pub(super) fn find_violation(ops: &[Op], events: &[Event]) -> Option<Witness<Cou
                 );
             }
             (CounterOp::Read(found), false) if !timed.is_indeterminate() => {
-                let most = bounds.nodes[1]
+                let bound = bounds.nodes[1]
                     .lower_bound
                     .filter(|(most, _)| *most > found.into());
-                if let Some((_, first)) = most {
+                if let Some((_, first)) = bound {
                     return Some(build_witness(ops, first, event.op));
                 }
             }
@@ -90,7 +90,7 @@ struct LowerBoundTree {
 struct TreeNode {
     /// The sum of the completed adds that were invoked in the range.
     added: i128,
-    /// The greatest lower bound at the end of the range, and the read that implies it.
+    /// The greatest lower bound at the end of the range, and the index of the read that implies it.
     lower_bound: Option<(i128, u32)>,
 }
 

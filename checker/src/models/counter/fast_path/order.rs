@@ -14,7 +14,8 @@ use crate::models::counter::spec::CounterOp;
 /// The interval between the reads of one counter value and the reads of the next.
 #[derive(Debug, Clone, Copy)]
 struct Gap {
-    /// The sum of the adds that must take effect in the gap.
+    /// The sum of the adds that must take effect in the gap. Unused for the last gap, which takes
+    /// all remaining adds.
     sum: i64,
     /// The latest invocation of a read that precedes the gap.
     after: u32,
@@ -52,7 +53,7 @@ pub(super) fn linearize(ops: &[Op], with_order: bool) -> Option<Vec<u32>> {
 }
 
 /// Returns the gaps between reads with different results, plus one before the first read and one
-/// after the last.
+/// after the last. `reads` maps each result to the indices of the reads that returned it.
 fn find_gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
     let mut gaps = vec![Gap {
         sum: 0,
@@ -96,7 +97,7 @@ fn assign_adds(ops: &[Op], adds: &[u32], increment: i64, gaps: &[Gap]) -> Option
     counts.push(adds.len().checked_sub(needed)?);
     let times = gaps.iter().zip(&counts);
     let times = times.flat_map(|(gap, count)| std::iter::repeat_n((gap.after, gap.before), *count));
-    let row = slots::fill(ops, adds, &times.collect::<Vec<_>>(), needed);
+    let row = slots::assign_slots(ops, adds, &times.collect::<Vec<_>>(), needed);
     let mut remaining = &row.ops[..];
     let mut adds_by_gap = Vec::with_capacity(gaps.len());
     for count in counts {

@@ -39,7 +39,7 @@ impl GrowSetChecker<'_> {
             let has_vanished = |read: &&FinalRead| {
                 let node = &self.nodes[self.replicas.replica_by_op[read.op as usize] as usize];
                 let observation = node.observations.get(number).copied().flatten();
-                observation.is_some_and(|shown| shown.has_vanished)
+                observation.is_some_and(|observation| observation.has_vanished)
             };
             let (containing, missing): (Vec<_>, Vec<_>) = reads
                 .iter()

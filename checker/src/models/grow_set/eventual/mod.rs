@@ -38,8 +38,9 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     Ok(GrowSetChecker::from_history(history)?.into_report())
 }
 
-/// Returns whether there is at least one final read, all nodes' last final reads are equal, and
-/// they lost no acknowledged element.
+/// Returns whether there is at least one final read, and the last final reads of all nodes are
+/// equal and lack no acknowledged element. An element that vanished from a node after that node
+/// returned it is not counted as lacking.
 pub(crate) fn has_converged(history: &History) -> bool {
     GrowSetChecker::from_history(history).is_ok_and(|set| {
         let has_final_read = !set.final_reads().is_empty();
@@ -60,6 +61,7 @@ struct GrowSetChecker<'a> {
     non_list_reads: u64,
     phantoms: AnomalyCollector<Anomaly<u32>>,
     duplicates: AnomalyCollector<Anomaly<u32>>,
+    /// Violations in which a read lacks an element that an earlier read on the same node returned.
     vanished: AnomalyCollector<Anomaly<u32>>,
 }
 
@@ -74,9 +76,9 @@ struct ElementState {
     attempts: u32,
     /// The time at which the element was first acknowledged or read.
     known_ns: Option<u64>,
-    /// The last-invoked read that contains the element.
+    /// The index of the last-invoked read that contains the element.
     last_present: Option<u32>,
-    /// The last-invoked read that lacks the element.
+    /// The index of the last-invoked read that lacks the element.
     last_absent: Option<u32>,
     /// The sequence number, in completion order, of the latest read that contained the element.
     last_read_seq: u64,
@@ -85,7 +87,8 @@ struct ElementState {
 /// The reads observed on one replica.
 #[derive(Debug, Default)]
 struct ReplicaState {
-    /// Indexed by element.
+    /// The first read on this replica that returned each element, indexed like
+    /// `GrowSetChecker::elements`.
     observations: Vec<Option<Observation>>,
     final_read: Option<FinalRead>,
 }
@@ -93,7 +96,9 @@ struct ReplicaState {
 /// The first read on a node that returned an element.
 #[derive(Debug, Clone, Copy)]
 struct Observation {
+    /// The index of the read.
     read: u32,
+    /// The position of the read's completion.
     ret: u32,
     /// Whether a later read on the same node lacked the element.
     has_vanished: bool,
@@ -103,7 +108,7 @@ struct Observation {
 #[derive(Debug)]
 struct FinalRead {
     op: u32,
-    /// Indexed by element.
+    /// Whether the read returned each element, indexed like `GrowSetChecker::elements`.
     contains: Vec<bool>,
 }
 

@@ -274,6 +274,8 @@ fn latency_quantiles_cover_all_stable_elements() {
 
 #[derive(Debug, Clone)]
 enum Action {
+    /// An add whose outcome is chosen by `end`: 0 fails, 1 or 2 is indeterminate, and 3 or more
+    /// succeeds.
     Add { node: u8, end: u8 },
     Read { node: u8, mask: u8 },
     InvokeRead { node: u8 },
@@ -353,7 +355,7 @@ fn contents(read: &Operation) -> BTreeSet<i64> {
     items.iter().filter_map(Value::as_i64).collect()
 }
 
-/// Checks the requirements directly, by comparing all reads and adds.
+/// Returns whether the history is eventually consistent, by comparing all reads and adds.
 fn is_valid_by_brute_force(ops: &[Operation]) -> bool {
     let element = |op: &Operation| op.invocation.value.as_i64().expect("an integer");
     let of_kind =
@@ -436,8 +438,9 @@ proptest! {
         prop_assert_eq!(reported, greatest);
     }
 
-    /// Excludes concurrent reads. The checker lets them miss different elements, but the oracle
-    /// requires a single sequence of states per node.
+    /// Compares the checker with `check_node_views`. Concurrent reads are excluded, because the
+    /// checker lets them miss different elements, but `check_node_views` requires a single sequence
+    /// of states per node.
     #[test]
     fn matches_generic_oracle(
         actions in prop::collection::vec(arb_action(), 0..9),

@@ -89,9 +89,11 @@ impl<'a, V: Copy + Ord + Hash> MergedHistory<'a, V> {
         all.into_iter().map(|(_, _, op)| op).collect()
     }
 
-    /// Maps a witness back to the original operations. The last operation involved was invoked too
-    /// late, so it maps to the add that was invoked first. The others completed too early, so they
-    /// map to the add that completed first.
+    /// Maps a witness back to the original operations.
+    ///
+    /// A merged add that is last in `witness.ops` was invoked too late, so it maps to the original
+    /// add that was invoked first. The other adds in `witness.ops` completed too early, so each
+    /// maps to the original add that completed first.
     fn expand_witness(&self, witness: &Witness<GrowOnlySetOp<V>>) -> Witness<GrowOnlySetOp<V>> {
         let last = witness.ops.last();
         let original = |op: &u32| {

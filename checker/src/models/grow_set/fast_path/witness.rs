@@ -20,7 +20,8 @@ pub(super) enum Contradiction<V> {
 }
 
 impl<V: Copy + Ord + Hash> Contradiction<V> {
-    /// Creates the contradiction for two reads whose results are not ordered by inclusion.
+    /// Creates the contradiction for two reads whose results are not ordered by inclusion. Each
+    /// argument holds the index of a read and its sorted result.
     pub(super) fn long_fork(smaller: (u32, &[V]), larger: (u32, &[V])) -> Self {
         let missing = |values: &[V], other: &[V]| {
             values

@@ -25,8 +25,8 @@ pub(super) struct Hold {
     pub(super) until: u32,
     /// The 1-based rank in token order, or 0 if the hold has no token.
     pub(super) token_rank: usize,
-    /// The acquisition whose completion determines `from`, and its release. Set only for holds with
-    /// a token.
+    /// The operation indices of the acquisition whose completion determines `from`, and of its
+    /// release. Set only for holds with a token.
     pub(super) bounded_by: Option<(u32, Option<u32>)>,
 }
 

@@ -56,7 +56,7 @@ struct Contradiction {
     kind: AnomalyKind,
     /// The conflicting holds.
     holds: Vec<Hold>,
-    /// A release of a permit that was not held.
+    /// The index of an operation that released a permit without holding it, if any.
     release: Option<u32>,
 }
 
@@ -75,7 +75,7 @@ impl Contradiction {
 }
 
 /// Moves the start of each hold earlier where token order requires it. Returns whether any hold has
-/// a fencing token.
+/// a fencing token, or a contradiction if tokens repeat or decrease in real-time order.
 fn order_by_token(holds: &mut [Hold]) -> Result<bool, Contradiction> {
     let has_token = |at: &usize| holds[*at].token.is_some();
     let mut by_token: Vec<usize> = (0..holds.len()).filter(has_token).collect();

@@ -27,9 +27,9 @@ pub(super) enum Contradiction {
         ops: Vec<u32>,
         /// The appends of the values to keep in the witness, in log order.
         kept: Vec<u32>,
-        /// The offset, relative to `kept`, to assign to empty polls.
+        /// The offset that polls which found nothing get in the witness, as an index into `kept`.
         empty_poll_offset: u32,
-        /// Pairs of an operation and the offset that it observed, relative to `kept`.
+        /// Pairs of an operation index and the offset that it observed, as an index into `kept`.
         offsets: Vec<(u32, u32)>,
     },
 }

@@ -30,7 +30,7 @@ pub(super) fn fill<V>(
     let SlotAssignment {
         ops: filled,
         failure,
-    } = slots::fill(ops, &offsets.unassigned_appends(ops), &times, needed);
+    } = slots::assign_slots(ops, &offsets.unassigned_appends(ops), &times, needed);
     if let Some(failure) = failure {
         let gaps = PartialFill {
             ops,
@@ -41,7 +41,7 @@ pub(super) fn fill<V>(
         };
         return Err(match failure {
             SlotError::NoCandidate => gaps.explain_unfilled_gap(),
-            SlotError::DeadlineMissed { op, full } => gaps.explain_unassigned_append(op, full),
+            SlotError::DeadlineMissed { op, closed_slots: full } => gaps.explain_unassigned_append(op, full),
         });
     }
     for (offset, append) in gaps.iter().zip(&filled) {
@@ -58,6 +58,7 @@ struct PartialFill<'a, V> {
     ops: &'a [TimedOp<LogOp<V>>],
     offsets: &'a OffsetMap,
     bounds: &'a AppendBounds,
+    /// The offsets that no operation observed, in ascending order.
     gaps: Vec<usize>,
     /// The appends assigned to the leading gaps.
     filled: Vec<u32>,
@@ -80,7 +81,8 @@ impl<V> PartialFill<'_, V> {
     }
 
     /// Returns `op`, the append that it observed, and the operation that revealed that append's
-    /// offset. Each is paired with `offset`, which is relative to the values kept in the witness.
+    /// offset, as `(operation index, offset)` pairs. `offset` is the position of the value among
+    /// those kept in the witness.
     fn observers(&self, op: u32, offset: usize) -> Vec<(u32, u32)> {
         let append = self.observed_append(op);
         let observed_by =
@@ -114,7 +116,8 @@ impl<V> PartialFill<'_, V> {
     }
 
     /// Explains an append that fits no gap: more appends must precede an observed value or an empty
-    /// poll than there are earlier offsets. The first `full` gaps are unavailable to `append`.
+    /// poll than there are earlier offsets. `append` was invoked too late to fill the first `full`
+    /// gaps.
     fn explain_unassigned_append(&self, append: u32, full: usize) -> Contradiction {
         let (_, late) = self.bounds.earliest[self.gaps[self.filled.len()]];
         let (first, others) = self.filled.split_at(full);

@@ -5,12 +5,15 @@ use std::hash::Hash;
 use super::values::ValueClusters;
 use super::{Contradiction, NONE};
 
-/// A maximal chain of values linked by compare-and-sets, with its zone. `head` is the cluster of
-/// the first value.
+/// A maximal chain of values linked by compare-and-sets. The interval between `first_ret` and
+/// `last_call` is its zone.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Block {
+    /// The cluster of the first value in the chain.
     pub(super) head: u32,
+    /// The earliest completion time (event position plus one) among the operations of the block.
     pub(super) first_ret: u32,
+    /// The latest invocation time (event position plus one) among the operations of the block.
     pub(super) last_call: u32,
 }
 

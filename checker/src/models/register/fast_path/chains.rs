@@ -1,4 +1,4 @@
-//! Links each value written by a compare-and-set to the value that it replaced.
+//! Links each value written by a compare-and-set to the value that it overwrote.
 
 use std::hash::Hash;
 
@@ -13,18 +13,18 @@ pub(super) struct Chains {
 
 #[derive(Debug, Clone, Copy)]
 struct Link {
-    /// The cluster whose value this one replaced, or `NONE`.
+    /// The cluster whose value this cluster's compare-and-set overwrote, or `NONE`.
     predecessor: u32,
-    /// The cluster whose value replaced this one, or `NONE`.
+    /// The cluster whose compare-and-set overwrote this cluster's value, or `NONE`.
     successor: u32,
-    /// Whether a compare-and-set that definitely succeeded replaced this value.
-    is_replaced: bool,
+    /// Whether a compare-and-set that definitely succeeded overwrote this value.
+    is_overwritten: bool,
 }
 
 const UNLINKED: Link = Link {
     predecessor: NONE,
     successor: NONE,
-    is_replaced: false,
+    is_overwritten: false,
 };
 
 impl Chains {
@@ -44,27 +44,28 @@ impl Chains {
         self.links.get(id as usize).unwrap_or(&UNLINKED)
     }
 
-    /// Returns the cluster whose value was replaced by that of cluster `id`, or `NONE`.
+    /// Returns the cluster whose value was overwritten by the compare-and-set of cluster `id`, or
+    /// `NONE`.
     pub(super) fn predecessor(&self, id: u32) -> u32 {
         self.link(id).predecessor
     }
 
-    /// Returns the cluster whose value replaced that of cluster `id`, or `NONE`.
+    /// Returns the cluster whose compare-and-set overwrote the value of cluster `id`, or `NONE`.
     pub(super) fn successor(&self, id: u32) -> u32 {
         self.link(id).successor
     }
 
-    /// Returns whether a compare-and-set that definitely succeeded replaced the value of cluster
+    /// Returns whether a compare-and-set that definitely succeeded overwrote the value of cluster
     /// `id`.
-    pub(super) fn is_replaced(&self, id: u32) -> bool {
-        self.link(id).is_replaced
+    pub(super) fn is_overwritten_by_cas(&self, id: u32) -> bool {
+        self.link(id).is_overwritten
     }
 }
 
 impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
-    /// Links every compare-and-set that definitely succeeded to the value that it replaced.
+    /// Links every compare-and-set that definitely succeeded to the value that it overwrote.
     ///
-    /// Fails if that value was never written or was replaced twice.
+    /// Fails if that value was never written, or if two compare-and-sets overwrote it.
     pub(super) fn link_chains(&mut self) -> Result<(), Contradiction> {
         let all = 0..self.chains.len() as u32;
         let mut worklist: Vec<u32> = all.filter(|id| self.is_definitely_written(*id)).collect();
@@ -84,7 +85,7 @@ impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
                 return Err(Contradiction::DoubleCas { clusters });
             }
             previous.successor = id;
-            previous.is_replaced = true;
+            previous.is_overwritten = true;
             if !was_present {
                 worklist.push(from);
             }

@@ -99,8 +99,9 @@ impl<V: Copy + Eq + Hash> Writers<V> {
     }
 }
 
-/// Tracks the most recently invoked completed operation, and the most recent one that left a
-/// different value. Each entry is `(value, invocation, operation index)`.
+/// The completed operation that was invoked last (`first`), and the last-invoked one that left a
+/// different value in the register (`second`). Each entry is `(resulting value, invocation
+/// position, operation index)`.
 struct RecentValues<V> {
     first: Option<(V, u32, u32)>,
     second: Option<(V, u32, u32)>,

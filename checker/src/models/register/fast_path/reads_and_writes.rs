@@ -13,8 +13,8 @@ use crate::models::register::spec::RegisterOp;
 pub(super) struct ReadsAndWrites {
     /// One buffer for both lists. Writes grow from the front and reads from the back.
     indices: Vec<u32>,
-    writes: usize,
-    reads: usize,
+    write_count: usize,
+    read_count: usize,
     /// Whether the history contains a compare-and-set.
     pub(super) has_cas: bool,
 }
@@ -46,20 +46,20 @@ impl ReadsAndWrites {
         }
         Some(Self {
             indices,
-            writes,
-            reads,
+            write_count: writes,
+            read_count: reads,
             has_cas,
         })
     }
 
     /// Returns the indices of the operations that may have written a value.
     pub(super) fn writes(&self) -> &[u32] {
-        &self.indices[..self.writes]
+        &self.indices[..self.write_count]
     }
 
     /// Returns the indices of the operations that read a value and left it unchanged.
     pub(super) fn reads(&self) -> impl Iterator<Item = u32> {
-        let from = self.indices.len() - self.reads;
+        let from = self.indices.len() - self.read_count;
         self.indices[from..].iter().rev().copied()
     }
 }

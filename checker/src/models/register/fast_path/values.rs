@@ -94,9 +94,10 @@ impl<'a, V: Copy + Eq + Hash> ValueClusters<'a, V> {
     }
 
     /// Returns whether the register definitely held the value of cluster `id` at some point. This
-    /// is the case if the value was read or replaced, or its write completed.
+    /// is the case if its write completed, a read returned it, or a successful compare-and-set
+    /// expected it.
     pub(super) fn is_definitely_written(&self, id: u32) -> bool {
-        self.cluster(id).first_ret != NEVER || self.chains.is_replaced(id)
+        self.cluster(id).first_ret != NEVER || self.chains.is_overwritten_by_cas(id)
     }
 
     /// Adds every read to the cluster of its value.

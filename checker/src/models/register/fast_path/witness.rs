@@ -82,7 +82,8 @@ fn conflicting_ops<V: Copy + Eq + Hash>(
         Contradiction::Overlap { zones: [a, b] } => {
             let [a_call, b_call] = [a, b].map(|zone| op_invoked_at(zone.last_call));
             let [a_ret, b_ret] = [a, b].map(|zone| op_completed_at(zone.first_ret));
-            // Blame the result that became known last by listing it last.
+            // The last operation in the list is reported as the stale one. Choose the one whose
+            // value became known last.
             let ops = match a.first_ret == 0 || known_at(a_call) > known_at(b_call) {
                 true => vec![a_ret, b_call, b_ret, a_call],
                 false => vec![b_ret, a_call, a_ret, b_call],

@@ -76,8 +76,8 @@ type Presence = Option<PresenceSpan>;
 /// The interval in which the element is present, delimited by its add and its removal.
 struct PresenceSpan {
     add: u32,
-    /// Operations that found the element absent are linearized before the add if they were invoked
-    /// before this position.
+    /// The position before which the add takes effect. Operations that found the element absent are
+    /// linearized before the add if they were invoked before this position.
     added_at: u32,
     removal: Option<u32>,
 }
@@ -258,8 +258,8 @@ impl<'a> ElementOps<'a> {
         let timed = self.op(removal);
         let after = timed.call.max(seen_at);
         let removal = Some(removal);
-        // The removal can take effect before the add's deadline, so the element needs to be present
-        // for only an instant.
+        // The removal can take effect before `added_at`, the latest point for the add. The element
+        // then needs to be present for only an instant.
         if after < timed.ret.min(added_at) {
             let added_at = after + 1;
             return Some(PresenceSpan {

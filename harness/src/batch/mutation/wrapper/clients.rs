@@ -8,8 +8,7 @@ use super::message::Message;
 use super::node::{Behavior, Node};
 
 /// Number of requests of each type that a node serves correctly before the variant takes effect.
-/// The variant therefore passes short sample cases, which could otherwise hide that the runs miss
-/// the bug.
+/// This lets the variant pass short transcripts, so that only the suite's longer runs can catch it.
 const WARM_UP_REQUESTS: u64 = 2;
 
 /// Counts the requests of the types that a variant changes.
@@ -36,6 +35,7 @@ impl RequestCounter {
 struct ResponseCache {
     /// The `msg_id` and the key of each client's pending request.
     pending: BTreeMap<String, (Value, String)>,
+    /// The body of the latest successful response for each key.
     bodies: BTreeMap<String, Value>,
 }
 

@@ -29,9 +29,10 @@ pub(super) trait Behavior {
 #[derive(Debug, Default)]
 pub(super) struct Node {
     pub(super) id: String,
+    /// The IDs of all nodes in the cluster, from `init`.
     pub(super) ids: Vec<String>,
     /// The clients that `init` lists as nodes. They are excluded from `ids`.
-    pub(super) players: Vec<String>,
+    pub(super) simulated_nodes: Vec<String>,
     pub(super) now_ms: u64,
     pub(super) to_program: Vec<u8>,
     pub(super) to_network: Vec<u8>,
@@ -47,7 +48,7 @@ impl Node {
             let body = message.body();
             self.id = body["node_id"].as_str().unwrap_or_default().to_owned();
             self.ids = serde_json::from_value(body["node_ids"].clone()).unwrap_or_default();
-            self.ids.retain(|id| !self.players.contains(id));
+            self.ids.retain(|id| !self.simulated_nodes.contains(id));
         }
         behavior.on_input(self, message);
     }
@@ -75,7 +76,8 @@ impl Node {
         address != self.id && self.ids.iter().any(|id| id == address)
     }
 
-    /// Returns true for a client of the workload. `c0` only sends `init` and setup requests.
+    /// Returns true if `address` is a workload client. This excludes `c0`, which only sends `init`
+    /// and setup requests.
     pub(super) fn is_client(&self, address: &str) -> bool {
         address != "c0"
             && Service::from_address(address).is_none()

@@ -112,9 +112,10 @@ impl Behavior for SingleNode {
 #[derive(Default)]
 pub(super) struct UseService {
     sessions: Sessions,
-    /// The pending requests or the last responses, by reader and client.
+    /// The message bodies to publish, by receiving node and then by client. They are pending
+    /// requests on a non-primary node, and the latest responses on the primary.
     outboxes: BTreeMap<String, BTreeMap<String, Value>>,
-    /// The readers whose outbox is written at the next poll.
+    /// The receiving nodes whose outbox has changed and must be written at the next poll.
     changed: BTreeSet<String>,
     next_poll_ms: Option<u64>,
 }

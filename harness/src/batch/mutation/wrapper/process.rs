@@ -56,7 +56,8 @@ pub fn run(config: &WrapperConfig, bin: &Path, args: &[String]) -> io::Result<i3
     Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))
 }
 
-/// Gives the program a new subdirectory in place of the node's directory. Nothing is deleted.
+/// Makes a new, empty subdirectory the program's working directory, `HOME` and `TMPDIR`, so that it
+/// cannot find the files of earlier starts. Nothing is deleted.
 fn use_empty_directory(command: &mut Command) -> io::Result<()> {
     let here = env::current_dir()?;
     let dir = here.join(format!("start-{}", here.read_dir()?.count()));
@@ -69,12 +70,12 @@ fn use_empty_directory(command: &mut Command) -> io::Result<()> {
 /// Relays messages until the program closes its output, then flushes any delayed messages.
 fn relay(
     behavior: &mut dyn Behavior,
-    players: &[String],
+    simulated_nodes: &[String],
     program_input: impl Write + AsFd,
     program_output: impl Read + AsFd,
 ) -> io::Result<()> {
     let (started, mut node) = (Instant::now(), Node::default());
-    node.players = players.to_vec();
+    node.simulated_nodes = simulated_nodes.to_vec();
     let (mut network, mut program) = (
         LineReader::new(io::stdin()),
         LineReader::new(program_output),
@@ -127,7 +128,8 @@ fn write_to_network(node: &mut Node) -> io::Result<()> {
     stdout.flush()
 }
 
-/// Waits until one of the first two descriptors is readable, or the third one is writable.
+/// Waits until one of the first two descriptors is readable, the third one is writable, or the
+/// timeout expires. Returns whether each descriptor is ready.
 fn poll_fds(fds: [Option<BorrowedFd<'_>>; 3], timeout_ms: Option<u64>) -> io::Result<[bool; 3]> {
     let flags = [PollFlags::POLLIN, PollFlags::POLLIN, PollFlags::POLLOUT];
     let polled = fds.iter().zip(flags);
@@ -166,7 +168,8 @@ impl<R: Read + AsFd> LineReader<R> {
         self.is_open.then(|| self.pipe.as_fd())
     }
 
-    /// Reads once, and passes each complete line to `on_line`. The last line needs no newline.
+    /// Reads once, and passes each complete line to `on_line`. At end of file, an unterminated last
+    /// line is passed too.
     fn read(&mut self, mut on_line: impl FnMut(&[u8])) -> io::Result<()> {
         let count = self.pipe.read(&mut self.buffer)?;
         self.is_open = count > 0;

@@ -59,7 +59,8 @@ impl Behavior for ExtraFields {
 pub(super) struct DelayMessages {
     variant: Variant,
     delay_ms: u64,
-    /// The messages with their deadlines, which never decrease.
+    /// The delayed messages, each with the time in milliseconds at which to send it. The times
+    /// never decrease.
     queue: VecDeque<(u64, Message)>,
 }
 

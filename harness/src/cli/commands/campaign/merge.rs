@@ -93,8 +93,8 @@ fn plan_mismatch_error(dir: &Path, other: &str) -> CliError {
     CliError::new(Exit::BadData, error)
 }
 
-/// Replaces `to` with hard links to the records and node logs of the run in `from`. Copies any file
-/// that cannot be linked.
+/// Replaces the directory `to` with hard links to the files and node logs of the run directory
+/// `from`. Copies any file that cannot be linked.
 fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
     remove_tree(to)?;
     for subdir in ["", NODES_DIR] {

@@ -97,7 +97,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
         }
         Some(text) => text.parse().map_err(CliError::usage)?,
     };
-    let mut plan = CampaignPlan::load(&args.file, args.seed, args.time.to_clock(), &args.limits)?;
+    let mut plan = CampaignPlan::load(&args.file, args.seed, args.time.to_clock_mode(), &args.limits)?;
     // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
     let cells = cells.filter(|cell| cell.control.is_none());
@@ -156,8 +156,8 @@ fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
     })
 }
 
-/// Schedules the runs of this shard that have no record yet. Cells that failed in the previous
-/// campaign get priority.
+/// Schedules the runs of this shard that have no record yet. Cells of the campaign matrix that had
+/// a failing run in the previous campaign get priority.
 fn build_schedule(
     plan: &CampaignPlan,
     dir: CampaignDir<'_>,
@@ -192,7 +192,7 @@ async fn run_remaining(
     let mut schedule = build_schedule(plan, dir, records);
     let mut pool: WorkerPool<(RunRecord, Duration), RunRecord> =
         WorkerPool::new(&dir.0.join(RUNS_DIR), args.jobs)?;
-    let mut interrupts = InterruptListener::install(args.limits.budget())?;
+    let mut interrupts = InterruptListener::install(args.limits.to_run_limits())?;
     let budget = plan
         .campaign
         .time_limit_minutes

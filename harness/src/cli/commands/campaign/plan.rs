@@ -55,10 +55,10 @@ impl CampaignPlan {
         })
     }
 
-    fn resolve_program(&self, subject: &ProgramSpec) -> Program {
-        match subject.bin.as_str() {
-            "splitbrain" => Program::new(&self.current_exe, &subject.args),
-            bin => Program::new(bin, &subject.args).to_absolute(&self.base_dir),
+    fn resolve_program(&self, spec: &ProgramSpec) -> Program {
+        match spec.bin.as_str() {
+            "splitbrain" => Program::new(&self.current_exe, &spec.args),
+            bin => Program::new(bin, &spec.args).to_absolute(&self.base_dir),
         }
     }
 
@@ -135,8 +135,8 @@ impl CampaignPlan {
         }
     }
 
-    /// Returns the initial record of a run, without its results, and the worker job that executes
-    /// it.
+    /// Returns the record of run `number` of the given cell, with its result fields still unset,
+    /// and the worker job that executes the run.
     pub(super) fn create_job(
         &self,
         cell: usize,

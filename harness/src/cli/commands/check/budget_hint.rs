@@ -5,7 +5,8 @@ use checker::report::UndecidedObject;
 
 use super::args::CheckArgs;
 
-/// The largest limit worth suggesting, in seconds (about 12 days) or megabytes (a terabyte).
+/// The largest value of `--timeout` (in seconds, about 12 days) or `--memory` (in megabytes, a
+/// terabyte) that is worth suggesting.
 const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 
 /// Returns a message that explains why the search did not finish and suggests a higher limit.

@@ -24,7 +24,7 @@ pub(super) fn build_document(
         let mut anomaly = anomaly.clone();
         let hint = initial_value_hint(model, history, &anomaly);
         anomaly.steps.extend(hint.map(Step::from));
-        to_view(history, anomaly)
+        to_anomaly_view(history, anomaly)
     });
     let undecided = report
         .undecided
@@ -86,7 +86,7 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
     }
 }
 
-fn to_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyView {
+fn to_anomaly_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyView {
     let ops = anomaly.witness.iter();
     let ops = ops.map(|op| convert_op(history, *op, anomaly.ops.contains(op)));
     let line = |op: u32| u64::from(history.ops()[op as usize].call_line);
@@ -136,6 +136,8 @@ fn object_label<T: Display>(key: Option<T>, element: Option<T>) -> Option<String
     (!labels.is_empty()).then(|| labels.join(", "))
 }
 
+/// Converts operation `index` of a witness for display. `is_referenced` is whether the anomaly's
+/// explanation mentions it.
 fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
     let operation = &history.ops()[index as usize];
     let function = &history.functions[usize::from(operation.function)];

@@ -96,7 +96,7 @@ fn check_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exi
     } else if document.verdict == Verdict::Invalid
         && args.level.is_none()
         && !args.stop_on_violation
-        && guarantee.model.has_levels()
+        && guarantee.model.is_plain_register()
     {
         // Determine which weaker levels still hold.
         let by_level =
@@ -197,7 +197,7 @@ fn load_history(
     limits: &CheckLimits,
 ) -> Result<(History, Option<Truncation>, Option<Anomaly<u32>>), CliError> {
     let online::ReadOutcome {
-        read: (mut history, error),
+        parsed: (mut history, error),
         violation,
     } = read_input(args, model, limits)?;
     let mut truncation = error.map(|error| Truncation::new(error.line, &error));
@@ -235,8 +235,8 @@ fn check_supported_prefix(
             };
         let line = unsupported.line;
         *history = history.prefix(line);
-        // Truncation removes later responses, which can make another operation unsupported. Report
-        // the original error.
+        // Truncation removes later responses, which can make another operation unsupported in the
+        // next iteration. Always report the first error.
         let first_error = first_error.get_or_insert(unsupported);
         if history.ops().is_empty() {
             return Err(bad_data_error(args, first_error));
@@ -259,7 +259,7 @@ fn read_input(
         return online::read_until_violation(args, model, limits);
     }
     Ok(online::ReadOutcome {
-        read: read_history(&args.file)?,
+        parsed: read_history(&args.file)?,
         violation: None,
     })
 }

@@ -20,7 +20,7 @@ const MAX_QUEUED_BLOCKS: usize = 64;
 
 /// The history read up to the first violation or the end of the input, and the violation, if any.
 pub(super) struct ReadOutcome {
-    pub(super) read: ParsedHistory,
+    pub(super) parsed: ParsedHistory,
     pub(super) violation: Option<Anomaly<u32>>,
 }
 
@@ -117,7 +117,7 @@ impl StreamChecker<'_> {
         // Stopping at a violation can leave a partial last line, so ignore the parse error.
         let error = error.filter(|_| violation.is_none());
         ReadOutcome {
-            read: (history, error),
+            parsed: (history, error),
             violation,
         }
     }

@@ -27,14 +27,14 @@ pub(crate) fn run(
     args: &GradeArgs,
     submissions_dir: &Path,
     suite: &Suite,
-    subject: &GradeTarget,
+    target: &GradeTarget,
     output: &Output,
 ) -> Result<Exit, CliError> {
     // Validate the suite first, so that its errors are not repeated for every submission.
     let mut request = GradeTarget {
         program: Some(Program::new("", &[])),
         dir: Some(".".into()),
-        ..subject.clone()
+        ..target.clone()
     }
     .build_request(suite.clone())?;
     crate::cli::suite::apply_strictness(&args.strictness, &mut request)?;
@@ -45,7 +45,7 @@ pub(crate) fn run(
             .unwrap_or(Path::new(crate::cli::store::DEFAULT_STORE_DIR)),
     )?;
     let dir = out.map_or_else(
-        || create_result_dir(&format!("class-{}", suite.name), subject.seed),
+        || create_result_dir(&format!("class-{}", suite.name), target.seed),
         Ok,
     )?;
     let _lock = DirLock::acquire(&dir)?;
@@ -69,14 +69,14 @@ pub(crate) fn run(
         entries.iter().enumerate(),
     );
     let signal_exit = crate::cli::build_runtime()?.block_on(async {
-        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
+        let mut interrupts = InterruptListener::install(args.program.limits.to_run_limits())?;
         loop {
             while let Some((index, entry)) = pool.has_capacity().then(|| remaining.next()).flatten()
             {
                 let output_dir = dir
                     .join(SUBMISSIONS_DIR)
                     .join(&class.submissions[index].name);
-                if let Err(error) = pool.spawn(index, &create_job(args, subject, entry, output_dir))
+                if let Err(error) = pool.spawn(index, &create_job(args, target, entry, output_dir))
                 {
                     class.submissions[index].grade = not_graded(&error.to_string());
                 }
@@ -170,21 +170,21 @@ fn prepare_pool(
     Ok(pool)
 }
 
-fn create_job(args: &GradeArgs, subject: &GradeTarget, submission: &Path, dir: PathBuf) -> Job {
+fn create_job(args: &GradeArgs, target: &GradeTarget, submission: &Path, dir: PathBuf) -> Job {
     let task = GradeTask {
         suite: args.suite.clone(),
         items: args.item.clone(),
         submission: submission.to_owned(),
         recipe: args.recipe.clone(),
         args: args.program.args.clone(),
-        verify: subject.verify,
+        verify: target.verify,
         strictness: args.strictness.clone(),
     };
     Job {
         dir,
-        seed: subject.seed,
+        seed: target.seed,
         given_seed: results::seed::cli_arg(),
-        clock: subject.clock,
+        clock: target.clock,
         limits: args.program.limits.clone(),
         task: Task::Grade(Box::new(task)),
     }

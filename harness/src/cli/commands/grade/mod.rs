@@ -29,17 +29,17 @@ use crate::run::grade_command;
 pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
     let suite = suite::select_items(suite::load(&args.suite)?, &args.item)?;
     let seed = args.program.seed.unwrap_or_else(random_seed);
-    let subject = GradeTarget {
+    let target = GradeTarget {
         program: program_from_args(&args.program),
         dir: args.dir.clone(),
         seed,
-        clock: args.program.time.to_clock(),
+        clock: args.program.time.to_clock_mode(),
         verify: args.program.verify,
     };
     if let Some(all) = &args.all {
-        return class::run(args, all, &suite, &subject, output);
+        return class::run(args, all, &suite, &target, output);
     }
-    let mut request = subject.build_request(suite.clone())?;
+    let mut request = target.build_request(suite.clone())?;
     suite::apply_strictness(&args.strictness, &mut request)?;
     request.replay = grade_command(
         request.program.as_ref(),
@@ -60,11 +60,11 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
     );
     reports.write_partial_grade(&partial_grade)?;
     crate::cli::build_runtime()?.block_on(async {
-        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
-        let mut watcher = ProgressReporter::new(output);
-        watcher.partial = Some((reports, partial_grade));
-        let document = grade(&request, &mut watcher, &mut interrupts.cancellation).await;
-        drop(watcher);
+        let mut interrupts = InterruptListener::install(args.program.limits.to_run_limits())?;
+        let mut reporter = ProgressReporter::new(output);
+        reporter.partial = Some((reports, partial_grade));
+        let document = grade(&request, &mut reporter, &mut interrupts.cancellation).await;
+        drop(reporter);
         // The notes explain the scoring, so omit them if the program failed to start.
         if let Some(notes) = suite.notes.as_ref().filter(|_| document.start.is_none()) {
             output.info(&format!("{}\n", notes.trim()));

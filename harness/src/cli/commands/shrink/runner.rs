@@ -32,10 +32,10 @@ impl CandidateRunner<'_> {
     ) -> Result<TrialOutcome, CliError> {
         let mut issued = OperationCollector::new(plan);
         let candidate = self.dirs.candidate.clone();
-        let mut watcher = |event: &workloads::Event| issued.on_event(event);
+        let mut on_event = |event: &workloads::Event| issued.on_event(event);
         let verdict = self
             .trial_runner
-            .run(plan, &candidate, label, &mut watcher)?;
+            .run(plan, &candidate, label, &mut on_event)?;
         if verdict.interrupted || !self.target.matches(&verdict.checks) {
             return Ok(TrialOutcome::NotReproduced);
         }
@@ -106,7 +106,8 @@ impl OutputDirs {
         fs::rename(&self.candidate, &self.best)
     }
 
-    /// Updates the paths in the verdict of the best run, and writes `shrink.json` next to it.
+    /// Points the verdict of the best run at its final directory, writes `shrink.json` there, and
+    /// returns the updated verdict.
     pub(super) fn finalize(
         &self,
         shrink_json: impl FnOnce(&VerdictDocument) -> serde_json::Value,
@@ -123,7 +124,7 @@ impl OutputDirs {
 
 impl Drop for OutputDirs {
     fn drop(&mut self) {
-        // The candidate directory may not exist.
+        // Ignore errors: the candidate directory may not exist.
         let _ = remove_tree(&self.candidate);
         if !Path::new(&self.best)
             .join(results::run_dir::VERDICT_FILE)

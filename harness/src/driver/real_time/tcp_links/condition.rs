@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use workloads::suite::scenario::{FailureMode, LinkFault};
 
-/// The active faults of a link, each with its fault number.
+/// The active faults of a link. Each is stored with the number that identifies it to
+/// `remove_fault`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct LinkState {
     faults: Vec<(usize, LinkFault)>,
@@ -15,7 +16,7 @@ pub struct LinkState {
 /// A fault that drops a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct LossFault {
-    /// Number of the fault.
+    /// The number that the fault was given in `LinkState::add_fault`.
     pub(super) number: usize,
     /// The way the drop appears to the client: reset, close or no response.
     pub(super) mode: FailureMode,

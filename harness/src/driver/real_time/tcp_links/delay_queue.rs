@@ -11,9 +11,10 @@ const MAX_BYTES_IN_FLIGHT: usize = 256 * 1024;
 /// The bytes in flight in one direction of a connection. Times are relative to an arbitrary epoch.
 #[derive(Debug, Default)]
 pub(super) struct DelayQueue {
+    /// The queued chunks in order, each with its arrival time.
     chunks: VecDeque<(Duration, Bytes)>,
     bytes: usize,
-    /// The time at which the last queued byte has been transmitted.
+    /// The time at which transmission of the last queued byte finishes, before latency is added.
     departs_at: Duration,
     /// The arrival time of the last queued byte. Later bytes never overtake earlier ones.
     arrives_at: Duration,

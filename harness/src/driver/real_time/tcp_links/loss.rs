@@ -7,7 +7,7 @@ use workloads::suite::scenario::FailureMode;
 
 use super::condition::{LinkState, LossFault};
 
-/// Number of connections dropped by each fault.
+/// Number of connections dropped by each fault, keyed by fault number.
 #[derive(Debug, Default)]
 struct LossCounts {
     by_fault: BTreeMap<usize, u64>,
@@ -31,8 +31,8 @@ pub(super) struct LossPolicy {
 }
 
 impl LossPolicy {
-    /// Returns the policy for another connection of the same link, with a random `sample` in [0,
-    /// 1).
+    /// Returns the policy for another connection of the same link. `sample` is a random number in
+    /// `[0, 1)`. A loss fault applies to the connection if `sample` is below its probability.
     pub(super) fn with_sample(&self, sample: f64) -> Self {
         let counts = Arc::clone(&self.counts);
         Self { sample, counts }

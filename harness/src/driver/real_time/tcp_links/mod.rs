@@ -52,9 +52,10 @@ pub struct LinkEvent {
 pub enum LinkEventKind {
     /// A connection was opened.
     Opened,
-    /// An HTTP message was sent. Holds the sender, the sender's sequence number, and the message.
+    /// An HTTP message was sent. Holds the sending side, the index of the message among those that
+    /// this side sent on the connection, and the message.
     Sent(Side, u64, HttpMessage),
-    /// The message with this sender and sequence number was delivered.
+    /// The message from the `Sent` event with the same side and index was delivered.
     Delivered(Side, u64),
     /// The connection ended.
     Closed {

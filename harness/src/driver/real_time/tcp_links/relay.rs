@@ -21,7 +21,7 @@ use super::{AbortReason, LinkEventKind, Side};
 const CHUNK_BYTES: usize = 16 * 1024;
 
 /// Forwards bytes in both directions until both are closed or the connection is aborted. Returns
-/// the abort reason, if any, and the number of bytes delivered from each side.
+/// the abort reason, if any, and the bytes delivered as `[from client, from server]`.
 pub(super) async fn relay(
     client: &mut TcpStream,
     server: &mut TcpStream,
@@ -92,7 +92,7 @@ impl Direction<'_> {
         loop {
             let condition = self.condition.borrow_and_update().clone();
             let cut = condition.cut_mode();
-            if let Some(reason) = check_abort(&condition, self.kill_count) {
+            if let Some(reason) = find_abort_reason(&condition, self.kill_count) {
                 return Err(reason);
             }
             if self.closed && self.queue.is_empty() {
@@ -188,11 +188,11 @@ impl Direction<'_> {
     async fn write(&mut self, piece: &[u8]) -> Result<(), AbortReason> {
         let mut condition = self.condition.clone();
         let kills = self.kill_count;
-        let is_broken = |condition: &LinkState| check_abort(condition, kills).is_some();
+        let is_broken = |condition: &LinkState| find_abort_reason(condition, kills).is_some();
         tokio::select! {
             written = self.to.write_all(piece) => written.map_err(|_| AbortReason::PeerReset)?,
             now = condition.wait_for(is_broken) => {
-                let reason = now.ok().and_then(|now| check_abort(&now, kills));
+                let reason = now.ok().and_then(|now| find_abort_reason(&now, kills));
                 return Err(reason.unwrap_or(AbortReason::Fault(FailureMode::default())));
             }
         }
@@ -217,8 +217,9 @@ impl Direction<'_> {
     }
 }
 
-/// Returns the reason to abort a connection that was opened at `kill_count`, if there is one.
-fn check_abort(condition: &LinkState, kill_count: u64) -> Option<AbortReason> {
+/// Returns the reason to abort a connection, if any. `kill_count` is the link's kill count at the
+/// time the connection was opened.
+fn find_abort_reason(condition: &LinkState, kill_count: u64) -> Option<AbortReason> {
     match condition.kill_count() == kill_count {
         true => condition.abort_mode().map(AbortReason::Fault),
         false => Some(AbortReason::PeerReset),

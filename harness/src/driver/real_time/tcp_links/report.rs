@@ -25,10 +25,12 @@ impl Reporter {
         self.delivered_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
+    /// Returns the time elapsed since `start_time`.
     pub(super) fn now(&self) -> Duration {
         elapsed_since(self.start_time)
     }
 
+    /// Sends an event that occurred `time` after `start_time`.
     pub(super) fn report(&self, time: Duration, kind: LinkEventKind) {
         // Sending fails at the end of a run, when the receiver has been dropped.
         let _ = self.events.send(LinkEvent {

@@ -70,9 +70,9 @@ impl Fixture {
     }
 }
 
-fn state_with_fault(flaw: LinkFault) -> LinkState {
+fn state_with_fault(fault: LinkFault) -> LinkState {
     let mut condition = LinkState::default();
-    condition.add_fault(0, flaw);
+    condition.add_fault(0, fault);
     condition
 }
 

@@ -51,9 +51,11 @@ const MAX_IN_FLIGHT_PER_OP: [usize; 2] = [5, 20];
 /// keep two in flight.
 const SUSTAINED_THRESHOLD_PER_LINK: usize = 10;
 
-/// Messages per link that a run may send without a warning about needless messages. One allowance
-/// is per operation, and the other per second of the run.
+/// Messages per link and client operation that a run may send without a warning about excess
+/// messages.
 const ALLOWED_MESSAGES_PER_OP: u64 = 5;
+/// Messages per link and second of the run that are allowed in addition to
+/// `ALLOWED_MESSAGES_PER_OP`.
 const ALLOWED_MESSAGES_PER_SECOND: u64 = 50;
 
 const SECOND_NS: TimeNs = 1_000 * NS_PER_MS;
@@ -80,8 +82,11 @@ pub(in crate::engine) struct StormDetector {
 /// The criterion by which a storm was detected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum StormKind {
+    /// Too many lines in one second.
     LineRate,
+    /// Too many messages in flight at once. Holds their number.
     Amplification(usize),
+    /// Too many messages in flight throughout a window. Holds the minimum over the window.
     Sustained(usize),
 }
 
@@ -154,7 +159,8 @@ impl StormDetector {
         self.min_in_flight = self.min_in_flight.min(in_flight);
     }
 
-    /// Detects a storm if the `count` messages in flight are more than `ops` operations explain.
+    /// Detects a storm from the `count` messages in flight, given that clients have invoked `ops`
+    /// operations.
     fn check_in_flight(&mut self, now_ns: TimeNs, count: usize, ops: u64) -> Option<StormKind> {
         let ops = usize::try_from(ops).unwrap_or(usize::MAX);
         let per_op = MAX_IN_FLIGHT_PER_OP[usize::from(!self.has_default_latency)];

@@ -17,11 +17,13 @@ pub(super) struct SampleEntry {
     count: u64,
     /// The first line of this kind, quoted.
     line: String,
-    /// The message ID of that line, if it is a message.
+    /// The message ID of the first line of this kind, if it is a message.
     pub(super) message: Option<u64>,
 }
 
 impl Sample {
+    /// Counts a line of this kind. If it is the first, keeps `message` (its ID) and the result of
+    /// `line` as the example.
     pub(super) fn add(
         &mut self,
         kind: LineKind,

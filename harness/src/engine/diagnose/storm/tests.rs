@@ -54,13 +54,13 @@ fn feed_lines(
     lines_per_second: Option<u64>,
 ) -> (Vec<String>, bool) {
     let plan = plan(Some(0.0));
-    let mut core = new_engine(&plan, lines_per_second);
+    let mut engine = new_engine(&plan, lines_per_second);
     let mut out = Vec::new();
-    core.start(&mut out);
-    (0..2).for_each(|node| core.step(0, Input::Started(node), &mut out));
+    engine.start(&mut out);
+    (0..2).for_each(|node| engine.step(0, Input::Started(node), &mut out));
     let (mut reports, mut done) = (Vec::new(), false);
     for (now_ns, from, line) in lines {
-        core.step(now_ns, Input::Line(from, line), &mut out);
+        engine.step(now_ns, Input::Line(from, line), &mut out);
         for output in out.drain(..) {
             assert!(!done, "after the end: {output:?}");
             reports.extend(storm_report(&output));
@@ -148,10 +148,10 @@ fn non_peer_storms_get_specific_hints() {
 /// receive. Returns the storm report and its time, if there is one within half a second.
 fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
     let plan = plan(None);
-    let mut core = new_engine(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    let mut engine = new_engine(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND));
     let (mut out, mut now_ns) = (Vec::new(), 0);
-    core.start(&mut out);
-    (0..2).for_each(|node| core.step(0, Input::Started(node), &mut out));
+    engine.start(&mut out);
+    (0..2).for_each(|node| engine.step(0, Input::Started(node), &mut out));
     while now_ns < SECOND_NS / 2 {
         for output in std::mem::take(&mut out) {
             if let Some(report) = storm_report(&output) {
@@ -167,15 +167,15 @@ fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
                 let ok = format!(
                     r#"{{"src":"n{node}","dest":"c0","body":{{"type":"init_ok","in_reply_to":{msg_id}}}}}"#
                 );
-                core.step(now_ns, Input::Line(node, ok.as_bytes()), &mut out);
+                engine.step(now_ns, Input::Line(node, ok.as_bytes()), &mut out);
             }
             for _ in 0..if is_init { first } else { replies } {
-                core.step(now_ns, Input::Line(node, gossip), &mut out);
+                engine.step(now_ns, Input::Line(node, gossip), &mut out);
             }
         }
         if out.is_empty() {
-            now_ns = core.next_deadline_ns().expect("the end of the run");
-            core.step(now_ns, Input::Tick, &mut out);
+            now_ns = engine.next_deadline_ns().expect("the end of the run");
+            engine.step(now_ns, Input::Tick, &mut out);
         }
     }
     None

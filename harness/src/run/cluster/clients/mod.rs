@@ -187,11 +187,11 @@ impl Clients {
             return;
         };
         let OpCompletion {
-            outcome: answer,
+            outcome,
             version,
         } = end;
         let recorder = &mut self.recorder;
-        let op = recorder.complete(client, invocation, answer, None, to_nanos(time));
+        let op = recorder.complete(client, invocation, outcome, None, to_nanos(time));
         self.write(&HistoryLine::from(&op));
         self.completed
             .push((CompletedOp { op, version }, connection));

@@ -57,8 +57,8 @@ impl Cluster<'_> {
     }
 }
 
-/// Starts or ends the fault at `index` in the condition of a link. Does nothing if the fault does
-/// not target these endpoints.
+/// Adds the scenario's fault at `index` to the state of a link, or removes it if `is_start` is
+/// false. Does nothing unless the fault targets the link with these `endpoints` (from, to).
 pub(super) fn apply_link_fault(
     scenario: &Scenario,
     index: usize,

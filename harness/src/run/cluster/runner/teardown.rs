@@ -74,7 +74,7 @@ impl Cluster<'_> {
         ClusterOutcome {
             checks: results,
             nodes,
-            finished: RecordingSummary {
+            recording: RecordingSummary {
                 journal_hash,
                 first_error: journal_error.or(history_error),
             },

@@ -19,6 +19,7 @@ pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(100);
 /// A broadcast node that writes each value to a file before exposing it, so that a crash loses
 /// nothing.
 pub(crate) struct Node {
+    /// Whether to skip sampling nondeterministic values. Set by the `quiet` argument.
     pub(crate) quiet: bool,
     id: String,
     peers: Vec<String>,

@@ -27,8 +27,9 @@ pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [1 << 11, 1 << 16];
 pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
     let counter = [libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV].map(|word| word as u64);
     for [option, value] in [counter, [PR_PAC_SET_ENABLED_KEYS, PAC_ADDRESS_KEYS]] {
-        // Errors are ignored. A kernel that rejects the first call was already recorded at launch,
-        // and the second call fails on CPUs without pointer authentication.
+        // Errors are ignored. If the kernel rejects `PR_SET_TSC`, that was already noticed when the
+        // process was launched. `PR_PAC_SET_ENABLED_KEYS` fails on CPUs without pointer
+        // authentication.
         let _result = inject(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
     }
     true

@@ -51,9 +51,12 @@ const RELOCATABLE_INSTRUCTIONS: [(u32, u32); 4] = [
     (0xbfc0_0000, 0xb940_0000), // ldr (base register plus immediate offset)
 ];
 
-/// Returns the trampoline area for a site, or `None` if none is in branch range. There are three:
-/// above executables at fixed low addresses, below the PIE base at two thirds of the address space,
-/// and above shared libraries in the 128 MiB gap below the stack. Addresses have 39 to 48 bits.
+/// Returns the address of the memory area for the trampoline of a site, or `None` if no area is
+/// within branch range.
+///
+/// There are three areas: above executables at fixed low addresses, below the PIE base at two
+/// thirds of the address space, and above shared libraries in the 128 MiB gap below the stack. The
+/// size of the address space (39 to 48 bits) is inferred from `site_address`.
 pub(crate) fn trampoline_area(site_address: u64) -> Option<u64> {
     let top = site_address.checked_next_power_of_two()?.max(1 << 39);
     let pie_base = top / 3 * 2 / MIB * MIB;

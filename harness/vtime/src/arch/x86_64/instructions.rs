@@ -7,16 +7,16 @@ use super::registers::Registers;
 use super::{cpuid, tracer_traps};
 use crate::memory::TraceeMemory;
 
-/// Maximum number of cached `cpuid` results. Most leaves ignore the subleaf, so programs pass
-/// arbitrary values for it.
+/// Maximum number of cached `cpuid` results. The cache needs a limit because most leaves ignore the
+/// subleaf, so programs pass arbitrary values for it.
 const MAX_CPUID_CACHE_ENTRIES: usize = 4096;
 
 /// Bits to clear in `AT_HWCAP` and `AT_HWCAP2`. There are none, because programs detect x86-64
 /// features with `cpuid`.
 pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
 
-/// After execve, injects an `arch_prctl` call that makes `cpuid` fault. `rdtsc` already faults from
-/// launch. Returns whether the hardware random number generator is hidden.
+/// After execve, injects an `arch_prctl` call that makes `cpuid` fault. `rdtsc` has faulted since
+/// the process was launched. Returns whether the hardware random number generator is hidden.
 pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
     inject(
         libc::SYS_arch_prctl,

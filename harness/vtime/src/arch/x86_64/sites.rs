@@ -1,6 +1,6 @@
 //! Patching of system call sites, so that calls are handled in the tracee. See `image/sites.rs`.
 //!
-//! Libraries precede these `syscall` instructions with a five-byte instruction, which is long
+//! Libraries usually precede a `syscall` instruction with a five-byte instruction, which is long
 //! enough to be replaced by a jump to a trampoline (`copy` below).
 //!
 //! ```text
@@ -129,8 +129,9 @@ fn replaceable_len(call: i64, before: &[u8]) -> Option<usize> {
     }
 }
 
-/// Detects libc's single-threaded fast path for `read`, whose instructions are too short to patch.
-/// The branch before it leads to the multi-threaded path, which is correct for any process.
+/// Returns whether `before` is libc's single-threaded fast path for `read`, whose instructions are
+/// too short to replace with a jump to a trampoline. `build_patch` instead makes the `je` in it
+/// unconditional.
 fn is_single_threaded_fast_path(before: &[u8]) -> bool {
     let zero_and_jump = [0, JE_SHORT];
     before.starts_with(&CMP_BYTE)

@@ -38,7 +38,9 @@ impl TrapGuard {
     /// Creates the guard. The first call in the process installs the `SIGSEGV` handler.
     pub(crate) fn new() -> Self {
         PREVIOUS_ACTION.get_or_init(|| {
-            // SAFETY: a zeroed `sigaction` is valid, and the handler only makes system calls.
+            // SAFETY: a zeroed `sigaction` is valid, and both pointers refer to live locals.
+            // `on_sigsegv` is async-signal-safe: it only makes system calls, sets a thread-local
+            // `Cell` and reads a `OnceLock`.
             unsafe {
                 let mut action: libc::sigaction = std::mem::zeroed();
                 let mut previous = action;
@@ -97,8 +99,10 @@ fn is_faulting_enabled() -> bool {
     }
 }
 
-/// Handles `SIGSEGV` by turning faulting off, after which the instruction is retried. An unrelated
-/// fault recurs, which restores the previous handler. That handler receives the next occurrence.
+/// Handles `SIGSEGV` by turning faulting off, after which the instruction is retried.
+///
+/// If faulting is already off, the fault has another cause. The previous handler is then restored,
+/// and receives the signal when the instruction faults again.
 extern "C" fn on_sigsegv(_signal: c_int) {
     // SAFETY: the `errno` pointer is valid for this thread, and `previous` came from the kernel.
     unsafe {

@@ -150,7 +150,8 @@ fn rejects_unknown_operations_and_comparisons() {
     assert!((6..16).all(|comparison| WakeOp::decode(encode(0, 0, comparison, 0)).is_none()));
 }
 
-/// Reference model: a single list of all waiters, in the order they joined their current queue.
+/// Reference model: a single list of all waiters as `(futex, thread, bitset)`, in the order they
+/// joined their current queue.
 #[derive(Default)]
 struct ReferenceModel(Vec<(FutexKey, u8, u32)>);
 

@@ -149,7 +149,8 @@ pub(super) fn cpu_stub(parts: &[&str], cpus: u32) -> Option<String> {
     }
 }
 
-/// Returns the stub for a cgroup file that reports usage. Limit files are not stubbed.
+/// Returns the stub for `/sys/fs/cgroup/<groups>/<name>` if that file reports usage. Limit files
+/// are not stubbed.
 pub(super) fn cgroup_stub(groups: &[&str], name: &str, view: &ProcView) -> Option<String> {
     let is_cgroup_v1 = groups.first().is_some_and(|group| group.starts_with("cpu"));
     let text = match name {
@@ -173,7 +174,8 @@ pub(super) fn cgroup_stub(groups: &[&str], name: &str, view: &ProcView) -> Optio
     Some(text)
 }
 
-/// Returns the stub for a file in the `/proc` directory of a process or thread, if there is one.
+/// Returns the stub for the file `name` in the `/proc` directory of the process or thread with the
+/// virtual ID `id`, if there is one.
 pub(super) fn process_stub(name: &str, id: i32, view: &ProcView) -> Option<String> {
     let resident = RESIDENT_BYTES / PAGE_BYTES;
     let size = VIRTUAL_BYTES / PAGE_BYTES;

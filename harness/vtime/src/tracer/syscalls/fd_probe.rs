@@ -143,7 +143,7 @@ pub(super) fn fd_target(call: &Syscall, fd: i32) -> Vec<u8> {
         .unwrap_or_default()
 }
 
-/// Returns whether a descriptor that has a path refers to a FIFO.
+/// Returns whether the caller's descriptor `fd` refers to a FIFO.
 pub(super) fn is_fifo(call: &Syscall, fd: i32) -> bool {
     use std::os::unix::fs::FileTypeExt;
     let metadata = std::fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0));

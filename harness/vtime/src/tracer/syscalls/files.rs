@@ -80,9 +80,9 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let mut registers = world.thread(call.thread).registers;
     registers.set_arg(index, page::SCRATCH);
     set_registers(call.memory.0, &registers);
-    let mut amend = Fixups::default();
-    amend.args[index] = Some(call.args[index]);
-    SyscallAction::PassWithFixups(amend)
+    let mut fixups = Fixups::default();
+    fixups.args[index] = Some(call.args[index]);
+    SyscallAction::PassWithFixups(fixups)
 }
 
 /// Returns the virtualized target of a symlink that contains a process or thread ID.

@@ -39,7 +39,8 @@ const KILL: u32 = libc::SECCOMP_RET_KILL_PROCESS;
 
 /// System calls that fail with `ENOSYS`. Programs have a fallback for each of them.
 const UNSUPPORTED: &[i64] = &[
-    // Takes its arguments in memory, where they can change. `clone` takes them in registers.
+    // Takes its arguments in memory, where they can change. Programs fall back to `clone`, which
+    // takes them in registers.
     libc::SYS_clone3,
     // io_uring runs work on kernel threads that the tracer cannot schedule.
     libc::SYS_io_uring_setup,
@@ -206,8 +207,9 @@ pub(crate) fn build_program() -> Vec<sock_filter> {
     code
 }
 
-/// Allows the clock page's own system calls. A program can jump there with any system call number,
-/// so the filter checks the number as well as the instruction pointer.
+/// Returns the BPF instructions that allow the system calls made by the clock page's code. A
+/// program can jump there with any system call number, so they check the number as well as the
+/// instruction pointer.
 fn allow_page_syscalls() -> Vec<sock_filter> {
     let length = 2 * UNTRAPPED_SYSCALLS.len() as u8;
     let mut code = vec![
@@ -258,7 +260,7 @@ mod tests {
                 k,
             } = code[pc];
             pc += 1;
-            let holds = match op {
+            let is_taken = match op {
                 BPF_LOAD => {
                     let k = k as usize;
                     value = u32::from_le_bytes(data[k..k + 4].try_into().expect("four bytes"));
@@ -269,7 +271,7 @@ mod tests {
                 BPF_JGE => value >= k,
                 _ => panic!("unexpected BPF opcode"),
             };
-            pc += usize::from(if holds { jt } else { jf });
+            pc += usize::from(if is_taken { jt } else { jf });
         }
     }
 

@@ -9,7 +9,7 @@ use crate::memory::TraceeMemory;
 use crate::tracer::World;
 use crate::tracer::state::ThreadId;
 
-// Addresses of argument buffers in the tracee's scratch memory.
+// Addresses of argument buffers in the scratch area of the tracee's clock page.
 const POLLFD: u64 = page::SCRATCH;
 const ZERO_TIMEOUT: u64 = page::SCRATCH + 64;
 

@@ -20,12 +20,13 @@ const BLOCK_BYTES: u64 = 512;
 /// The `st_blksize` that files in `/proc` report.
 const PROCFS_BLOCK_BYTES: u64 = 1024;
 
-/// Files changed within this time before the run started are treated as part of the run. This
-/// covers the node directories.
+/// Files changed up to this long before the run started also get virtual metadata. This covers the
+/// node directories, which are created just before the run.
 const START_MARGIN_NS: i128 = SECOND_NS;
 
 /// Field offsets in `struct stat` or `struct statx`.
 struct StatLayout {
+    /// The size of the whole structure.
     bytes: usize,
     device: usize,
     inode: usize,
@@ -64,8 +65,8 @@ const STATX: StatLayout = StatLayout {
 /// Handles a `stat` or `statfs` call in the tracer if possible. Otherwise, the kernel executes the
 /// call and the result is rewritten on system call exit.
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    if let Some(answer) = emulate_stat(world, call) {
-        return answer;
+    if let Some(action) = emulate_stat(world, call) {
+        return action;
     }
     SyscallAction::PassWithFixups(Fixups {
         metadata: true,
@@ -73,13 +74,14 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     })
 }
 
-/// Passes a call with rewritten arguments to the kernel, and amends any file metadata it returns.
-pub(super) fn pass_and_amend(call: &Syscall, amend: Fixups) -> SyscallAction {
+/// Passes a call with rewritten arguments to the kernel. Extends `fixups` to virtualize any file
+/// metadata that the call returns.
+pub(super) fn pass_with_fixups(call: &Syscall, fixups: Fixups) -> SyscallAction {
     let metadata = matches!(
         call.number,
         legacy::SYS_stat | legacy::SYS_lstat | libc::SYS_newfstatat | libc::SYS_statx
     );
-    SyscallAction::PassWithFixups(Fixups { metadata, ..amend })
+    SyscallAction::PassWithFixups(Fixups { metadata, ..fixups })
 }
 
 /// Rewrites the output of a completed `stat` or `statfs` call with virtual values.

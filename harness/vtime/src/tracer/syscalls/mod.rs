@@ -118,7 +118,7 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
 fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
     fd_probe::charge_repeated_lookup(world, call);
     if let Some(redirected) = shm::redirect(world, call) {
-        return metadata::pass_and_amend(call, redirected);
+        return metadata::pass_with_fixups(call, redirected);
     }
     match call.number {
         libc::SYS_clock_gettime

@@ -35,7 +35,8 @@ pub(super) fn parent_pid(world: &World, process: &Process) -> i32 {
     parent.map_or(INIT_PID, |p| world.ids.to_virtual(p.tid).unwrap_or(p.tid))
 }
 
-/// Translates the virtual ID in argument `index` to the real ID and passes the call to the kernel.
+/// Translates the virtual ID in argument `index` to the kernel's ID in the tracee's PID namespace,
+/// and passes the call to the kernel.
 fn translate_pid_arg(world: &World, call: &Syscall, index: usize) -> SyscallAction {
     let virtual_id = call.int_arg(index);
     if virtual_id <= 0 {
@@ -50,7 +51,7 @@ fn translate_pid_arg(world: &World, call: &Syscall, index: usize) -> SyscallActi
     let mut registers = world.thread(call.thread).registers;
     registers.set_arg(index, world.ids.to_namespace_id(real) as u64);
     set_registers(call.memory.0, &registers);
-    let mut amend = Fixups::default();
-    amend.args[index] = Some(call.args[index]);
-    SyscallAction::PassWithFixups(amend)
+    let mut fixups = Fixups::default();
+    fixups.args[index] = Some(call.args[index]);
+    SyscallAction::PassWithFixups(fixups)
 }

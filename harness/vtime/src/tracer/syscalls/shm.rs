@@ -40,13 +40,13 @@ pub(super) fn path_arg_indices(call: i64) -> &'static [usize] {
     }
 }
 
-/// Redirects `/dev/shm` paths in a system call to the node's own directory. Returns the arguments
-/// to restore afterwards, or `None` if the call is unchanged.
+/// Redirects `/dev/shm` paths in a system call to the node's own directory. Returns the fixups that
+/// restore the original arguments afterwards, or `None` if the call is unchanged.
 pub(super) fn redirect(world: &World, call: &Syscall) -> Option<Fixups> {
     world.thread_process(call.thread).page?;
     let node = &world.nodes[world.node_index(call.thread)];
     let mut registers = world.thread(call.thread).registers;
-    let mut amend = Fixups::default();
+    let mut fixups = Fixups::default();
     let mut at = page::SCRATCH;
     for (nth, &index) in path_arg_indices(call.number).iter().enumerate() {
         let second;
@@ -68,12 +68,12 @@ pub(super) fn redirect(world: &World, call: &Syscall) -> Option<Fixups> {
             return None;
         }
         registers.set_arg(index, at);
-        amend.args[index] = Some(call.args[index]);
+        fixups.args[index] = Some(call.args[index]);
         at += 1024;
     }
-    if amend.args == [None; 6] {
+    if fixups.args == [None; 6] {
         return None;
     }
     set_registers(call.memory.0, &registers);
-    Some(amend)
+    Some(fixups)
 }

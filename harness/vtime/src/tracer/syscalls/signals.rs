@@ -53,15 +53,16 @@ fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
     let mut targets: Vec<ProcessId> = world.processes.keys().copied().filter(is_target).collect();
     // Signal the sender last, because it may kill itself.
     targets.sort_by_key(|id| *id == caller_id);
-    let mut answer = fail_with(libc::ESRCH);
+    let mut action = fail_with(libc::ESRCH);
     for to in targets {
-        // Signalling a zombie succeeds. Killing the node's first process also kills the sender.
-        answer = match world.is_alive(to) && world.is_alive(caller_id) {
+        // Signalling a zombie succeeds without effect. The sender can also be dead by now, because
+        // killing the node's first process kills all of its processes.
+        action = match world.is_alive(to) && world.is_alive(caller_id) {
             true => signal_process(world, call, to),
             false => SyscallAction::Return(0),
         };
     }
-    answer
+    action
 }
 
 /// Returns the live process with the virtual PID `pid`.
@@ -79,16 +80,16 @@ fn signal_process(world: &mut World, call: &Syscall, to: ProcessId) -> SyscallAc
         return SyscallAction::Return(0);
     }
     let receiver = world.choose_signal_receiver(to, signal);
-    let real = world.ids.to_namespace_id(world.processes[&to].tid) as u64;
+    let pid = world.ids.to_namespace_id(world.processes[&to].tid) as u64;
     let [_, number, info, ..] = call.args;
     let (tid, is_queued) = (
         receiver.map(|id| world.ids.to_namespace_id(world.thread(id).tid) as u64),
         call.number == libc::SYS_rt_sigqueueinfo,
     );
     let (syscall, args) = match tid {
-        Some(tid) if is_queued => (libc::SYS_rt_tgsigqueueinfo, [real, tid, number, info, 0, 0]),
-        Some(tid) => (libc::SYS_tgkill, [real, tid, number, 0, 0, 0]),
-        None => (call.number, [real, number, info, 0, 0, 0]),
+        Some(tid) if is_queued => (libc::SYS_rt_tgsigqueueinfo, [pid, tid, number, info, 0, 0]),
+        Some(tid) => (libc::SYS_tgkill, [pid, tid, number, 0, 0, 0]),
+        None => (call.number, [pid, number, info, 0, 0, 0]),
     };
     let result = world.inject(call.thread, syscall, args);
     if result == Some(0) && signal != 0 {

@@ -41,9 +41,9 @@ fn timerfd_create(world: &World, call: &Syscall) -> SyscallAction {
     registers.set_syscall_number(libc::SYS_eventfd2);
     registers.set_arg(0, 0);
     set_registers(call.memory.0, &registers);
-    let mut amend = crate::tracer::state::Fixups::default();
-    amend.args[0] = Some(call.args[0]);
-    SyscallAction::PassWithFixups(amend)
+    let mut fixups = crate::tracer::state::Fixups::default();
+    fixups.args[0] = Some(call.args[0]);
+    SyscallAction::PassWithFixups(fixups)
 }
 
 fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
@@ -76,7 +76,8 @@ fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
         eventfd_id: identity,
     };
     world.process_mut(process).timer_fds.insert(fd, timer);
-    // The clock ID is not stored. Infer it: wall-clock timestamps far exceed monotonic ones.
+    // `timerfd_create` does not record the clock ID, so infer it from the value: wall-clock
+    // timestamps are far larger than monotonic ones.
     let is_wall = value_ns > crate::model::clock::WALL_CLOCK_START_NS / 2;
     let clock = if is_wall {
         libc::CLOCK_REALTIME

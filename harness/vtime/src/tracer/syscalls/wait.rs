@@ -113,7 +113,8 @@ fn matching_children(
         .map(|(id, _)| *id)
 }
 
-/// Passes the call to the kernel with the child's real PID, to collect its exit status.
+/// Passes the call to the kernel, with the child's virtual PID replaced by the kernel's, to collect
+/// its exit status.
 fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
     let real_pid = world.processes[&child].tid;
     let virtual_pid = world.ids.to_virtual(real_pid).unwrap_or(real_pid);

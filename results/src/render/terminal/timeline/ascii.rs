@@ -1,5 +1,5 @@
-//! Renders a timeline as text, in the checker's diagram notation with an `op N:` prefix in each
-//! bar.
+//! Renders a timeline as text, in the notation that `checker::history::read_diagram` parses, with
+//! an `op N:` prefix in each bar.
 
 use checker::formatting::pluralize;
 
@@ -23,7 +23,8 @@ const RIGHT_MARGIN: usize = 2;
 
 /// A timeline rendered as text.
 pub(in crate::render) struct AsciiTimeline {
-    /// One line per process. Parts are separated by a blank line.
+    /// One line per process. A timeline that is too wide is split into parts, which are separated
+    /// by a blank line.
     pub(in crate::render) lines: String,
     /// The legend for the markers that occur in `lines`. Empty if there is nothing to explain.
     pub(in crate::render) legend: String,

@@ -12,7 +12,7 @@ const INDETERMINATE_MARKER_CHARS: usize = 4;
 pub(super) struct Layout<'a> {
     /// The operations in order of invocation.
     pub(super) bars: Vec<Bar<'a>>,
-    /// The intervals in which a process holds a lock, each with the row of the process.
+    /// The intervals in which a process holds a lock, as `(row, column range)`.
     pub(super) lock_intervals: Vec<(usize, Range<usize>)>,
     /// The processes, one per row.
     pub(super) processes: Vec<&'a str>,
@@ -25,7 +25,8 @@ pub(super) struct Bar<'a> {
     pub(super) op: &'a WitnessOp,
     pub(super) row: usize,
     pub(super) start: usize,
-    /// The position of the completion or, if there is none in this part, of the end of the bar.
+    /// The column of the completion. If the operation does not complete in this part of the
+    /// timeline, the column where the bar ends.
     pub(super) end: usize,
     /// Whether the operation was invoked in an earlier part.
     pub(super) starts_earlier: bool,
@@ -37,7 +38,7 @@ pub(super) struct Bar<'a> {
 pub(super) struct Spacing {
     /// Minimum distance between two events.
     pub(super) gap: usize,
-    /// Width of a bar in addition to its label.
+    /// The columns that a bar needs in addition to its label, for its end markers and dashes.
     pub(super) label_padding: usize,
 }
 

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use super::text::display_width;
 use crate::document::WitnessOp;
-use crate::quote::truncate_end;
+use crate::quote::escape_and_truncate_end;
 use layout::{Bar, Layout, Spacing};
 
 /// Maximum number of operations drawn. Those that the explanation mentions have priority, followed
@@ -31,8 +31,8 @@ struct Timeline<'a> {
     omitted: usize,
     /// The history line number of each event, in ascending order.
     events: Vec<u32>,
-    /// The index of the right edge: that of the last event, plus one if that event is an
-    /// invocation.
+    /// The event index of the right edge. It is the index of the last event, plus one if that event
+    /// is an invocation.
     end: usize,
 }
 
@@ -87,8 +87,8 @@ impl<'a> Timeline<'a> {
         })
     }
 
-    /// Splits the timeline into parts that satisfy `fits`, cutting where the fewest operations are
-    /// pending.
+    /// Splits the timeline into ranges of event indices that each satisfy `fits`, cutting where the
+    /// fewest operations are pending.
     fn split(&self, fits: impl Fn(Range<usize>) -> bool) -> Vec<Range<usize>> {
         let pending_at = |at: usize| {
             let spans = self.ops.iter().map(|op| self.span(op));
@@ -131,5 +131,5 @@ fn select_ops(ops: &[WitnessOp]) -> Vec<&WitnessOp> {
 /// Returns the label of a bar, such as `op 5: read 1`. Explanations and tables use the same
 /// operation number.
 fn label(op: &WitnessOp) -> String {
-    format!("op {}: {}", op.line, truncate_end(&op.op, MAX_LABEL_CHARS))
+    format!("op {}: {}", op.line, escape_and_truncate_end(&op.op, MAX_LABEL_CHARS))
 }

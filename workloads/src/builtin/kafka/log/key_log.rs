@@ -21,7 +21,7 @@ pub(super) struct KeyLog {
     /// The half-open ranges of offsets that polls have skipped. Each ends at an offset that the
     /// poll returned.
     gaps: BTreeMap<(u64, u64), Witness>,
-    /// The offset of each process's last acknowledged send.
+    /// The offset of the last acknowledged send of each client process, keyed by process ID.
     producers: FxHashMap<u64, (u64, Witness)>,
     /// The greatest offset returned by a poll in the final phase, which reads each log from offset
     /// 0.

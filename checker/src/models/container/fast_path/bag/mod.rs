@@ -47,7 +47,8 @@ impl<V> ContainerFastPath<V> for Bag {
 }
 
 fn linearize<V>(input: &ContainerInput<'_, V>, empty_at: &[u32]) -> Vec<u32> {
-    // Linearize puts as late as possible and takes as early as possible.
+    // Linearize puts as late as possible and takes as early as possible. The second argument of
+    // `insert` orders the operations that share a position.
     let mut points = LinearizationPoints::default();
     for value in input.values {
         let Some(take) = value.take else {

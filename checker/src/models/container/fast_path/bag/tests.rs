@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::linearizability::fast_path::differential::{
-    assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
+    assert_witness_is_subhistory, assert_outcomes, compare_with_oracle, generate_container_history,
 };
 use crate::models::container::spec::{Container, Discipline};
 use crate::testing::oracle::SeededRng;
@@ -18,7 +18,7 @@ fn agrees_with_oracle() {
     let counts = compare_with_oracle(
         &Container::new(DISCIPLINE),
         generate_history,
-        |ops, with_order| assert_faithful_witness(ops, check(ops, with_order)),
+        |ops, with_order| assert_witness_is_subhistory(ops, check(ops, with_order)),
     );
     assert_outcomes(
         &counts,

@@ -126,6 +126,7 @@ fn linearize<V>(
     points.into_order()
 }
 
+/// Returns the element that the put of `value` inserted.
 fn value<V: Copy>(input: &ContainerInput<'_, V>, value: &ValueOps) -> Option<V> {
     match input.ops[value.put as usize].op {
         ContainerOp::Put(value) => Some(value),
@@ -156,7 +157,7 @@ fn earliest_take_positions(values: &[ValueOps]) -> Result<Vec<u32>, Contradictio
             let earliest = earliest_take(value);
             let segment = free.next_free(segments.locate(earliest));
             position = segments.first_position(segment).max(earliest);
-            // An indeterminate take need not have removed this value.
+            // A take that never completed has no deadline to miss.
             if position >= value.take_ret && value.take_ret != NEVER {
                 return Err(priority_violation(&values[..rank], value));
             }

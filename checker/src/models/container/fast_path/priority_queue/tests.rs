@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::linearizability::fast_path::differential::{
-    assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
+    assert_witness_is_subhistory, assert_outcomes, compare_with_oracle, generate_container_history,
 };
 use crate::models::container::spec::{Container, Discipline};
 use crate::report::AnomalyKind;
@@ -20,7 +20,7 @@ fn agrees_with_oracle() {
     let mut counts = compare_with_oracle(
         &Container::new(DISCIPLINE),
         generate_history,
-        |ops, with_order| assert_faithful_witness(ops, check(ops, with_order)),
+        |ops, with_order| assert_witness_is_subhistory(ops, check(ops, with_order)),
     );
     // Indeterminate takes can force a fallback to the search, but this must be rare.
     let fallbacks = counts.remove("left to the search").unwrap_or(0);

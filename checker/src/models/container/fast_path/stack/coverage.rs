@@ -17,7 +17,8 @@ pub(super) struct Coverage {
 struct Node {
     /// The minimum of the node's children, plus `delta`.
     min: u32,
-    /// The adjustment that applies to the node's whole range, as a wrapping negative number.
+    /// The adjustment that applies to the node's whole range. It is zero or negative, in two's
+    /// complement.
     delta: u32,
 }
 
@@ -106,6 +107,7 @@ impl Coverage {
 /// A set of segment ranges that supports stabbing queries. The ranges are sorted by start, and a
 /// segment tree holds the maxima of their ends.
 pub(super) struct StabbingTree {
+    /// The number of leaves, a power of two.
     size: usize,
     /// The start and index of each range, sorted by start.
     starts: Vec<(u32, u32)>,

@@ -46,8 +46,8 @@ pub(super) fn latest_deadlines(values: &[ValueOps]) -> Vec<Deadline> {
     let ends = present.iter().map(|at| values[*at as usize]);
     let ends = ends.flat_map(|value| [value.put_ret, value.take_call]);
     let segments = Segments::from_boundaries(ends.collect());
-    // A segment tree of maxima. Each leaf holds the earliest pop completion among the values that
-    // are definitely present in that segment.
+    // A segment tree of maxima. Each leaf holds `(pop completion, value index)` for the value whose
+    // pop completes first among those that are definitely present in that segment.
     let size = segments.count();
     let mut tree = vec![(NEVER, NEVER); 2 * size];
     let mut active = BinaryHeap::new();

@@ -24,6 +24,7 @@ pub(super) struct Elimination<'a> {
 
 /// A value that was eliminated, with the positions after which it is pushed and popped.
 pub(super) struct Removal {
+    /// The index to pass to `Elimination::value`.
     pub(super) value: u32,
     pub(super) pushed_at: u32,
     pub(super) popped_at: u32,

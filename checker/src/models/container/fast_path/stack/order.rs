@@ -25,7 +25,8 @@ pub(super) fn linearize<V>(
     for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
         points.insert(*position, count + 2, *empty_take);
     }
-    // The push and pop of every other value overlap, so both take effect at the same position.
+    // For a value without a presence interval, the push and pop overlap, so both can take effect at
+    // the same position.
     for value in input
         .values
         .iter()
