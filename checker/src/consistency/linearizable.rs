@@ -91,7 +91,11 @@ fn convert_witness<V: Copy + Eq>(
     Witness {
         anomaly: witness.kind,
         steps: build_steps(&indices, &witness_ops),
-        ops: witness.ops.iter().map(|op| op_indices[*op as usize]).collect(),
+        ops: witness
+            .ops
+            .iter()
+            .map(|op| op_indices[*op as usize])
+            .collect(),
         subhistory: witness_ops,
     }
 }

@@ -178,8 +178,14 @@ impl SessionView {
         }
         self.reads.insert(node.source, at);
         let (rank, session) = (graph.rank(node.source), graph.node(node.source).session);
-        keep_latest(self.latest_by_session.entry(session).or_default(), (rank, at));
-        let version = self.latest_by_key_and_session.entry((node.key, session)).or_default();
+        keep_latest(
+            self.latest_by_session.entry(session).or_default(),
+            (rank, at),
+        );
+        let version = self
+            .latest_by_key_and_session
+            .entry((node.key, session))
+            .or_default();
         keep_latest(version, (rank, at));
     }
 
@@ -274,7 +280,9 @@ impl SessionView {
             });
         }
         let writer = graph.node(node.source);
-        if let Some((rank, read)) = self.latest_by_key_and_session.get(&(node.key, writer.session))
+        if let Some((rank, read)) = self
+            .latest_by_key_and_session
+            .get(&(node.key, writer.session))
             && !writer.is_indeterminate
             && *rank > graph.rank(node.source)
         {
@@ -311,12 +319,17 @@ impl SessionView {
             let firsts = &index.first_writes[node.key as usize];
             let session = |write: &u32| graph.node(*write).session;
             let find_session = |wanted: &u32| firsts.binary_search_by_key(wanted, session).ok();
-            let mut missed = self.latest_by_session.iter().filter_map(|(session, (rank, read))| {
-                let first = firsts[find_session(session)?];
-                (graph.rank(first) < *rank).then_some((first, *read))
-            });
+            let mut missed = self
+                .latest_by_session
+                .iter()
+                .filter_map(|(session, (rank, read))| {
+                    let first = firsts[find_session(session)?];
+                    (graph.rank(first) < *rank).then_some((first, *read))
+                });
             let (first, read) = missed.next()?;
-            let steps = steps.session_order(first, graph.node(read).source).reads_from(read);
+            let steps = steps
+                .session_order(first, graph.node(read).source)
+                .reads_from(read);
             return Some(steps.session_order(read, at).stale_read(at, first));
         }
         let writer = graph.node(node.source);
@@ -324,11 +337,17 @@ impl SessionView {
             return None;
         }
         let next = index.next_write[node.source as usize];
-        let seen = self.latest_by_session.get(&writer.session).copied().unwrap_or_default();
+        let seen = self
+            .latest_by_session
+            .get(&writer.session)
+            .copied()
+            .unwrap_or_default();
         let (newer, read) = if next != NONE && graph.rank(next) <= seen.0 {
             (next, seen.1)
         } else {
-            let (rank, read) = *self.latest_by_key_and_session.get(&(node.key, writer.session))?;
+            let (rank, read) = *self
+                .latest_by_key_and_session
+                .get(&(node.key, writer.session))?;
             if rank <= graph.rank(node.source) {
                 return None;
             }
@@ -337,7 +356,12 @@ impl SessionView {
         let steps = steps
             .session_order(node.source, newer)
             .session_order(newer, graph.node(read).source);
-        Some(steps.reads_from(read).session_order(read, at).stale_read(at, newer))
+        Some(
+            steps
+                .reads_from(read)
+                .session_order(read, at)
+                .stale_read(at, newer),
+        )
     }
 
     /// Records a violation if the session observed a write, but this read misses a version that the

@@ -17,7 +17,7 @@ pub(super) mod views;
 use serde_json::Value;
 
 use crate::history::{History, Op, Val, json_integer};
-use crate::linearizability::by_key::{OpsByKey, KeyOps};
+use crate::linearizability::by_key::{KeyOps, OpsByKey};
 use crate::report::{Anomaly, AnomalyKind, Report, UnsupportedOp};
 
 /// Runs a single-object check on the operations of each key, and merges the reports. With several

@@ -65,10 +65,16 @@ impl ModelKind {
         let with_linearizations = settings.with_linearizations;
         match self {
             Self::Set | Self::OrSet => check_set(history, budget, with_linearizations),
-            Self::Log => {
-                check_linearizability(&Logs::from_history(history), history, budget, with_linearizations)
-            }
-            _ => self.visit(settings, LinearizabilityCheck(history, budget, with_linearizations)),
+            Self::Log => check_linearizability(
+                &Logs::from_history(history),
+                history,
+                budget,
+                with_linearizations,
+            ),
+            _ => self.visit(
+                settings,
+                LinearizabilityCheck(history, budget, with_linearizations),
+            ),
         }
     }
 }
@@ -127,7 +133,12 @@ fn check_set(
         .into_iter()
         .any(has)
     {
-        let report = check_linearizability(&GrowOnlySets::default(), history, budget, with_linearizations)?;
+        let report = check_linearizability(
+            &GrowOnlySets::default(),
+            history,
+            budget,
+            with_linearizations,
+        )?;
         // The grow-only set model ignores whether an add reported that it changed the set. If any
         // add did report that, only an invalid verdict is conclusive.
         let has_no_changed_flags = history

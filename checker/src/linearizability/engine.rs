@@ -60,7 +60,9 @@ pub fn check_linearizability<O: Object>(
             let outcome = match decision {
                 Decision::Linearizable(order) => {
                     let numbers = order.iter().map(|op| part.op_indices[*op as usize]);
-                    PartOutcome::Linearizable(with_linearizations.then(|| (part.key, numbers.collect())))
+                    PartOutcome::Linearizable(
+                        with_linearizations.then(|| (part.key, numbers.collect())),
+                    )
                 }
                 Decision::Contradiction(contradiction) => {
                     let parts = Arc::clone(&parts);

@@ -53,7 +53,11 @@ pub(super) fn minimize<O: Object>(
         let mut with_removed = window.filter(|at| {
             kept.contains(&window.op_indices[at]) || !is_read_only(object, &window.timed_ops[at].op)
         });
-        for (op, timed) in with_removed.op_indices.iter().zip(&mut with_removed.timed_ops) {
+        for (op, timed) in with_removed
+            .op_indices
+            .iter()
+            .zip(&mut with_removed.timed_ops)
+        {
             if !kept.contains(op) {
                 timed.ret = NEVER;
             }

@@ -38,7 +38,9 @@ pub(super) struct Window<S, O> {
 impl<S: Clone, O: Clone> Window<S, O> {
     /// Returns a copy with only the operations whose index in the window satisfies `is_kept`.
     pub(super) fn filter(&self, is_kept: impl Fn(usize) -> bool) -> Self {
-        let kept: Vec<usize> = (0..self.op_indices.len()).filter(|at| is_kept(*at)).collect();
+        let kept: Vec<usize> = (0..self.op_indices.len())
+            .filter(|at| is_kept(*at))
+            .collect();
         Self {
             op_indices: kept.iter().map(|at| self.op_indices[*at]).collect(),
             timed_ops: kept.iter().map(|at| self.timed_ops[*at].clone()).collect(),

@@ -70,7 +70,8 @@ pub(super) fn run_relay_node(count: u64, hops: u64) {
             if let Some(ids) = request["node_ids"].as_array() {
                 let next = ids.iter().cycle().skip_while(|other| *other != id).nth(1);
                 let next = next.expect("a node");
-                message_prefix = format!(r#"{{"src":{id},"dest":{next},"body":{{"type":"relay","hops":"#);
+                message_prefix =
+                    format!(r#"{{"src":{id},"dest":{next},"body":{{"type":"relay","hops":"#);
                 count = 0;
             }
             let kind = format!("{}_ok", request["type"].as_str().expect("a type"));

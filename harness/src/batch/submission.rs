@@ -11,7 +11,7 @@ use clap::Args;
 use glob::Pattern;
 use serde::{Deserialize, Serialize};
 
-use crate::supervisor::policy::is_within;
+use crate::supervisor::sandbox_policy::is_within;
 use crate::supervisor::{
     CommandError, GoCacheAccess, MAX_COPY_BYTES, Program, StopReason, copy_file, copy_tree,
     run_to_completion,

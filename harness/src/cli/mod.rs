@@ -100,7 +100,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
     {
         output.info(&format!(
             "Sandbox: {}",
-            crate::supervisor::policy::current_sandbox_info(false)
+            crate::supervisor::sandbox_policy::current_sandbox_info(false)
         ));
     }
     Ok(())

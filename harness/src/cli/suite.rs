@@ -220,7 +220,7 @@ impl GradeTarget {
             let is_inside = self
                 .dir
                 .iter()
-                .all(|dir| crate::supervisor::policy::is_within(&path, dir));
+                .all(|dir| crate::supervisor::sandbox_policy::is_within(&path, dir));
             let path = if is_inside {
                 path
             } else {

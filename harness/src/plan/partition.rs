@@ -120,7 +120,10 @@ mod tests {
             for seed in 0..200 {
                 let mut random = Seed(seed).stream("test");
                 let partition = sample(nodes, &mut random);
-                assert!(!partition.cut_links.is_empty(), "{nodes} nodes: {partition:?}");
+                assert!(
+                    !partition.cut_links.is_empty(),
+                    "{nodes} nodes: {partition:?}"
+                );
                 assert!(
                     partition
                         .cut_links

@@ -8,7 +8,7 @@ use serde_json::Value;
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_workload};
 
-use crate::supervisor::{Program, policy};
+use crate::supervisor::{Program, sandbox_policy};
 
 /// Returns the `splitbrain grade` command that grades the program again with the same seed. `flags`
 /// must be shell-quoted, with a leading space.
@@ -47,7 +47,7 @@ pub fn rerun_command(
     text += &format!(
         " --seed {}{}",
         results::seed::display(&seed),
-        policy::format_flags()
+        sandbox_policy::format_flags()
     );
     let args = program.map_or(&[][..], |program| &program.args);
     if !args.is_empty() {
@@ -66,7 +66,7 @@ pub fn replay_command(directory: &Path) -> String {
     format!(
         "splitbrain replay {}",
         shell_quote(&directory.to_string_lossy())
-    ) + &policy::format_flags()
+    ) + &sandbox_policy::format_flags()
 }
 
 /// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default
@@ -85,7 +85,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     words.push(shell_quote(&program.bin.to_string_lossy()));
     words.extend(non_default_flags(options));
     words.push("--seed".to_owned());
-    words.push(results::seed::display(&seed) + &policy::format_flags());
+    words.push(results::seed::display(&seed) + &sandbox_policy::format_flags());
     if !program.args.is_empty() {
         words.push("--".to_owned());
         words.extend(program.args.iter().map(|a| shell_quote(a)));

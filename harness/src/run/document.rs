@@ -53,7 +53,7 @@ pub(super) fn write_verdict(
         level: run.reproducibility.level,
         level_why: run.reproducibility.level_reasons,
         remarks: run.reproducibility.warnings,
-        confinement: crate::supervisor::policy::current_sandbox_info(false),
+        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(false),
         replayable,
         replay: if replayable {
             replay_command(directory.path())

@@ -5,12 +5,13 @@
 //! - `recorder`, `document`, [`environment`], [`report`]: write the files of a run.
 //! - `command`: the shell commands that reproduce a run.
 //! - `recorded_run`, `event_reader`, `recheck`: open and recheck a stored run.
-//! - `mac`: a message authentication code that shows that the current user has run a program
+//! - `auth_tag`: a keyed hash that shows that the current user has run a program
 //!   before.
 //! - `verify`: checks determinism with a second run.
 //! - `journal_diff`, `diff_summary`, `describe`: compare journals and format their lines.
 //! - [`cluster`], [`transcript`]: scenarios and transcripts, which have their own event loops.
 
+mod auth_tag;
 mod clock;
 pub mod cluster;
 mod command;
@@ -20,7 +21,6 @@ mod document;
 pub mod environment;
 mod event_reader;
 mod journal_diff;
-mod mac;
 mod recheck;
 pub(crate) mod recorded_run;
 mod recorder;

@@ -178,7 +178,7 @@ impl RecordedRun {
         self.environment.as_ref().is_some_and(|environment| {
             environment.seal.is_some()
                 && environment.seal
-                    == super::mac::program_mac(&self.program(), &environment.variables)
+                    == super::auth_tag::program_mac(&self.program(), &environment.variables)
         })
     }
 

@@ -10,7 +10,7 @@ use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
 use super::{SharedState, child, lock};
 use crate::supervisor::os::MARKER_ENV_VAR;
-use crate::supervisor::policy::program_environment;
+use crate::supervisor::sandbox_policy::program_environment;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;

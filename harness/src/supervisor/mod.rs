@@ -8,7 +8,7 @@
 //! `process_tree` module finds and kills descendants.
 //!
 //! - [`os`]: platform-specific process operations.
-//! - `policy`: the sandbox and the environment of programs.
+//! - `sandbox_policy`: the sandbox and the environment of programs.
 //! - `diagnose`: explains why a program failed to start or crashed.
 
 mod build;
@@ -22,11 +22,11 @@ mod limits;
 mod lines;
 pub mod os;
 mod outbox;
-pub(crate) mod policy;
 mod process_cache;
 mod process_table;
 mod process_tree;
 mod program;
+pub(crate) mod sandbox_policy;
 mod shebang;
 mod start_error;
 mod stderr_log;
@@ -52,9 +52,9 @@ pub use stop_reason::StopReason;
 use event::EventSender;
 use incarnation::Incarnation;
 use nix::unistd::Pid;
-use policy::SandboxFactory;
 use process_cache::ProcessTableCache;
 use process_table::ProcessTable;
+use sandbox_policy::SandboxFactory;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};

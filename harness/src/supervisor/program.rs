@@ -116,7 +116,7 @@ impl Program {
 
 /// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
 pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
-    let path = crate::supervisor::policy::env_var("PATH")?;
+    let path = crate::supervisor::sandbox_policy::env_var("PATH")?;
     let candidates = env::split_paths(&path).map(|dir| base.join(dir).join(name));
     candidates
         .into_iter()

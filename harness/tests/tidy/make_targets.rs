@@ -15,7 +15,9 @@ fn prerequisites<'a>(makefile: &'a str, target: &str) -> Vec<&'a str> {
 #[test]
 fn every_target_is_run_by_ci_or_nightly_job() {
     let (makefile, ci_script) = (read_repo_file("Makefile"), read_repo_file(".ci/run"));
-    let steps = ci_script.lines().filter_map(|l| l.strip_prefix("step make "));
+    let steps = ci_script
+        .lines()
+        .filter_map(|l| l.strip_prefix("step make "));
     let mut pending: Vec<&str> = steps.chain(["nightly"]).collect();
     let mut reached = BTreeSet::new();
     while let Some(target) = pending.pop() {

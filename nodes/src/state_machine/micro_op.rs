@@ -32,7 +32,10 @@ pub(crate) fn parse_micro_ops<'a>(
         return Err(ErrorReply::not_supported(command_type(command)));
     }
     let txn: Vec<MicroOp<'a>> = parse_field(command, "txn")?;
-    match txn.iter().find(|op| !op.is_read() && op.0 != write_function) {
+    match txn
+        .iter()
+        .find(|op| !op.is_read() && op.0 != write_function)
+    {
         Some(MicroOp(other, ..)) => Err(ErrorReply::malformed(&format!(
             "unknown function {other:?}"
         ))),

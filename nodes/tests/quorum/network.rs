@@ -152,9 +152,10 @@ impl Network {
                 Effect::Send(request) if request.delay_ms == 0 => {
                     self.send_request(index, incarnation, request)
                 }
-                Effect::Send(request) => {
-                    self.schedule(request.delay_ms, Event::DelayedSend(index, incarnation, request))
-                }
+                Effect::Send(request) => self.schedule(
+                    request.delay_ms,
+                    Event::DelayedSend(index, incarnation, request),
+                ),
                 Effect::Reply { operation, reply } => {
                     let operation = &mut self.history[operation as usize];
                     assert!(

@@ -149,7 +149,12 @@ const BUG_CASES: [BugCase; 6] = [
         "v",
         "nobody wrote this key",
     ),
-    ("no-read-repair", get_before_and_after_kill, "v", "nobody wrote this key"),
+    (
+        "no-read-repair",
+        get_before_and_after_kill,
+        "v",
+        "nobody wrote this key",
+    ),
 ];
 
 /// Returns the first of `error`, `value` and `version` that a response contains.

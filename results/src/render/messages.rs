@@ -32,7 +32,9 @@ pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
 pub(super) fn explanation_steps(steps: &[impl AsRef<str>]) -> Vec<String> {
     let more = steps.len().saturating_sub(MAX_STEPS);
     let steps = steps.iter().take(MAX_STEPS);
-    let mut steps: Vec<String> = steps.map(|step| escape_and_truncate_message(step.as_ref())).collect();
+    let mut steps: Vec<String> = steps
+        .map(|step| escape_and_truncate_message(step.as_ref()))
+        .collect();
     if more > 0 {
         let more = pluralize(more, "more step");
         steps.push(format!("Use --format json to see {more}."));

@@ -209,7 +209,11 @@ fn collect_messages(
     Ok(messages.into_values().collect())
 }
 
-fn add_message_event(messages: &mut BTreeMap<u64, EvidenceMessage>, id: u64, line: &JournalLine<'_>) {
+fn add_message_event(
+    messages: &mut BTreeMap<u64, EvidenceMessage>,
+    id: u64,
+    line: &JournalLine<'_>,
+) {
     let message = messages.entry(id).or_insert_with(|| EvidenceMessage {
         id,
         src: line.src.as_deref().unwrap_or_default().to_owned(),

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::Path;
 
 use super::{MAX_LOG_FILE_BYTES, open_regular_file};
-use crate::quote::{strip_ansi, escape_and_truncate_bytes};
+use crate::quote::{escape_and_truncate_bytes, strip_ansi};
 
 /// Maximum number of bytes of stderr that a report reads, summed over all nodes. Also limits the
 /// bytes read from each `.times` file.

@@ -18,23 +18,23 @@ use crate::workload::{self, Workload};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 
 pub(crate) mod availability;
-mod causes;
 mod deadline;
 mod guarantee;
-mod guard;
 mod limits;
+mod panic_guard;
 mod problems;
 mod progress;
+mod root_cause;
 mod stale_responses;
 mod stats;
 
 pub use stats::{Stats, StatsCollector};
 
-use causes::CauseAnalyzer;
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
-use guard::PanicGuard;
+use panic_guard::PanicGuard;
+use root_cause::CauseAnalyzer;
 use stale_responses::StaleResponses;
 
 /// The name of the check for wrongly rejected compare-and-set operations.

@@ -57,7 +57,12 @@ impl TryFrom<Value> for ConsistencyModels {
     fn try_from(raw: Value) -> Result<Self, String> {
         let to_text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
         match &raw {
-            Value::Array(all) => all.iter().map(to_text).collect::<Vec<_>>().join(",").parse(),
+            Value::Array(all) => all
+                .iter()
+                .map(to_text)
+                .collect::<Vec<_>>()
+                .join(",")
+                .parse(),
             one => to_text(one).parse(),
         }
     }

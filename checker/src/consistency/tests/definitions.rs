@@ -256,9 +256,11 @@ impl BruteForceOracle {
         let own = |a: usize| self.ops[a].session == session && !self.is_indeterminate(a);
         let mut ops = self.all_ops();
         ops.retain(|a| own(*a) || self.is_write(*a));
-        self.has_order(&ops, &|a, b| self.precedes_in_session(a, b), &|order, at| {
-            !own(order[at]) || self.reads_last_write(order, at, false)
-        })
+        self.has_order(
+            &ops,
+            &|a, b| self.precedes_in_session(a, b),
+            &|order, at| !own(order[at]) || self.reads_last_write(order, at, false),
+        )
     }
 
     /// Returns whether the write `v` is older than the write `w`: `v` is the initial value (`None`)
@@ -285,8 +287,9 @@ impl BruteForceOracle {
                         && (v == u || self.is_older(v, u))
                 };
                 // Reading this write or a later write of the same session is allowed.
-                let is_own_last =
-                    v.is_some_and(|v| self.is_same_or_precedes_in_session(w, v) && self.precedes_in_session(v, read));
+                let is_own_last = v.is_some_and(|v| {
+                    self.is_same_or_precedes_in_session(w, v) && self.precedes_in_session(v, read)
+                });
                 is_own
                     && !is_own_last
                     && (self.is_older(v, Some(w)) || (0..self.ops.len()).filter(same).any(had_read))
@@ -306,19 +309,23 @@ impl BruteForceOracle {
         if versions.is_empty() {
             return true;
         }
-        self.has_order(&versions, &|a, b| self.precedes_in_session(a, b), &|order, at| {
-            let version_index = |read: usize| {
-                let version = self.source(read);
-                version.map_or(Some(0), |v| {
-                    order.iter().position(|a| *a == v).map(|p| p + 1)
-                })
-            };
-            at + 1 < versions.len()
-                || is_last(order)
-                    && reads
-                        .windows(2)
-                        .all(|r| version_index(r[0]) <= version_index(r[1]))
-        })
+        self.has_order(
+            &versions,
+            &|a, b| self.precedes_in_session(a, b),
+            &|order, at| {
+                let version_index = |read: usize| {
+                    let version = self.source(read);
+                    version.map_or(Some(0), |v| {
+                        order.iter().position(|a| *a == v).map(|p| p + 1)
+                    })
+                };
+                at + 1 < versions.len()
+                    || is_last(order)
+                        && reads
+                            .windows(2)
+                            .all(|r| version_index(r[0]) <= version_index(r[1]))
+            },
+        )
         .then(|| is_ok = true);
         is_ok
     }
@@ -328,7 +335,8 @@ impl BruteForceOracle {
         let v = self.source(read);
         let is_observed = |w: usize| {
             let observes = |r: usize| self.is_read(r) && self.source(r) == Some(w);
-            n.clone().any(|r| observes(r) && self.precedes_in_session(r, read))
+            n.clone()
+                .any(|r| observes(r) && self.precedes_in_session(r, read))
         };
         self.is_read(read)
             && n.clone().any(|u| {
@@ -357,10 +365,13 @@ impl BruteForceOracle {
                 .filter(|c| self.is_read(*c))
                 .any(|c| {
                     let u = self.source(c);
-                    let known = observed.iter().filter(|w| self.is_same_or_precedes_in_session(c, **w));
+                    let known = observed
+                        .iter()
+                        .filter(|w| self.is_same_or_precedes_in_session(c, **w));
                     let wrote = |w: &usize| {
                         let is_between = |a: usize| {
-                            self.is_same_or_precedes_in_session(c, a) && self.is_same_or_precedes_in_session(a, *w)
+                            self.is_same_or_precedes_in_session(c, a)
+                                && self.is_same_or_precedes_in_session(a, *w)
                         };
                         n.clone()
                             .filter(same)

@@ -1,6 +1,6 @@
 //! Reads histories in Jepsen's EDN format: one map per event, optionally wrapped in a vector.
 
-use super::edn::{TOO_DEEP_MESSAGE, push_form, unexpected_eof_message};
+use super::edn_event::{TOO_DEEP_MESSAGE, push_form, unexpected_eof_message};
 use super::error::format_excerpt;
 use crate::history::value::MAX_DEPTH;
 use crate::history::{

@@ -7,7 +7,7 @@
 
 use std::borrow::Cow;
 
-use super::json_line::{FieldValue, JsonEvent};
+use super::json_event::{FieldValue, JsonEvent};
 use crate::history::Val;
 use crate::history::event_kind::EventKind;
 
@@ -158,9 +158,9 @@ impl<'a> Cursor<'a> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::json_line::parse_line;
     use super::*;
     use crate::history::ValueTable;
+    use crate::history::format::json_event::parse_line;
 
     /// Returns the fields of an event in a comparable form, with interned values.
     fn comparable_fields(

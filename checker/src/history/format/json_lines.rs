@@ -4,7 +4,7 @@ use memchr::{memchr, memchr_iter, memrchr};
 
 use super::error::{LineError, explain_line_error, explain_value_error, format_excerpt};
 use super::fast_json::parse_line_fast;
-use super::json_line::{FieldValue, JsonEvent, parse_line};
+use super::json_event::{FieldValue, JsonEvent, parse_line};
 use crate::history::event_kind::EventKind;
 use crate::history::{
     Event, History, HistoryBuilder, MAX_EVENT_BYTES, Origin, ParsedHistory, ReadError, Val,
@@ -179,7 +179,9 @@ impl JsonLinesReader {
             FieldValue::Inline(value) => Ok(value),
             FieldValue::Json(json) => {
                 let result = self.builder.values_mut().intern_json(json);
-                result.map_err(|error| explain_value_error(line, &error).to_read_error(self.line_count))
+                result.map_err(|error| {
+                    explain_value_error(line, &error).to_read_error(self.line_count)
+                })
             }
         }
     }

@@ -1,11 +1,11 @@
 //! Readers for the history formats: JSON Lines, Jepsen's EDN, and ASCII diagrams.
 
 pub(super) mod diagram;
-mod edn;
+mod edn_event;
 pub(super) mod edn_reader;
 mod error;
 mod fast_json;
-mod json_line;
+mod json_event;
 pub(super) mod json_lines;
 #[cfg(test)]
 mod properties;

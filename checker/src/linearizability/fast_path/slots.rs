@@ -62,7 +62,10 @@ pub(crate) fn assign_slots<O>(
                     .iter()
                     .rposition(fits_slot)
                     .map_or(0, |last| last + 1);
-                assignment.failure = Some(SlotError::DeadlineMissed { op, closed_slots: full });
+                assignment.failure = Some(SlotError::DeadlineMissed {
+                    op,
+                    closed_slots: full,
+                });
                 break;
             }
             Some(op) if is_needed || !ops[op as usize].is_indeterminate() => {

@@ -189,8 +189,7 @@ impl Object for Registers {
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
     ) -> Explanation {
-        let found =
-            |op: u32| explainer.format_value(stale_reads::operand(&explainer.op(op).op));
+        let found = |op: u32| explainer.format_value(stale_reads::operand(&explainer.op(op).op));
         match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::ThinAirRead, [op, ..]) => (
                 format!(

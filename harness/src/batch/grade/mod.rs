@@ -129,7 +129,7 @@ pub async fn grade(
     let bin = argv.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
-        confinement: crate::supervisor::policy::current_sandbox_info(
+        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(
             suite
                 .items
                 .iter()

@@ -42,7 +42,10 @@ fn row(feature: &str, status: &str) -> (String, String) {
 fn probe_virtual_time() -> Vec<(String, String)> {
     let capabilities = match vtime::probe() {
         Ok(capabilities) => capabilities,
-        Err(vtime::Error::Unavailable { reason: explanation, hint }) => {
+        Err(vtime::Error::Unavailable {
+            reason: explanation,
+            hint,
+        }) => {
             let message = "real time only. Runs take their full duration and are not deterministic, \
                          so replay and shrink are unreliable. --nemesis skew is unavailable.";
             return vec![row("time", message), row("", &explanation), row("", &hint)];
@@ -87,7 +90,7 @@ fn probe_sandbox() -> Vec<(String, String)> {
     let layers = sandbox::Layers::probe();
     let level = row(
         "sandbox",
-        &crate::supervisor::policy::describe_layers(layers, false).to_string(),
+        &crate::supervisor::sandbox_policy::describe_layers(layers, false).to_string(),
     );
     if !sandbox::IS_SUPPORTED {
         let message = "This system has no sandbox. Programs run with your permissions and without \

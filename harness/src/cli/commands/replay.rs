@@ -83,7 +83,7 @@ pub(crate) fn resolve_program(
                 program
             }
         });
-        crate::supervisor::policy::restore_environment(&environment.variables);
+        crate::supervisor::sandbox_policy::restore_environment(&environment.variables);
         return Ok(given.unwrap_or_else(|| recorded.program()));
     }
     if let Some(program) = given {

@@ -207,7 +207,9 @@ impl Job {
         let suite = suite::select_items(suite::load(&task.suite)?, &task.items)?;
         let copy = std::path::absolute(self.dir.join(PROGRAMS_DIR))?;
         std::fs::write(
-            copy.with_added_extension(crate::supervisor::policy::SUBMISSION_MARKER_EXTENSION),
+            copy.with_added_extension(
+                crate::supervisor::sandbox_policy::SUBMISSION_MARKER_EXTENSION,
+            ),
             "",
         )?;
         let mut target = GradeTarget {

@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::cli::CliError;
 use crate::driver::cancellation::RunLimits;
-use crate::supervisor::policy::SandboxFlags;
+use crate::supervisor::sandbox_policy::SandboxFlags;
 
 /// Time limits and sandbox options. A run that reaches a limit has an unknown verdict, unless a
 /// violation has already been established.

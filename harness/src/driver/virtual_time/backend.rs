@@ -16,7 +16,7 @@ use crate::driver::executor::NodeBackend;
 use crate::driver::real_time::{NodeReport, to_node_exit};
 use crate::engine::TimeNs;
 use crate::plan::{ClockSkew, Plan};
-use crate::supervisor::policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
+use crate::supervisor::sandbox_policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
 use crate::supervisor::{
     ExitStatus, ExitSummary, LineSplitter, NodeLimits, OutputSegment, Program, StartError,
     StderrLog, StopReason,

@@ -17,7 +17,7 @@ use nix::fcntl::{Flock, FlockArg};
 use results::run_dir::{make_writable, remove_tree};
 
 use crate::plan::Plan;
-use crate::supervisor::policy::work_root;
+use crate::supervisor::sandbox_policy::work_root;
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;

@@ -7,22 +7,22 @@
 //!
 //! - `step` defines the parts of a plan and how each is reduced.
 //! - `size` measures a plan, for reports.
-//! - `target` identifies the failure that a smaller run must reproduce.
-//! - `issued` collects the operations that a run issued.
+//! - `failure_signature` identifies the failure that a smaller run must reproduce.
+//! - `issued_ops` collects the operations that a run issued.
 
-mod issued;
+mod failure_signature;
+mod issued_ops;
 mod size;
 mod step;
-mod target;
 
 use std::collections::BTreeSet;
 
 use crate::plan::Plan;
-pub use issued::OperationCollector;
+pub use failure_signature::FailureSignature;
+pub use issued_ops::OperationCollector;
 pub use size::PlanSize;
 use step::ShrinkStep;
 use strum::VariantArray;
-pub use target::FailureSignature;
 
 /// Identifies an operation of the main phase by (client index, operation number).
 pub type OperationId = (usize, u64);

@@ -69,7 +69,9 @@ async fn run_step(
         return Ok(());
     };
     Err(
-        match host_failure.or_else(|| StopReason::from_exit_status(&format!("`{command}`"), status?)) {
+        match host_failure
+            .or_else(|| StopReason::from_exit_status(&format!("`{command}`"), status?))
+        {
             Some(cause) => BuildError::Stopped(cause),
             None => BuildError::Failed(format!(
                 "Building {} with `{command}` failed: {reason}.{}",

@@ -160,7 +160,7 @@ fn check_file(
 /// Reads a file that a program wrote. Rejects symlinks that point outside `programs`.
 fn read_output_file(programs: &Path, name: &str) -> io::Result<Vec<u8>> {
     let (path, mut bytes) = (programs.join(name), Vec::new());
-    if !crate::supervisor::policy::is_within(&path, programs) {
+    if !crate::supervisor::sandbox_policy::is_within(&path, programs) {
         return Err(io::Error::other(
             "a symbolic link points outside the directory",
         ));

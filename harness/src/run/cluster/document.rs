@@ -44,7 +44,7 @@ pub(super) fn write_verdict(
         bin: describe_target(request),
         seed: request.seed.to_string(),
         level_why: vec!["TCP clusters do not support virtual time".to_owned()],
-        confinement: crate::supervisor::policy::current_sandbox_info(true),
+        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(true),
         replay: cluster_command(request, directory),
         stats: Stats {
             messages: message_counts(&outcome.counts, outcome.stats.ops.invoked),

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use results::document::{BuildInfo, EnvironmentDocument};
 
 use crate::supervisor::Program;
-use crate::supervisor::policy::recorded_environment;
+use crate::supervisor::sandbox_policy::recorded_environment;
 
 /// The parts of the environment that depend on how the nodes are run.
 #[derive(Debug, Clone, Copy)]
@@ -78,7 +78,7 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         rights: machine::privileges(),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::program_files(&program.to_absolute(nodes.directory)),
-        seal: crate::run::mac::program_mac(program, nodes.variables),
+        seal: crate::run::auth_tag::program_mac(program, nodes.variables),
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir

@@ -61,7 +61,10 @@ impl CaseProcesses {
 
     /// Returns true if any process has exited, even if the exit has not been reported yet.
     pub(super) fn has_exited(&self) -> bool {
-        let mut lifecycles = self.0.iter().map(|process| process.supervisor.process_state(0));
+        let mut lifecycles = self
+            .0
+            .iter()
+            .map(|process| process.supervisor.process_state(0));
         lifecycles.any(|lifecycle| lifecycle == Some(ProcessState::Exited))
     }
 

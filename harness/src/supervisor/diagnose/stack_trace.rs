@@ -31,7 +31,7 @@ impl ExitSummary {
             return plain;
         }
         if let Some(crash) = CrashInfo::from_stderr(stderr) {
-            let hint = crate::supervisor::policy::error_hint(&crash.error)
+            let hint = crate::supervisor::sandbox_policy::error_hint(&crash.error)
                 .map(|hint| format!(" ({hint})"));
             let error = Some(format!("{crash}{}", hint.unwrap_or_default()));
             return Self { error, ..plain };

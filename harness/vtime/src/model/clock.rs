@@ -138,7 +138,9 @@ impl NodeClock {
 
     /// Converts a duration in world time to a duration on the node's clock.
     pub(crate) fn to_node_duration_ns(&self, duration_ns: TimeNs) -> u64 {
-        clamp_to_u64(i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION)
+        clamp_to_u64(
+            i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION,
+        )
     }
 
     /// Converts a duration on the node's clock to world time, at the current drift rate.

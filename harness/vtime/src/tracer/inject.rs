@@ -18,7 +18,8 @@ impl World {
     /// exited.
     pub(crate) fn inject(&mut self, id: ThreadId, number: i64, args: [u64; 6]) -> Option<i64> {
         let thread = self.thread(id);
-        let (tid, saved, at_syscall_entry) = (thread.tid, thread.registers, thread.at_syscall_entry);
+        let (tid, saved, at_syscall_entry) =
+            (thread.tid, thread.registers, thread.at_syscall_entry);
         let mut registers = saved;
         if at_syscall_entry {
             registers.set_syscall_number(number);

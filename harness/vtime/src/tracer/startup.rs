@@ -20,7 +20,7 @@ use crate::model::poll_backoff::PollBackoff;
 use crate::model::runtimes;
 use crate::model::signals::SignalActions;
 use crate::model::stagger::{START_GAP_NS, start_jitter_ns};
-use crate::sys::fd::{pidfd_open, pipe, into_nonblocking_file};
+use crate::sys::fd::{into_nonblocking_file, pidfd_open, pipe};
 use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
 use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid, WaitResult};

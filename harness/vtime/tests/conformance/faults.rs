@@ -78,7 +78,11 @@ fn killed_node_restarts_in_same_directory() {
         ("pid 10000, start 1", "pid 10001, start 2")
     );
     assert_ne!(lines[1], lines[4], "a restart gets different random bytes");
-    assert_eq!(output.exit_time_and_status(0), None, "a kill emits no exit event");
+    assert_eq!(
+        output.exit_time_and_status(0),
+        None,
+        "a kill emits no exit event"
+    );
 }
 
 #[test]

@@ -15,7 +15,10 @@ fn exec_from_thread_takes_over_process() {
         return;
     };
     assert_eq!(output.stdout(0), "same pid 1, tid 1\n");
-    assert_eq!(output.exit_time_and_status(0), Some((17, ExitStatus::Code(9))));
+    assert_eq!(
+        output.exit_time_and_status(0),
+        Some((17, ExitStatus::Code(9)))
+    );
 }
 
 #[test]
@@ -24,5 +27,8 @@ fn crash_is_reported() {
         return;
     };
     assert_eq!(output.stdout(0), "now\n");
-    assert_eq!(output.exit_time_and_status(0), Some((10, ExitStatus::Signal(11))));
+    assert_eq!(
+        output.exit_time_and_status(0),
+        Some((10, ExitStatus::Signal(11)))
+    );
 }

@@ -237,6 +237,9 @@ pub(crate) fn assert_conforms(name: &str) {
         return;
     };
     assert_eq!(output.stdout(0), expected_stdout(name), "{output:?}");
-    assert_eq!(output.exit_time_and_status(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+    assert_eq!(
+        output.exit_time_and_status(0).map(|end| end.1),
+        Some(ExitStatus::Code(0))
+    );
     assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
 }

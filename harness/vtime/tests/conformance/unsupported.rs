@@ -71,11 +71,17 @@ fn spinning_thread_is_preempted() {
         return;
     };
     assert_eq!(output.stdout(0), "the other thread had its turn\n");
-    assert_eq!(output.exit_time_and_status(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+    assert_eq!(
+        output.exit_time_and_status(0).map(|end| end.1),
+        Some(ExitStatus::Code(0))
+    );
     let [diagnostic] = &output.diagnostics[..] else {
         panic!("{:?}", output.diagnostics);
     };
-    assert!(diagnostic.starts_with("ran for a long time"), "{diagnostic}");
+    assert!(
+        diagnostic.starts_with("ran for a long time"),
+        "{diagnostic}"
+    );
 }
 
 #[test]
@@ -104,7 +110,10 @@ fn external_file_is_reported_unless_removed() {
         run_until(&mut world, &mut events, 60_000 * NS_PER_MS);
         world.kill(0);
         let output = collect_output(&world, events);
-        assert_eq!(output.exit_time_and_status(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+        assert_eq!(
+            output.exit_time_and_status(0).map(|end| end.1),
+            Some(ExitStatus::Code(0))
+        );
         assert_eq!(
             output.diagnostics.len(),
             expected_count,

@@ -74,7 +74,9 @@ impl Leader {
     /// Returns the highest read sequence number for which a majority has confirmed this leader. A
     /// follower confirms a read by responding to an RPC that was sent after the read arrived.
     pub(super) fn confirmed_read_seq(&self, majority: usize) -> u64 {
-        self.quorum_value(majority, self.read_seq, |follower| follower.confirmed_read_seq)
+        self.quorum_value(majority, self.read_seq, |follower| {
+            follower.confirmed_read_seq
+        })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::report::{ReportCase, TestReport};
 use crate::document::EvidenceMessage;
-use crate::quote::{escape_control, escape_and_truncate_middle};
+use crate::quote::{escape_and_truncate_middle, escape_control};
 
 /// The maximum number of failures whose evidence is included in Markdown.
 const MAX_DETAILED_FAILURES: usize = 10;
@@ -140,7 +140,10 @@ fn sequence_diagram(witness: &[EvidenceMessage]) -> String {
                 format!("#{};", u32::from(c))
             }
         };
-        escape_and_truncate_middle(text, 70).chars().map(escape_char).collect()
+        escape_and_truncate_middle(text, 70)
+            .chars()
+            .map(escape_char)
+            .collect()
     };
     let (mut names, mut head, mut arrows) = (Vec::new(), String::new(), String::new());
     for message in &witness[witness.len().saturating_sub(MAX_DIAGRAM_MESSAGES)..] {

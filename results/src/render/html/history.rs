@@ -11,8 +11,8 @@ use crate::document::check::AnomalyView;
 use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
-    describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
-    headline_text, key_suffix, level_rows, escape_and_truncate_message,
+    describe_strongest_levels, describe_undecided, escape_and_truncate_message, explain_commands,
+    explanation_steps, headline_text, key_suffix, level_rows,
 };
 use crate::trace::Trace;
 

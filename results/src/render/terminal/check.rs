@@ -11,8 +11,8 @@ use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
-    describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
-    headline_text, level_rows, escape_and_truncate_message,
+    describe_strongest_levels, describe_undecided, escape_and_truncate_message, explain_commands,
+    explanation_steps, headline_text, level_rows,
 };
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -112,7 +112,11 @@ fn render_levels(check: &CheckDocument, style: Style) -> String {
 fn render_violation(violation: &AnomalyView, show_summary: bool, style: Style) -> String {
     let mut text = String::new();
     if show_summary {
-        text += &format_paragraph(&escape_and_truncate_message(&violation.summary), 0, style.columns());
+        text += &format_paragraph(
+            &escape_and_truncate_message(&violation.summary),
+            0,
+            style.columns(),
+        );
     }
     for step in explanation_steps(&violation.steps) {
         text += &format_paragraph(&step, 2, style.columns());

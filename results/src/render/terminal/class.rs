@@ -93,7 +93,11 @@ fn render_failure_group(
         ""
     };
     let name_list = names[..names.len().min(MAX_LISTED)].join(", ") + more;
-    let example = format!("{}: {}", names[0], escape_and_truncate_end(&example.note, 220));
+    let example = format!(
+        "{}: {}",
+        names[0],
+        escape_and_truncate_end(&example.note, 220)
+    );
     let lines = [name_list, example]
         .into_iter()
         .skip(usize::from(names.len() == 1));

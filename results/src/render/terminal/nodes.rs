@@ -132,7 +132,10 @@ pub(super) fn last_lines(stderr: &[String], max: usize) -> impl Iterator<Item = 
     let is_user_line = |line: &&String| !RUNTIME_MARKERS.iter().any(|words| line.contains(words));
     let user_lines: Vec<&String> = stderr.iter().filter(is_user_line).collect();
     let is_text = |line: &&String| !line.trim().is_empty();
-    let end = user_lines.iter().rposition(is_text).map_or(0, |last| last + 1);
+    let end = user_lines
+        .iter()
+        .rposition(is_text)
+        .map_or(0, |last| last + 1);
     let lines = user_lines.into_iter().take(end);
     lines
         .skip(end.saturating_sub(max))

@@ -95,7 +95,8 @@ impl HttpMapping {
                 false
             }
             None => {
-                (400..500).contains(&http_response.status) && !TIMEOUT_STATUSES.contains(&http_response.status)
+                (400..500).contains(&http_response.status)
+                    && !TIMEOUT_STATUSES.contains(&http_response.status)
             }
         };
         match has_failed || op.value.is_none() {

@@ -261,7 +261,11 @@ impl RaftMonitor {
                         .and_then(|()| elections.check_vote(action, caller))
                         .and_then(|()| logs.check_vote(action, caller, request.base)),
                     false => elections
-                        .check_term(action, delivered.receiver_term, &format!("followed {name} in"))
+                        .check_term(
+                            action,
+                            delivered.receiver_term,
+                            &format!("followed {name} in"),
+                        )
                         .and_then(|()| logs.check_accept(action, request, elections)),
                 };
                 result.map_err(|violation| violation.with_witnesses([action.witness]))?;

@@ -187,7 +187,12 @@ impl TemplateGenerator {
             Some(_) => first,
             None => self.choose(Some(last), process.slot, random.next_f64())?,
         };
-        self.start_op((index, OwnedBindings::default()), inherited, process, random)
+        self.start_op(
+            (index, OwnedBindings::default()),
+            inherited,
+            process,
+            random,
+        )
     }
 
     /// Returns a client's operations for one final pass. The first client of each node reads every

@@ -166,8 +166,8 @@ fn rpc_example(doc: &str, exchange: &Exchange, bindings: &OwnedBindings) -> RpcE
         false => with_fields(message, id_field).to_display_string(bindings),
     };
     let responses = exchange.responses.iter();
-    let replies = responses
-        .map(|(kind, response)| (kind.as_str(), render(response, r#"{"in_reply_to":1}"#)));
+    let replies =
+        responses.map(|(kind, response)| (kind.as_str(), render(response, r#"{"in_reply_to":1}"#)));
     RpcExample {
         doc: doc.to_owned(),
         request: render(&exchange.invoke, r#"{"msg_id":1}"#),

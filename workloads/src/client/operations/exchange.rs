@@ -93,8 +93,7 @@ impl Exchange {
                 *kind,
             ))
         });
-        let (captured, _, kind) =
-            matches.max_by_key(|(_, weight, kind)| (*weight, *kind))?;
+        let (captured, _, kind) = matches.max_by_key(|(_, weight, kind)| (*weight, *kind))?;
         Some((kind, captured))
     }
 }

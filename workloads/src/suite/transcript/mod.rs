@@ -86,8 +86,7 @@ impl Case {
         let (input, output) = (non_blank_lines(input), non_blank_lines(output));
         let (scope, mut bound) = (VariableScope::infer(&input, &output), BTreeSet::new());
         let expected = output.iter().map(|line| {
-            ExpectedLine::parse(line, &|part| scope.is_literal(part))?
-                .validate(&input, &mut bound)
+            ExpectedLine::parse(line, &|part| scope.is_literal(part))?.validate(&input, &mut bound)
         });
         Ok(Self {
             expected: expected.collect::<Result<_, _>>()?,

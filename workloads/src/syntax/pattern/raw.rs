@@ -31,7 +31,8 @@ pub(crate) fn parse_message(
             "expected a message, such as {key} = {{ type = \"read\" }}"
         )),
     };
-    parsed.map_err(|error| at.error(key, error))
+    parsed
+        .map_err(|error| at.error(key, error))
         .unwrap_or_default()
 }
 

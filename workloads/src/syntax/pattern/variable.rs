@@ -196,7 +196,10 @@ fn parse_condition(text: &'static str) -> Option<Vec<Condition>> {
         Some(Condition::Comparison(orders, operand))
     };
     if let Some((low, high)) = text.split_once("..") {
-        return Some(vec![parse_comparison(AT_LEAST, low)?, parse_comparison(AT_MOST, high)?]);
+        return Some(vec![
+            parse_comparison(AT_LEAST, low)?,
+            parse_comparison(AT_MOST, high)?,
+        ]);
     }
     Some(vec![match text {
         "any" => Condition::Type(|_| true, 3.into()),

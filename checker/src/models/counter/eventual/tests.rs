@@ -353,10 +353,21 @@ fn failed_add_must_not_be_visible() {
 pub(super) enum Action {
     /// An add whose outcome is chosen by `end`: 0 fails, 1 or 2 is indeterminate, and 3 or more
     /// succeeds.
-    Add { node: u8, delta: i64, end: u8 },
-    Read { node: u8, value: i64 },
-    InvokeRead { node: u8 },
-    CompleteRead { value: i64 },
+    Add {
+        node: u8,
+        delta: i64,
+        end: u8,
+    },
+    Read {
+        node: u8,
+        value: i64,
+    },
+    InvokeRead {
+        node: u8,
+    },
+    CompleteRead {
+        value: i64,
+    },
 }
 
 /// Returns a strategy that generates one action.

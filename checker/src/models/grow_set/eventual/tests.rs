@@ -276,10 +276,20 @@ fn latency_quantiles_cover_all_stable_elements() {
 enum Action {
     /// An add whose outcome is chosen by `end`: 0 fails, 1 or 2 is indeterminate, and 3 or more
     /// succeeds.
-    Add { node: u8, end: u8 },
-    Read { node: u8, mask: u8 },
-    InvokeRead { node: u8 },
-    CompleteRead { mask: u8 },
+    Add {
+        node: u8,
+        end: u8,
+    },
+    Read {
+        node: u8,
+        mask: u8,
+    },
+    InvokeRead {
+        node: u8,
+    },
+    CompleteRead {
+        mask: u8,
+    },
 }
 
 fn arb_action() -> impl Strategy<Value = Action> {

@@ -41,7 +41,10 @@ pub(super) fn fill<V>(
         };
         return Err(match failure {
             SlotError::NoCandidate => gaps.explain_unfilled_gap(),
-            SlotError::DeadlineMissed { op, closed_slots: full } => gaps.explain_unassigned_append(op, full),
+            SlotError::DeadlineMissed {
+                op,
+                closed_slots: full,
+            } => gaps.explain_unassigned_append(op, full),
         });
     }
     for (offset, append) in gaps.iter().zip(&filled) {

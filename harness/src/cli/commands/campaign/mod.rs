@@ -97,7 +97,12 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
         }
         Some(text) => text.parse().map_err(CliError::usage)?,
     };
-    let mut plan = CampaignPlan::load(&args.file, args.seed, args.time.to_clock_mode(), &args.limits)?;
+    let mut plan = CampaignPlan::load(
+        &args.file,
+        args.seed,
+        args.time.to_clock_mode(),
+        &args.limits,
+    )?;
     // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
     let cells = cells.filter(|cell| cell.control.is_none());

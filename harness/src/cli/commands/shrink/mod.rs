@@ -55,7 +55,12 @@ fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<
     let program = super::replay::resolve_program(&recorded, program_override, "shrink", &run)?;
     output.info(&format!("Searching for a smaller run in which {target}."));
     let mut runner = CandidateRunner {
-        trial_runner: TrialRunner::new(program, ClockMode::Auto, args.limits.to_run_limits(), output)?,
+        trial_runner: TrialRunner::new(
+            program,
+            ClockMode::Auto,
+            args.limits.to_run_limits(),
+            output,
+        )?,
         dirs: OutputDirs::new(output_dir(args, &recorded))?,
         target,
     };

@@ -186,10 +186,7 @@ impl Clients {
         let Some((invocation, connection)) = self.pending[client].take() else {
             return;
         };
-        let OpCompletion {
-            outcome,
-            version,
-        } = end;
+        let OpCompletion { outcome, version } = end;
         let recorder = &mut self.recorder;
         let op = recorder.complete(client, invocation, outcome, None, to_nanos(time));
         self.write(&HistoryLine::from(&op));

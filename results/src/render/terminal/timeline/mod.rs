@@ -131,5 +131,9 @@ fn select_ops(ops: &[WitnessOp]) -> Vec<&WitnessOp> {
 /// Returns the label of a bar, such as `op 5: read 1`. Explanations and tables use the same
 /// operation number.
 fn label(op: &WitnessOp) -> String {
-    format!("op {}: {}", op.line, escape_and_truncate_end(&op.op, MAX_LABEL_CHARS))
+    format!(
+        "op {}: {}",
+        op.line,
+        escape_and_truncate_end(&op.op, MAX_LABEL_CHARS)
+    )
 }

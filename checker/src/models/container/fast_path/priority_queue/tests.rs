@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::linearizability::fast_path::differential::{
-    assert_witness_is_subhistory, assert_outcomes, compare_with_oracle, generate_container_history,
+    assert_outcomes, assert_witness_is_subhistory, compare_with_oracle, generate_container_history,
 };
 use crate::models::container::spec::{Container, Discipline};
 use crate::report::AnomalyKind;

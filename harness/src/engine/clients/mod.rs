@@ -355,7 +355,8 @@ impl Engine<'_> {
     /// counts from `requested_ns`, so this returns an `expired` error if the response arrived too
     /// late.
     fn start_lease(&mut self, slot: usize, requested_ns: TimeNs) -> Result<(), OpError> {
-        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_context(slot)) else {
+        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_context(slot))
+        else {
             return Ok(());
         };
         if requested_ns + lease_ns <= self.now_ns {

@@ -7,7 +7,7 @@ use std::io::{self, Read};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
-use crate::supervisor::policy::state_dir;
+use crate::supervisor::sandbox_policy::state_dir;
 use crate::supervisor::{Program, program_argv};
 
 /// Computes the keyed BLAKE3 hash of a program, its arguments and its environment variables, using

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use sandbox::{Access, View};
 
 use super::Settings;
-use super::variables::{go_caches, runtime_dirs};
+use super::env_vars::{go_caches, runtime_dirs};
 use crate::supervisor::{GoCacheAccess, Program, find_in_path, shebang_interpreters};
 
 /// Executables in `PATH` that are often symlinks into an installation elsewhere.

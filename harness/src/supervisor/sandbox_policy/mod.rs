@@ -3,8 +3,8 @@
 //! The settings are global to the process, so that every code path that starts a program applies
 //! them. See `docs/concepts/sandbox.md` for the rules.
 
+mod env_vars;
 mod files;
-mod variables;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,10 +18,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::supervisor::Program;
 
-pub(crate) use files::{SUBMISSION_MARKER_EXTENSION, is_within, state_dir, work_root};
-pub(crate) use variables::{
+pub(crate) use env_vars::{
     STABLE_CWD_PATH, env_var, program_environment, recorded_environment, restore_environment,
 };
+pub(crate) use files::{SUBMISSION_MARKER_EXTENSION, is_within, state_dir, work_root};
 
 /// Default of `--memory-limit`.
 const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
@@ -38,7 +38,7 @@ pub(crate) struct SandboxFlags {
     sandbox_read: Vec<PathBuf>,
 
     /// Pass this environment variable to the programs under test. Can be repeated.
-    #[arg(long, value_name = "NAME", value_parser = variables::parse_var_name)]
+    #[arg(long, value_name = "NAME", value_parser = env_vars::parse_var_name)]
     env: Vec<String>,
 
     /// Memory limit for each sandboxed process, in MiB [default: 8192]
