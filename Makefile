@@ -63,7 +63,7 @@ test: setup ## Run all tests, including slow ones
 	@.ci/test
 
 check: fmt lint site ## Check formatting, lints, links and project conventions
-	@$(CARGO) test --locked --quiet --workspace --test tidy
+	@$(CARGO) test --locked --quiet --profile dev --workspace --test tidy
 	@echo "check: all checks passed"
 
 rustdoc: ## Build the API documentation, and check its links
@@ -102,11 +102,11 @@ target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs:
 pictures: setup build ## Regenerate the screenshots and diagrams in docs/images
 	@node .ci/pictures/main.mjs $(SPLITBRAIN)
 
-# Building a small integration test builds the binary with the same features as `make test`, which
-# can then reuse all of it.
+# Building a small integration test builds the binary with the same dependencies as `make test`,
+# which can then reuse them.
 demo: ## Grade a correct and a broken counter, and show both tables
 	@.ci/setup build
-	@$(CARGO) test --locked --workspace --test tidy --no-run
+	@$(CARGO) test --locked --profile dev --workspace --test tidy --no-run
 	@.ci/demo target/debug/splitbrain
 
 zoo: ## Check that every broken node fails and every correct node passes

@@ -6,18 +6,18 @@
 use std::fs;
 use std::path::Path;
 
-use harness::engine::{Engine, HostLimits, Input};
 use harness::driver::real_time::tcp_links::ResponseReader;
-use harness::plan::MalformedPlan;
+use harness::engine::{Engine, HostLimits, Input};
+use harness::plan::Plan;
 use harness::run::recorded_run::RecordedRun;
 use harness::supervisor::CrashInfo;
-use results::outcome::Outcome;
-use results::render::Report;
+use results::outcome::CommandOutcome;
+use results::render::TestReport;
 use workloads::campaign::Campaign;
 use workloads::random::Seed;
-use workloads::suite::scenario::Scenario;
 use workloads::suite::Suite;
-use workloads::suite::transcript::TestCase;
+use workloads::suite::scenario::Scenario;
+use workloads::suite::transcript::Case;
 use workloads::{load_workload, workload_by_name};
 
 /// The directory of sample runs recorded by the `seed` script.
@@ -45,19 +45,19 @@ fn fuzz_input(input: &[u8]) -> Option<()> {
         ["suite"] => drop(Suite::parse(text, find).err()?.to_string()),
         ["scenario"] => drop(Scenario::parse(text).err()?.to_string()),
         ["campaign"] => drop(Campaign::parse(text, Seed(1), find).err()?.to_string()),
-        ["history"] => drop(checker::fuzz_input(bytes)),
-        ["stderr"] => drop(CrashInfo::of(
+        ["history"] => drop(checker::read(bytes)),
+        ["stderr"] => drop(CrashInfo::from_stderr(
             &text.lines().map(String::from).collect::<Vec<_>>(),
         )),
         ["transcript"] => {
             let mut parts = text.split("\n\n");
-            let case = TestCase::parse(parts.next()?, parts.next()?).ok()?;
-            drop(case.judge(&parts.next()?.lines().collect::<Vec<_>>()));
+            let case = Case::parse(parts.next()?, parts.next()?).ok()?;
+            drop(case.check(&parts.next()?.lines().collect::<Vec<_>>()));
         }
         ["http"] => {
             let mut reader = ResponseReader::default();
-            bytes.chunks(7).assert_all_parallel(|chunk| reader.feed(chunk));
-            reader.end();
+            bytes.chunks(7).for_each(|chunk| reader.feed(chunk));
+            reader.finish();
             drop(reader.headers());
         }
         ["bundle"] => {
@@ -66,7 +66,9 @@ fn fuzz_input(input: &[u8]) -> Option<()> {
             results::store::unpack(&dir.path().join("packed"), &dir.path().join("run")).ok()?;
         }
         ["stdout", workload] => fuzz_node_stdout(workload, bytes)?,
-        ["result", sample, file] if !sample.contains(['/', '.']) => fuzz_run_dir(sample, file, bytes)?,
+        ["result", sample, file] if !sample.contains(['/', '.']) => {
+            fuzz_run_dir(sample, file, bytes)?
+        }
         _ => {}
     }
     Some(())
@@ -75,7 +77,7 @@ fn fuzz_input(input: &[u8]) -> Option<()> {
 /// Feeds `bytes` to the engine as the stdout of a single node, one line every 100 ms.
 fn fuzz_node_stdout(name: &str, bytes: &[u8]) -> Option<()> {
     let workload = workload_by_name(name).ok()?;
-    let plan: MalformedPlan =
+    let plan: Plan =
         results::run_dir::read_json(&Path::new(SAMPLES_DIR).join(name).join("plan.json")).ok()?;
     let limits = HostLimits {
         max_concurrent_starts: 1,
@@ -83,10 +85,10 @@ fn fuzz_node_stdout(name: &str, bytes: &[u8]) -> Option<()> {
         max_lines_per_second: None,
     };
     let (mut engine, mut out, mut now_ns) = (Engine::new(&plan, workload, limits), Vec::new(), 0);
-    engine.begin(&mut out);
+    engine.start(&mut out);
     engine.step(0, Input::Started(0), &mut out);
     for line in bytes.split(|byte| *byte == b'\n').take(100) {
-        engine.step(now_ns, Input::JournalEntry(0, line), &mut out);
+        engine.step(now_ns, Input::Line(0, line), &mut out);
         now_ns += 100_000_000;
         engine.step(now_ns, Input::Tick, &mut out);
     }
@@ -99,17 +101,22 @@ fn fuzz_node_stdout(name: &str, bytes: &[u8]) -> Option<()> {
 /// rechecks the run.
 fn fuzz_run_dir(sample: &str, file: &str, bytes: &[u8]) -> Option<()> {
     let dir = tempfile::tempdir().ok()?;
-    for entry in Path::new(SAMPLES_DIR).join(sample).read_dir().ok()?.flatten() {
+    for entry in Path::new(SAMPLES_DIR)
+        .join(sample)
+        .read_dir()
+        .ok()?
+        .flatten()
+    {
         let content = match entry.file_name() == file {
             true if file.ends_with(".zst") => zstd::encode_all(bytes, 1),
             true => Ok(bytes.to_vec()),
-            false => fs::fuzz_input(entry.path()),
+            false => fs::read(entry.path()),
         };
         let _ = content.and_then(|content| fs::write(dir.path().join(entry.file_name()), content));
     }
-    let outcome = Outcome::open(dir.path()).ok()?;
+    let outcome = CommandOutcome::open(dir.path()).ok()?;
     drop(harness::run::report::save_html(&outcome));
-    let report = Report::of(&outcome);
+    let report = TestReport::from_outcome(&outcome);
     drop((
         report.to_markdown(1000),
         report.to_annotations(),

@@ -43,6 +43,7 @@ fn first_anomaly_kind(
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn distinguishes_anomalies_from_allowed_behavior() {
     use ModelKind::{LwwRegister, OrSet, Register, Set};
     for (model, ops, end, expected) in [

@@ -44,7 +44,7 @@ impl FaultIntervals {
                     fault: fault.into(),
                     start: position,
                     end: NEVER,
-                })
+                });
             }
             Some(FaultChange::Stop(fault)) => {
                 self.just_closed = self.active_span(fault);

@@ -143,6 +143,7 @@ impl Report {
             return Err(error);
         }
         self.violations = explain_all(&violations, budget);
+        self.violation_count = self.violations.len() as u64;
         Ok(self)
     }
 

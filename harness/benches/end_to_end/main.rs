@@ -33,7 +33,7 @@ fn main() {
     let number = |text: &String| text.parse().expect("a number");
     match &args[..] {
         [role, count, hops] if role == "relay" => {
-            scale::run_relay_node(number(count), number(hops))
+            scale::run_relay_node(number(count), number(hops));
         }
         [role, workload] if role == "thousand" => scale::run_thousand_nodes(workload),
         selected => {

@@ -36,42 +36,48 @@ enum MountStep {
 #[derive(Debug)]
 pub(crate) struct MountPlan(Vec<(CString, MountStep)>);
 
+/// Returns the steps that create the directories, symbolic links and mount points of `view`.
+fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
+    // Ordered by path, so that a directory precedes its contents.
+    let mut steps = BTreeMap::<&Path, Vec<MountStep>>::new();
+    let directories = view
+        .traversed_dirs
+        .iter()
+        .map(|dir| dir.as_path())
+        .chain([Path::new("/proc")]);
+    let links = view
+        .symlinks
+        .iter()
+        .map(|(at, to)| (at.as_path(), MountStep::Symlink(path_to_cstring(to))));
+    let mount_points = view.mount_points().map(|(at, _)| {
+        (
+            at,
+            if view.host_path(at).is_dir() {
+                MountStep::CreateDir
+            } else {
+                MountStep::CreateFile
+            },
+        )
+    });
+    for (path, step) in directories
+        .map(|dir| (dir, MountStep::CreateDir))
+        .chain(links)
+        .chain(mount_points)
+    {
+        if path
+            .parent()
+            .is_some_and(|dir| !view.access(dir).is_shared())
+        {
+            steps.insert(path, vec![step]);
+        }
+    }
+    steps
+}
+
 impl MountPlan {
     pub(crate) fn new(view: &View, layers: Layers) -> Self {
         let (root, proc) = (Path::new("/"), Path::new("/proc"));
-        // Ordered by path, so that a directory precedes its contents.
-        let mut steps = BTreeMap::<&Path, Vec<MountStep>>::new();
-        let directories = view
-            .traversed_dirs
-            .iter()
-            .map(|dir| dir.as_path())
-            .chain([proc]);
-        let links = view
-            .symlinks
-            .iter()
-            .map(|(at, to)| (at.as_path(), MountStep::Symlink(path_to_cstring(to))));
-        let mount_points = view.mount_points().map(|(at, _)| {
-            (
-                at,
-                if view.host_path(at).is_dir() {
-                    MountStep::CreateDir
-                } else {
-                    MountStep::CreateFile
-                },
-            )
-        });
-        for (path, step) in directories
-            .map(|dir| (dir, MountStep::CreateDir))
-            .chain(links)
-            .chain(mount_points)
-        {
-            if path
-                .parent()
-                .is_some_and(|dir| !view.access(dir).is_shared())
-            {
-                steps.insert(path, vec![step]);
-            }
-        }
+        let mut steps = placeholder_steps(view);
         steps.insert(root, vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]);
         let mut read_only_mounts = vec![root, proc];
         for (path, access) in view.mount_points() {

@@ -259,7 +259,7 @@ impl<'a> Engine<'a> {
         match input {
             Input::Started(node) => self.on_node_started(node),
             Input::StartFailed(node, message, hint) => {
-                self.on_node_start_failed(node, &message, &hint)
+                self.on_node_start_failed(node, &message, &hint);
             }
             Input::Line(node, line) => self.on_line(node, line),
             Input::LineTooLong(node, prefix, limit) => self.on_line_too_long(node, prefix, limit),

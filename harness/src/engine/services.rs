@@ -146,10 +146,10 @@ impl Engine<'_> {
         );
         match receiver {
             _ if fault == Some(ServiceFault::ReplyLost) => {
-                self.record_drop(&reply, DropReason::ServiceFailed)
+                self.record_drop(&reply, DropReason::ServiceFailed);
             }
             Address::Node(node) => {
-                self.transmit(self.router.service_endpoint(service), node, &reply)
+                self.transmit(self.router.service_endpoint(service), node, &reply);
             }
             // The node forwarded a client's request with the client as `src`.
             Address::Client(slot) => self.deliver_to_client(slot, sender, &reply),

@@ -22,7 +22,7 @@ pub mod environment;
 mod event_reader;
 mod journal_diff;
 mod recheck;
-pub(crate) mod recorded_run;
+pub mod recorded_run;
 mod recorder;
 pub mod report;
 pub mod transcript;

@@ -116,7 +116,7 @@ fn startup_failure_is_reported_with_hint() {
         match bug {
             "syntax" => scene.write("peer2/main.py", "def main(:\n"),
             "missing" => {
-                std::fs::remove_dir_all(scene.programs_dir().join("peer2")).expect("removed")
+                std::fs::remove_dir_all(scene.programs_dir().join("peer2")).expect("removed");
             }
             _ => {}
         }

@@ -84,7 +84,7 @@ impl RaftModel {
             0 => self.restart(me),
             1..4 if node.match_index.is_none() => self.start_election(me),
             4..20 if node.match_index.is_some() => {
-                node.log.push((node.term, self.events.len() as u64))
+                node.log.push((node.term, self.events.len() as u64));
             }
             20..100 if node.match_index.is_some() && peer != me => self.replicate(me, peer),
             100..230 => self.send_one(me),

@@ -139,7 +139,7 @@ impl Network {
                 }
             }
             EventKind::Stderr(bytes) => {
-                eprintln!("n{}: {}", node + 1, String::from_utf8_lossy(bytes))
+                eprintln!("n{}: {}", node + 1, String::from_utf8_lossy(bytes));
             }
             EventKind::Exited(exit) => eprintln!("n{}: {exit}", node + 1),
         }

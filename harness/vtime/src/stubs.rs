@@ -1,10 +1,10 @@
 //! Stub files with deterministic contents, which tracees open in place of host files such as
 //! `/proc/cpuinfo`.
 
-use std::fs;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::{fs, io};
 
 /// A temporary directory of stub files, created on first use and removed on drop.
 #[derive(Debug, Default)]
@@ -39,11 +39,37 @@ impl Drop for StubDir {
     }
 }
 
+/// Creates a new directory. Never reuses an existing one, in which another user could have planted
+/// symbolic links.
 fn create_directory() -> Option<PathBuf> {
     static COUNT: AtomicU64 = AtomicU64::new(0);
-    let count = COUNT.fetch_add(1, Ordering::Relaxed);
-    let name = format!("splitbrain-standins-{}-{count}", std::process::id());
-    let path = std::env::temp_dir().join(name);
-    fs::create_dir_all(&path).ok()?;
-    Some(path)
+    loop {
+        let count = COUNT.fetch_add(1, Ordering::Relaxed);
+        let name = format!("splitbrain-standins-{}-{count}", std::process::id());
+        let path = std::env::temp_dir().join(name);
+        match fs::create_dir(&path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            result => return result.ok().map(|()| path),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn existing_directory_is_not_reused() {
+        let mut first = StubDir::default();
+        let path = first.ensure_directory().unwrap();
+        let (prefix, count) = path.to_str().unwrap().rsplit_once('-').unwrap();
+        let planted = PathBuf::from(format!("{prefix}-{}", count.parse::<u64>().unwrap() + 1));
+        let is_planted = fs::create_dir(&planted).is_ok();
+        let second = StubDir::default().ensure_directory().unwrap();
+        // Under `cargo test`, another test may have taken that name first.
+        if is_planted {
+            assert_ne!(second, planted);
+            fs::remove_dir(planted).unwrap();
+        }
+    }
 }

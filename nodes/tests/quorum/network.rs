@@ -150,7 +150,7 @@ impl Network {
             match effect {
                 Effect::Append(line) => self.machines[index].disk.push(line),
                 Effect::Send(request) if request.delay_ms == 0 => {
-                    self.send_request(index, incarnation, request)
+                    self.send_request(index, incarnation, request);
                 }
                 Effect::Send(request) => self.schedule(
                     request.delay_ms,

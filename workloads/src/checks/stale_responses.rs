@@ -160,9 +160,8 @@ fn format_explanation(stale: &[StaleExchange], gap: Option<i128>) -> String {
         _ => "use it only for keys that are written once",
     };
     format!(
-        "{node} received stale data from {service}: {}.{conclusion} The service allows stale \
-         reads: {advice}.",
-        items
+        "{node} received stale data from {service}: {items}.{conclusion} The service allows stale \
+         reads: {advice}."
     )
 }
 

@@ -40,6 +40,24 @@ impl OutOfRangeError {
     }
 }
 
+/// Checks `(key, value, minimum, maximum)` tuples, and reports the first value out of range.
+fn check_ranges(
+    ranges: impl IntoIterator<Item = (&'static str, f64, f64, f64)>,
+) -> Result<(), OutOfRangeError> {
+    let invalid = ranges
+        .into_iter()
+        // NaN fails every range check.
+        .find(|(_, got, low, high)| !(*low..=*high).contains(got));
+    invalid.map_or(Ok(()), |(key, got, low, high)| {
+        Err(OutOfRangeError {
+            key,
+            low,
+            high,
+            got,
+        })
+    })
+}
+
 impl RunOptions {
     /// Checks that every numeric option is within its valid range.
     ///
@@ -112,18 +130,7 @@ impl RunOptions {
                 1.0,
             ),
         ];
-        let invalid = ranges
-            .into_iter()
-            // NaN fails every range check.
-            .find(|(_, got, low, high)| !(*low..=*high).contains(got));
-        invalid.map_or(Ok(()), |(key, got, low, high)| {
-            Err(OutOfRangeError {
-                key,
-                low,
-                high,
-                got,
-            })
-        })
+        check_ranges(ranges)
     }
 }
 

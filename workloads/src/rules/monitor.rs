@@ -287,7 +287,7 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor {
         match event {
             _ if self.rules.is_empty() => {}
             Event::Message(message) if message.kind == MessageEventKind::Send => {
-                self.on_send(message)
+                self.on_send(message);
             }
             Event::Message(message) if message.kind == MessageEventKind::Deliver => {
                 self.on_deliver(message);

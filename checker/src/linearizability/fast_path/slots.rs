@@ -69,7 +69,7 @@ pub(crate) fn assign_slots<O>(
                 break;
             }
             Some(op) if is_needed || !ops[op as usize].is_indeterminate() => {
-                assignment.ops.push(op)
+                assignment.ops.push(op);
             }
             _ => {
                 assignment.failure = is_needed.then_some(SlotError::NoCandidate);

@@ -132,7 +132,7 @@ impl Object for Containers {
                 sink.push(match recorded.response {
                     Val::NULL => ModelOp::ObserveEmpty,
                     value => ModelOp::Peek(self.validate_value(history, value)?),
-                })
+                });
             }
             "peek" | "top" => {}
             other => {

@@ -126,14 +126,11 @@ fn explain_witness(explainer: &Explainer<'_, ModelOp>, witness: &Witness<ModelOp
             .map(|value| values.display(*value))
     };
     match (witness.kind, &witness.ops[..]) {
-        (AnomalyKind::ThinAirRead, [read, ..]) => (
-            format!(
-                "{}, but {} was never added.",
-                explainer.describe(*read),
-                format_unwritten_value(&GrowOnlySets::default(), explainer, *read)
-            ),
-            Vec::new(),
-        ),
+        (AnomalyKind::ThinAirRead, [read, ..]) => {
+            let value = format_unwritten_value(&GrowOnlySets::default(), explainer, *read);
+            let read = explainer.describe(*read);
+            (format!("{read}, but {value} was never added."), Vec::new())
+        }
         (AnomalyKind::LongFork, [one, other]) => (
             format!(
                 "{}, but one result must be a subset of the other.",

@@ -92,7 +92,7 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
             Format::Json => output.print(&outcome.to_json()?)?,
             Format::Human if has_files => {}
             Format::Human => {
-                output.print(&format!("{}\n", outcome.dir.join(REPORT_FILE).display()))?
+                output.print(&format!("{}\n", outcome.dir.join(REPORT_FILE).display()))?;
             }
         }
         args.reports.write_reports(&outcome, args.format, output)?;

@@ -56,7 +56,7 @@ pub(crate) fn read_auxv(
             AT_HWCAP2 => auxv.hwcap_addresses[1] = Some(at + 8),
             AT_RANDOM => auxv.random_address = Some(value),
             AT_SYSINFO_EHDR => {
-                (auxv.vdso_address, auxv.vdso_entry_address) = (Some(value), Some(at))
+                (auxv.vdso_address, auxv.vdso_entry_address) = (Some(value), Some(at));
             }
             _ => {}
         }

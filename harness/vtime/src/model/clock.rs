@@ -122,7 +122,7 @@ impl NodeClock {
     }
 
     /// Returns the world time at which the given clock reads `reading_ns`.
-    pub(crate) fn to_world_time_ns(&self, kind: ClockKind, reading_ns: u64) -> TimeNs {
+    pub(crate) fn to_world_time_ns(self, kind: ClockKind, reading_ns: u64) -> TimeNs {
         let base = match kind {
             ClockKind::Wall => self.wall_base_ns(),
             ClockKind::Monotonic | ClockKind::Cpu => i128::from(self.monotonic_base_ns),
@@ -132,12 +132,12 @@ impl NodeClock {
     }
 
     /// Converts a duration on the node's clock to a duration in world time.
-    pub(crate) fn to_world_duration_ns(&self, duration_ns: u64) -> TimeNs {
+    pub(crate) fn to_world_duration_ns(self, duration_ns: u64) -> TimeNs {
         clamp_to_u64(self.remove_drift(i128::from(duration_ns)))
     }
 
     /// Converts a duration in world time to a duration on the node's clock.
-    pub(crate) fn to_node_duration_ns(&self, duration_ns: TimeNs) -> u64 {
+    pub(crate) fn to_node_duration_ns(self, duration_ns: TimeNs) -> u64 {
         clamp_to_u64(
             i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION,
         )

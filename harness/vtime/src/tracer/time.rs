@@ -35,7 +35,7 @@ impl World {
                 TimerKey::TimerFd(process, fd) => self.on_timer_fd_expired(process, fd, times),
                 TimerKey::Alarm(process) => self.signal_process(process, libc::SIGALRM),
                 TimerKey::Posix(process, timer) => {
-                    self.on_posix_timer_expired(process, timer, times)
+                    self.on_posix_timer_expired(process, timer, times);
                 }
             }
         }

@@ -159,7 +159,7 @@ impl<'a> Simulation<'a> {
             match *event {
                 TimelineEvent::Add { node, update } => self.apply(node, update, true),
                 TimelineEvent::ReadStart { node, op, total } => {
-                    self.unmatched.push((op, node, total))
+                    self.unmatched.push((op, node, total));
                 }
                 TimelineEvent::ReadEnd { op } if self.unmatched.iter().any(|read| read.0 == op) => {
                     return None;

@@ -153,7 +153,7 @@ impl TemplateGenerator {
         if !recalled.is_empty() {
             let record = self.sampler.sample_record(&recalled, &bindings, random)?;
             recalled.iter().for_each(|name| {
-                bindings.set(name, record.get_or_null(canonical_name(name)).clone())
+                bindings.set(name, record.get_or_null(canonical_name(name)).clone());
             });
         }
         let key = bindings.get("key").cloned();

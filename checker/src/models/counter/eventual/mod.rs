@@ -372,7 +372,7 @@ impl<'a> CounterChecker<'a> {
             match sums.contains(value.saturating_sub(sum)) {
                 Some(true) => {}
                 Some(false) => {
-                    violations.push_with(|| self.final_value_violation(*value, reads, &sums))
+                    violations.push_with(|| self.final_value_violation(*value, reads, &sums));
                 }
                 None => undecided += 1,
             }

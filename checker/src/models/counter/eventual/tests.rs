@@ -409,7 +409,7 @@ pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestH
             }
             Action::Read { node, value } => history.ok(&format!("n{node}"), "read", (), *value),
             Action::InvokeRead { node } => {
-                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()))
+                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()));
             }
             Action::CompleteRead { value } => {
                 if let Some(read) = pending_reads.pop() {

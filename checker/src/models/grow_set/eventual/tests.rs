@@ -334,7 +334,7 @@ fn build_history(actions: &[Action], final_masks: [u8; 2]) -> TestHistory {
                 history.ok(&format!("n{node}"), "read", (), read_result(added, *mask));
             }
             Action::InvokeRead { node } => {
-                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()))
+                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()));
             }
             Action::CompleteRead { mask } => {
                 if let Some(pending) = pending_reads.pop() {

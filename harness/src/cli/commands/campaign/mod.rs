@@ -216,14 +216,7 @@ async fn run_remaining(
         let Some(((planned, started_at), result)) = interrupts.wait_for_job(&mut pool).await else {
             return Ok(interrupts.exit_code());
         };
-        let RunRecord {
-            cell,
-            number,
-            id,
-            seed,
-            faults,
-            ..
-        } = planned;
+        let (cell, number) = (planned.cell, planned.number);
         let has_failed = result
             .as_ref()
             .is_ok_and(|run| run.verdict == Verdict::Invalid);
@@ -233,7 +226,7 @@ async fn run_remaining(
             progress.elapsed().saturating_sub(started_at).as_millis() as u64,
         );
         let manifest_cell = &manifest.cells[cell];
-        let seed_text = results::seed::display(&seed);
+        let seed_text = results::seed::display(&planned.seed);
         let name = format!(
             "{}, {}, seed {seed_text}",
             manifest_cell.program,
@@ -247,9 +240,9 @@ async fn run_remaining(
                 let record = RunRecord {
                     cell,
                     number,
-                    id,
-                    seed,
-                    faults,
+                    id: planned.id,
+                    seed: planned.seed,
+                    faults: planned.faults,
                     ..completed
                 };
                 dir.append(&record)?;

@@ -129,16 +129,19 @@ fn check_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exi
     }
     match args.format {
         Format::Human => {
-            output.print(&output.render_history_report(&document, args.level.is_some()))?
+            output.print(&output.render_history_report(&document, args.level.is_some()))?;
         }
         Format::Json => output.print(&results::render::to_json(&document)?)?,
     }
-    let is_complete = document.broken_off.is_none();
-    Ok(match document.verdict {
+    Ok(exit_code(&document))
+}
+
+fn exit_code(document: &results::document::CheckDocument) -> Exit {
+    match document.verdict {
         Verdict::Invalid => Exit::Invalid,
-        _ if !is_complete => Exit::BadData,
+        _ if document.broken_off.is_some() => Exit::BadData,
         verdict => Exit::from_verdict(verdict),
-    })
+    }
 }
 
 /// The time and memory limits shared by all checks of one history. Time spent reading or waiting
@@ -189,13 +192,16 @@ impl Truncation {
     }
 }
 
-/// Loads the history and applies `--independent`. Also returns the truncation caused by malformed
-/// input and the violation found by `--stop-on-violation`, if any.
+/// A history, the truncation caused by malformed input, and the violation found by
+/// `--stop-on-violation`.
+type LoadedHistory = (History, Option<Truncation>, Option<Anomaly<u32>>);
+
+/// Loads the history and applies `--independent`.
 fn load_history(
     args: &CheckArgs,
     model: ModelKind,
     limits: &CheckLimits,
-) -> Result<(History, Option<Truncation>, Option<Anomaly<u32>>), CliError> {
+) -> Result<LoadedHistory, CliError> {
     let online::ReadOutcome {
         parsed: (mut history, error),
         violation,

@@ -30,14 +30,7 @@ pub(crate) fn run(
     target: &GradeTarget,
     output: &Output,
 ) -> Result<Exit, CliError> {
-    // Validate the suite first, so that its errors are not repeated for every submission.
-    let mut request = GradeTarget {
-        program: Some(Program::new("", &[])),
-        dir: Some(".".into()),
-        ..target.clone()
-    }
-    .build_request(suite.clone())?;
-    crate::cli::suite::apply_strictness(&args.strictness, &mut request)?;
+    validate_suite(args, suite, target)?;
     let out = args.program.out.clone();
     let entries = list_submissions(
         submissions_dir,
@@ -64,10 +57,8 @@ pub(crate) fn run(
         submissions: submissions.collect(),
     };
     let mut pool = prepare_pool(&dir, &class, args.jobs)?;
-    let (mut progress, mut remaining) = (
-        BatchProgress::new(output, "submissions", entries.len(), None),
-        entries.iter().enumerate(),
-    );
+    let mut progress = BatchProgress::new(output, "submissions", entries.len(), None);
+    let mut remaining = entries.iter().enumerate();
     let signal_exit = crate::cli::build_runtime()?.block_on(async {
         let mut interrupts = InterruptListener::install(args.program.limits.to_run_limits())?;
         loop {
@@ -95,10 +86,8 @@ pub(crate) fn run(
     })?;
     drop(progress);
     write_json(&dir.join(CLASS_FILE), &class)?;
-    let (table, exit) = (
-        results::render::class_report(&class, output.style()),
-        Exit::from_verdict(class.verdict()),
-    );
+    let table = results::render::class_report(&class, output.style());
+    let exit = Exit::from_verdict(class.verdict());
     args.program.reports.print_and_publish(
         &CommandOutcome {
             dir,
@@ -109,6 +98,18 @@ pub(crate) fn run(
         output,
     )?;
     Ok(signal_exit.unwrap_or(exit))
+}
+
+/// Validates the suite once, so that its errors are not repeated for every submission.
+fn validate_suite(args: &GradeArgs, suite: &Suite, target: &GradeTarget) -> Result<(), CliError> {
+    let mut request = GradeTarget {
+        program: Some(Program::new("", &[])),
+        dir: Some(".".into()),
+        ..target.clone()
+    }
+    .build_request(suite.clone())?;
+    crate::cli::suite::apply_strictness(&args.strictness, &mut request)?;
+    Ok(())
 }
 
 /// Returns the paths of the submissions in sorted order. Skips hidden files and any entry that

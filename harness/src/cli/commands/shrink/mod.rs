@@ -90,7 +90,7 @@ fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<
         None => {}
         Some(Format::Json) => output.print(&format!("{:#}\n", to_json(&shrinker, &verdict)))?,
         Some(Format::Human) => {
-            output.print(&format_report(&shrinker, &verdict, complete, output))?
+            output.print(&format_report(&shrinker, &verdict, complete, output))?;
         }
     }
     if !is_reproducible {

@@ -29,7 +29,7 @@ impl ResponseReader {
         self.bytes.extend_from_slice(bytes);
         let response = &mut self.response;
         self.parser.feed_server(bytes, &mut |message| {
-            store_final_response(response, message)
+            store_final_response(response, message);
         });
     }
 

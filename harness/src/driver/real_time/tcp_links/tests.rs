@@ -157,7 +157,7 @@ async fn cut_resets_open_and_new_connections() {
             LinkFault::Cut {
                 how: FailureMode::Reset,
             },
-        )
+        );
     });
     let error = open.read(&mut [0; 8]).await.expect_err("a reset");
     assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset);

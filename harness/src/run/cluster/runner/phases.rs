@@ -68,7 +68,7 @@ impl Cluster<'_> {
             match built {
                 Ok(()) => {}
                 Err(BuildError::Failed(message)) => {
-                    self.record_start_failure(AnomalyKind::BuildFailed, &process.name, message)
+                    self.record_start_failure(AnomalyKind::BuildFailed, &process.name, message);
                 }
                 Err(BuildError::Stopped(reason)) => {
                     self.stop_reason = Some(reason);
