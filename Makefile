@@ -59,7 +59,7 @@ arm: ## Build for 64-bit ARM, and test virtual time in an emulator
 slurm: build ## Run a campaign on a real Slurm installation (installs Slurm, requires root)
 	@.ci/slurm $(SPLITBRAIN)
 
-test: setup ## Run all tests, including slow ones
+test: setup ## Run the tests, except the slowest ones
 	@.ci/test
 
 check: fmt lint site ## Check formatting, lints, links and project conventions
@@ -85,8 +85,10 @@ target/tools/cargo-%:
 	@$(CARGO) install --quiet --debug --locked --root $@ $(@F)
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation
-	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test generated_docs
-	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test exercises -- _true thirty_submissions
+	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test generated_docs -- \
+		--include-ignored
+	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test exercises -- \
+		--include-ignored _true thirty_submissions
 
 site: target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs ## Build the documentation site in target/site, and check its links
 	@NO_MKDOCS_2_WARNING=1 $< build
@@ -133,11 +135,9 @@ nightly: help rustdoc deny dist slurm docs pictures zoo exhaustive suite-mutatio
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.
 exhaustive: setup ## Run the slowest tests, and the property tests with many more cases
-	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p splitbrain --test exercises
-	@EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p splitbrain \
-		--test verdicts
-	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) $(CARGO) test --locked --release --workspace \
-		--lib --test fuzz_targets -- --include-ignored
+	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 \
+		.ci/test --slow --release
+	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release --workspace --test exercises
 
 macos: ## Type-check the workspace for macOS on ARM, without linking or compiling C
 	@.ci/elsewhere aarch64-apple-darwin
