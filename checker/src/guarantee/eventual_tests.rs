@@ -279,7 +279,8 @@ proptest! {
         for node in NODES {
             history.ok(node, "read", (), state(end));
         }
-        let (history, own, budget) = (history.into_history(), LocalVisibility::Eventual, &Budget::DEFAULT);
+        let (history, own, budget) =
+            (history.into_history(), LocalVisibility::Eventual, &Budget::DEFAULT);
         let (model, expected) = match has_clocks {
             true => (
                 ModelKind::MvRegister,
@@ -290,7 +291,8 @@ proptest! {
                 check_node_views(&LwwRegisters::default(), own, &history, budget),
             ),
         };
-        let actual = crate::models::register::eventual::check(&history, model, Settings::default().initial);
+        let actual =
+            crate::models::register::eventual::check(&history, model, Settings::default().initial);
         prop_assert_eq!(actual.map(|j| j.verdict()), expected.map(|j| j.verdict()));
     }
 }

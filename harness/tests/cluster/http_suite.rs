@@ -66,7 +66,7 @@ fn reference_gets_full_points() {
 }
 
 #[test]
-#[ignore = "compiles Go programs"]
+#[ignore = "slow"]
 fn go_reference_gets_full_points() {
     if Command::new("go").arg("version").output().is_err() {
         return skip::report("go is not installed");

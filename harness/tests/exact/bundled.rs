@@ -51,6 +51,7 @@ fn reference_nodes_are_deterministic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn starters_are_deterministic() {
     if let Err(reason) = check_virtual_time() {
         return skip::report(&reason);

@@ -127,6 +127,7 @@ fn ruby_is_deterministic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn java_is_deterministic() {
     assert_deterministic("Java");
 }

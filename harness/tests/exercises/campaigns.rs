@@ -43,7 +43,7 @@ fn campaign_and_results_docs_hold_true() {
 
 /// The first seed finds most bugs, so only the remaining bugs are retried with all seeds.
 #[test]
-#[ignore = "takes a minute; `make test` runs it"]
+#[ignore = "slow"]
 fn zoo_campaign_finds_every_bug() {
     let Some(env) = TestEnv::new() else { return };
     let nodes = nodes::NODES.iter().filter(|node| node.name != "raft");

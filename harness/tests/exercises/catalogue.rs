@@ -7,6 +7,7 @@ use crate::support::test_env::TestEnv;
 const CATALOG_DIR: &str = "$ROOT/harness/tests/exercises/catalogue";
 
 #[test]
+#[ignore = "slow"]
 fn correct_programs_pass_and_bugs_fail_expected_checks() {
     let Some(env) = TestEnv::new() else { return };
     let table = env

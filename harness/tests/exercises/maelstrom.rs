@@ -75,7 +75,7 @@ fn verdicts(grade: &Value) -> Vec<[&str; 3]> {
 }
 
 #[test]
-#[ignore = "takes half a minute; `make test` runs it"]
+#[ignore = "slow"]
 fn reference_nodes_pass_suites_except_unchecked_txn_items() {
     let Some(env) = TestEnv::new() else { return };
     for (suite, count) in [

@@ -35,7 +35,6 @@ fn side_channel_check(run: &Value) -> &Value {
 }
 
 #[test]
-#[ignore = "takes half a minute; `make test` runs it"]
 fn every_escape_attempt_is_blocked_or_reported() {
     let Some(env) = sandboxed_env() else { return };
     let prerequisites = "test $(id -u) = 0 -a -x /usr/bin/python3 && ! ./container splitbrain doctor | grep Landlock";

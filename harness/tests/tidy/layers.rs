@@ -1,6 +1,8 @@
 //! Checks that the top-level modules of each crate form layers, and therefore have no import
 //! cycles.
 
+use std::sync::LazyLock;
+
 use regex::Regex;
 
 use super::assert_no_violations;
@@ -56,12 +58,20 @@ fn is_test_only(file: &SourceFile, all: &[SourceFile]) -> bool {
 /// Returns the names that `code` takes from the crate root. `depth` is the number of `super::`
 /// segments that lead from its module to the root.
 fn root_imports(code: &str, depth: usize) -> Vec<String> {
-    let code = regex("//.*").replace_all(code, "");
-    let root = format!(r"\b(?:crate::|(?:super::){{{depth}}})(\w+|\{{[^;]*)");
-    let first_segment = regex(r"(\w+)(?:::(?:\w+|\{[^}]*\}))*(?: as \w+)?");
+    // Compiling a regex is slow, so they are shared by all files.
+    static COMMENT: LazyLock<Regex> = LazyLock::new(|| regex("//.*"));
+    static IMPORT: LazyLock<Regex> =
+        LazyLock::new(|| regex(r"(crate::|(?:super::)+)(\w+|\{[^;]*)"));
+    static PATH: LazyLock<Regex> =
+        LazyLock::new(|| regex(r"(\w+)(?:::(?:\w+|\{[^}]*\}))*(?: as \w+)?"));
+    let code = COMMENT.replace_all(code, "");
+    let to_root = "super::".repeat(depth);
     let mut names = Vec::new();
-    for import in regex(&root).captures_iter(&code) {
-        let paths = first_segment.captures_iter(&import[1]);
+    for import in IMPORT.captures_iter(&code) {
+        if !["crate::", &to_root].contains(&&import[1]) {
+            continue;
+        }
+        let paths = PATH.captures_iter(&import[2]);
         names.extend(paths.map(|path| path[1].to_owned()));
     }
     names

@@ -154,7 +154,9 @@ fn crates_have_only_allowed_dependencies() {
         {
             let (network_dir, packages) = manifests::NETWORK_EXCEPTION;
             let has_network_dir = network_dir.starts_with(&format!("{}/", member.dir));
-            if member.name != "harness" && !(has_network_dir && packages.contains(os_package)) {
+            if !member.dir.starts_with("harness")
+                && !(has_network_dir && packages.contains(os_package))
+            {
                 violations.push(format!("{} must not depend on {os_package}", member.name));
             }
         }

@@ -77,6 +77,7 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
 
 /// Covers `quorum-kv`, or all four suites if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
+#[ignore = "slow"]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;

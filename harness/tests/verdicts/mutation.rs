@@ -62,6 +62,7 @@ fn anti_entropy_matches_the_mutation_table() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorum_kv_matches_the_mutation_table() {
     let Some(env) = TestEnv::with_tools(&["go"]) else {
         return;

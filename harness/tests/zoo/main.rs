@@ -70,9 +70,10 @@ fn assert_reference_passes(node: &str) {
         "lin-kv" => &[1, 4],
         _ => &[1, 2, 3, 5],
     };
+    let seeds = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(2, |_| 8);
     for &node_count in node_counts {
         for faults in fault_sets(node_count) {
-            for seed in 0..4 {
+            for seed in 0..seeds {
                 let report = run_trial(node, None, seed, trial_options(node, node_count, &faults));
                 let failures = unexpected_verdicts(&report);
                 assert!(

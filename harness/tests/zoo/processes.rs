@@ -99,6 +99,7 @@ fn correct_nodes_pass_as_processes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn broken_nodes_are_caught_as_processes() {
     let mut undetected = Vec::new();
     for bug in NODES

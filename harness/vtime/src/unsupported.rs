@@ -7,10 +7,9 @@ use std::env::consts::{ARCH, OS};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::{
-    ClockSkew, Command, Determinism, Diagnostics, Error, Event, HostCapabilities, Progress,
-    Settings, TimeNs,
-};
+use crate::capabilities::HostCapabilities;
+use crate::command::{ClockSkew, Command, Error, Event, Progress, Settings, TimeNs};
+use crate::model::determinism::{Determinism, Diagnostics};
 
 /// Reports that virtual time is unavailable.
 ///

@@ -179,10 +179,12 @@ mod tests {
             let ((left, a_values), (_, b_values)) = (merged(&a), merged(&b));
             prop_assert_eq!(a_values, b_values);
             let maximal = |s: &&Sibling| {
-                !a.iter().any(|o| compare_clocks(&s.clock, &o.clock, NO_BUGS) == Some(Ordering::Less))
+                !a.iter().any(|o| compare_clocks(&s.clock,
+                    &o.clock, NO_BUGS) == Some(Ordering::Less))
             };
             for sibling in a.iter().filter(maximal) {
-                let same = |o: &&Sibling| compare_clocks(&o.clock, &sibling.clock, NO_BUGS).is_some();
+                let same =
+                    |o: &&Sibling| compare_clocks(&o.clock, &sibling.clock, NO_BUGS).is_some();
                 prop_assert_eq!(left.0.iter().filter(same).count(), 1);
             }
         }

@@ -122,7 +122,6 @@ fn go_starter_handles_only_init() {
 }
 
 #[test]
-#[ignore = "builds a package with a dependency"]
 fn rust_starter_handles_only_init() {
     let dir = write_starter("rust");
     build(&dir, "cargo", &["build", "--release", "--offline"]);

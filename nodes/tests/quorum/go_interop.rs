@@ -49,7 +49,6 @@ fn replica_sources_are_identical() {
 }
 
 #[test]
-#[ignore = "compiles Go programs"]
 fn go_programs_pass_gofmt_and_vet() {
     if skip_without_go() {
         return;
@@ -61,7 +60,6 @@ fn go_programs_pass_gofmt_and_vet() {
 }
 
 #[test]
-#[ignore = "compiles Go programs"]
 fn go_programs_interoperate_with_rust() {
     if skip_without_go() {
         return;

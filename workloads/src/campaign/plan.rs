@@ -18,7 +18,7 @@ pub struct Campaign {
     pub name: String,
     /// The seed of the first run of each cell.
     pub seed: Seed,
-    /// The time limit. After it has passed, only runs of controls are started.
+    /// The time limit. After it, only the controls (known-good and known-bad nodes) still run.
     pub time_limit_minutes: Option<f64>,
     /// Whether failing runs are shrunk.
     pub shrink_failures: bool,

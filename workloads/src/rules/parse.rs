@@ -215,7 +215,9 @@ fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<M
     let patterns = one_or_many(raw).iter().map(|value| {
         let message = parse_message(at, key, value);
         let parsed = MessagePattern::new(parse_pattern(at, key, message));
-        if matches!(&parsed.pattern, Pattern::Map(all) if all.len() > parsed.pattern.fields().count()) {
+        if matches!(&parsed.pattern, Pattern::Map(all)
+            if all.len() > parsed.pattern.fields().count())
+        {
             at.error(
                 key,
                 "the top-level field names of a message must be literal",

@@ -134,7 +134,8 @@ mod tests {
         }
 
         #[test]
-        fn wide_sets_match_btree_set(left in any_slots(WideSlotSet::CAPACITY), right in any_slots(WideSlotSet::CAPACITY)) {
+        fn wide_sets_match_btree_set(left in any_slots(WideSlotSet::CAPACITY),
+            right in any_slots(WideSlotSet::CAPACITY)) {
             assert_matches_btree_set::<WideSlotSet>(&left, &right);
         }
     }

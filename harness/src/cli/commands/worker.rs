@@ -233,7 +233,8 @@ impl Job {
         };
         let prepared: Result<(), SubmissionError> = tokio::select! {
             prepared = prepare => prepared,
-            cause = cancellation.cancelled() => return Err(CliError::new(Exit::Terminated, cause.to_string())),
+            cause = cancellation.cancelled() =>
+                return Err(CliError::new(Exit::Terminated, cause.to_string())),
         };
         let document = match prepared {
             Err(error) => placeholder_grade(&suite, error.verdict(), error.kind, &error.message),

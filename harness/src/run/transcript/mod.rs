@@ -176,7 +176,10 @@ impl Session<'_> {
                 // descendants are killed, which can be slow.
                 () = sleep_until(wake), if !self.processes.has_exited() => {
                     if Instant::now() >= self.deadline && !self.processes.has_exited() {
-                        return if self.complete { Termination::Stopped } else { Termination::TimedOut };
+                        return match self.complete {
+                            true => Termination::Stopped,
+                            false => Termination::TimedOut,
+                        };
                     }
                 }
             }

@@ -249,7 +249,8 @@ mod tests {
             let known = (1..=64).contains(&signal);
             if !known {
                 prop_assert_eq!(actions.get(signal), SignalAction::Default);
-                prop_assert_eq!(actions.effect(signal, blocked, BlockedCallKind::NonRestartable), SignalEffect::None);
+                prop_assert_eq!(actions.effect(signal,
+                    blocked, BlockedCallKind::NonRestartable), SignalEffect::None);
             }
             prop_assert!(choose_receiver(signal, 1, [(1, blocked)].into_iter()).is_some() || known);
         }

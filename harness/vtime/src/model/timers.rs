@@ -231,7 +231,8 @@ mod tests {
                         list.retain(|key, _| *key < below);
                     }
                 }
-                prop_assert_eq!(timers.next_expiration_ns(), list.values().map(|t| t.next_ns).min());
+                prop_assert_eq!(timers.next_expiration_ns(),
+                    list.values().map(|t| t.next_ns).min());
                 prop_assert!((0..8).all(|key| timers.get(key) == list.get(&key).copied()));
             }
         }

@@ -90,7 +90,10 @@ fn run_links(item: &ItemResult, parent: &Path, links: &LinkBase) -> Markup {
 /// Renders the HTML report of a class, with failures grouped by cause and a row per submission.
 #[must_use]
 pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
-    let link = |name: &str| html! { a href=(links.report_url(Path::new(SUBMISSIONS_DIR).join(name))) { (name) } };
+    let link = |name: &str| {
+        let url = links.report_url(Path::new(SUBMISSIONS_DIR).join(name));
+        html! { a href=(url) { (name) } }
+    };
     let failure_rows = class.failure_groups().into_iter().map(|group| {
         html! {
             td.number { (group.names.len()) }
@@ -114,7 +117,9 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
                 @let label = item.verdict.label();
                 td { span class={ "badge " (item.verdict) } title=(label) { (item.points) } }
             }
-            td.wide.soft { (crate::quote::escape_and_truncate_end(&submission.first_failure(), 90)) }
+            td.wide.soft {
+                (crate::quote::escape_and_truncate_end(&submission.first_failure(), 90))
+            }
         }
     });
     let body = html! {

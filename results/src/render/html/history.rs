@@ -70,7 +70,9 @@ fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
         @for command in explain_commands(shown) {
             p { "For common causes, run " code { (command) } "." }
         }
-        @for object in check.undecided.iter().take(MAX_OBJECTS) { p { (render_code_spans(&describe_undecided(object))) } }
+        @for object in check.undecided.iter().take(MAX_OBJECTS) {
+            p { (render_code_spans(&describe_undecided(object))) }
+        }
         @if !check.levels.is_empty() { (render_levels(check)) }
         @if check.verdict == Verdict::Valid { p.soft { (describe_coverage(check)) } }
     }

@@ -63,7 +63,9 @@ pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup
             (render_code_spans(&escape_and_truncate_end(first, 300)))
             @if is_count { span.soft { (rest) } }
         }
-        @if !rest.is_empty() && !is_count { p.soft { (render_code_spans(&escape_and_truncate_end(rest, 400))) } }
+        @if !rest.is_empty() && !is_count {
+            p.soft { (render_code_spans(&escape_and_truncate_end(rest, 400))) }
+        }
     }
 }
 

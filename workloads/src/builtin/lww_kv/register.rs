@@ -131,8 +131,8 @@ fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {
     let ts = response_entry(op).map(|entry| entry.ts.to_string());
     let summary = format!(
         "Wrong timestamp: {} acknowledged the write of {} to key {:?} with ts {}, but a read had \
-         already returned that value with ts {observed}. Read the clock once, then store and return \
-         that same timestamp.",
+         already returned that value with ts {observed}. Read the clock once, then store and \
+         return that same timestamp.",
         op.invocation.node,
         op.invocation.value,
         op_key(&op.invocation),

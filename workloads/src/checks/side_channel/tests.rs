@@ -91,7 +91,8 @@ proptest! {
                     monitor.feed_message(MessageEventKind::Deliver, n, 0, NODES[*to]);
                     heard[*to].extend(carried);
                 }
-                (2, Some((to, _))) => monitor.feed_message(MessageEventKind::Drop, n, 0, NODES[*to]),
+                (2, Some((to, _))) =>
+                    monitor.feed_message(MessageEventKind::Drop, n, 0, NODES[*to]),
                 _ => {
                     monitor.feed_message(MessageEventKind::Send, sent.len(), node, NODES[n % 3]);
                     sent.push((n % 3, heard[node].clone()));

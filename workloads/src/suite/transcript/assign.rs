@@ -174,7 +174,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn assignment_has_maximum_size(all in prop_oneof![arb_candidates(true), arb_candidates(false)]) {
+        fn assignment_has_maximum_size(all in prop_oneof![arb_candidates(true),
+            arb_candidates(false)]) {
             let assigned = assign_lines(&all, 6);
             let mut used: Vec<_> = assigned.iter().flatten().collect();
             let count = used.len();

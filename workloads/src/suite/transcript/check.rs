@@ -98,7 +98,7 @@ impl Case {
             .collect();
         TranscriptResult {
             verdict,
-            weak: self.weakness().is_some(),
+            weak: self.weak_check_warning().is_some(),
             note: notes.join("; "),
             matched: self.expected.len() - missing.len(),
             missing,
@@ -167,7 +167,7 @@ impl Case {
     fn summarize(&self, missing: &[MissingLine], lines: usize) -> String {
         let count = self.expected.len();
         let Some(first) = missing.first() else {
-            return self.weakness().unwrap_or_default();
+            return self.weak_check_warning().unwrap_or_default();
         };
         if lines == 0 {
             return "the program wrote nothing to stdout".to_owned();

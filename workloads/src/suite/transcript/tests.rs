@@ -86,7 +86,7 @@ fn weak_case_lists_blind_spots() {
     let case = case(r#"{"type":"add","msg_id":2}"#, r#"{"type":"init_ok"}"#, "")
         .expect("the case is valid");
     insta::assert_snapshot!(
-        case.weakness().unwrap(),
+        case.weak_check_warning().unwrap(),
         @"weakly checked: expects only init_ok, so it cannot catch a wrong or missing response to \
           add"
     );

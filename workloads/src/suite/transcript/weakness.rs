@@ -10,7 +10,7 @@ impl Case {
     /// Returns a warning if the case expects no output or only `init_ok`, so that passing it proves
     /// little.
     #[must_use]
-    pub fn weakness(&self) -> Option<String> {
+    pub fn weak_check_warning(&self) -> Option<String> {
         let expects = match &self.expected[..] {
             _ if !self.counted.is_empty() => return None,
             [] => "no output",

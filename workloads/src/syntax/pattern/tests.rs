@@ -137,6 +137,7 @@ proptest! {
         });
         list.extend(has_more.then(|| json!("{...}")));
         list.extend((!is_ordered).then(|| json!("{any order}")));
-        prop_assert_eq!(parse(&json!(list)).is_match(&json!(values), &OwnedBindings::default()), expected);
+        prop_assert_eq!(parse(&json!(list)).is_match(&json!(values),
+            &OwnedBindings::default()), expected);
     }
 }

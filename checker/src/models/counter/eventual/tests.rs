@@ -523,7 +523,8 @@ proptest! {
         let result = check(build_history(&actions, ends));
         let history = build_history(&actions, ends).into_history();
         let counters = crate::models::Counters::default();
-        let report = views::check_node_views(&counters, LocalVisibility::Immediate, &history, &Budget::DEFAULT);
+        let report = views::check_node_views(&counters,
+            LocalVisibility::Immediate, &history, &Budget::DEFAULT);
         let report = report.expect("operations of a counter");
         let is_refuted = !report.violations.is_empty();
         prop_assert!(is_refuted || result.verdict != Verdict::Invalid, "{:?}", result);

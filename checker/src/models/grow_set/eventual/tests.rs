@@ -457,8 +457,10 @@ proptest! {
         end in arb_mask(),
         other in arb_mask(),
     ) {
-        let is_concurrent_read = |step: &Action| matches!(step, Action::InvokeRead { .. } | Action::CompleteRead { .. });
-        let actions: Vec<Action> = actions.into_iter().filter(|step| !is_concurrent_read(step)).collect();
+        let is_concurrent_read =
+            |step: &Action| matches!(step, Action::InvokeRead { .. } | Action::CompleteRead { .. });
+        let actions: Vec<Action> =
+            actions.into_iter().filter(|step| !is_concurrent_read(step)).collect();
         let result = check_history(build_history(&actions, [end, other]));
         let history = build_history(&actions, [end, other]).into_history();
         let sets = crate::models::GrowOnlySets::default();

@@ -284,7 +284,8 @@ fn checker_accepts(calls: &[Call]) -> bool {
 
 fn any_call() -> impl Strategy<Value = (MvRequest, MvResponse)> {
     let action = prop_oneof![
-        3 => prop::collection::vec(0u64..3, 2).prop_map(|entries| MvRequest::Put(VectorClock(entries))),
+        3 => prop::collection::vec(0u64..3,
+            2).prop_map(|entries| MvRequest::Put(VectorClock(entries))),
         1 => Just(MvRequest::Get),
     ];
     (action, 0u64..8).prop_map(|(action, n)| {

@@ -72,7 +72,7 @@ impl WrapperConfig {
             Variant::StaleReads => Box::new(StaleReads::new(counter)),
             Variant::DropPeerMessages => Box::new(traffic::DropPeerMessages),
             Variant::SingleNode => Box::new(primary::SingleNode::default()),
-            Variant::UseService => Box::new(primary::UseService::default()),
+            Variant::UseService => Box::new(primary::LinKvRelay::default()),
             Variant::SlowPeerMessages | Variant::BatchPeerMessages | Variant::SlowResponses => {
                 Box::new(DelayMessages::new(self.variant, self.delay_ms))
             }

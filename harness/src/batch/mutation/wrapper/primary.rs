@@ -110,7 +110,7 @@ impl Behavior for SingleNode {
 /// For each peer, a node writes a map from client to message body under the key `WRITER>READER`,
 /// and polls the key for the opposite direction.
 #[derive(Default)]
-pub(super) struct UseService {
+pub(super) struct LinKvRelay {
     sessions: Sessions,
     /// The message bodies to publish, by receiving node and then by client. They are pending
     /// requests on a non-primary node, and the latest responses on the primary.
@@ -120,7 +120,7 @@ pub(super) struct UseService {
     next_poll_ms: Option<u64>,
 }
 
-impl UseService {
+impl LinKvRelay {
     /// The `msg_id` of the wrapper's own service requests. The value is large so that it does not
     /// collide with the program's ids.
     const MSG_ID: u64 = 1 << 52;
@@ -159,7 +159,7 @@ impl UseService {
     }
 }
 
-impl Behavior for UseService {
+impl Behavior for LinKvRelay {
     fn on_input(&mut self, node: &mut Node, message: Message) {
         self.next_poll_ms
             .get_or_insert(node.now_ms + POLL_INTERVAL_MS);

@@ -104,7 +104,8 @@ impl Direction<'_> {
             let due = self.queue.next_arrival().filter(|_| cut.is_none());
             let due = due.map(|due| self.reporter.start_time + due);
             tokio::select! {
-                read = self.from.read(&mut buffer), if !self.closed && self.queue.has_capacity() => {
+                read = self.from.read(&mut buffer),
+                    if !self.closed && self.queue.has_capacity() => {
                     let count = read.map_err(|_| AbortReason::PeerReset)?;
                     self.on_read(&buffer[..count], &condition);
                 }

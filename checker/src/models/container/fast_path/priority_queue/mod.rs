@@ -55,9 +55,9 @@ impl<V: Copy + Ord> ContainerFastPath<V> for PriorityQueue {
         })
     }
 
-    /// A lost value must be taken before any smaller value that is taken after the lost value's
-    /// put. A definite deadline counts only takes that must take effect after the put. Otherwise
-    /// every take that completes after the put counts.
+    /// For each value that no take returned, computes the time by which an indeterminate take has
+    /// to remove it: before the first later take of a smaller value. If `definite`, a take is later
+    /// only if it certainly takes effect after the put. Otherwise it only has to complete after it.
     fn deadlines(input: &ContainerInput<'_, V>, definite: bool) -> Vec<Deadline> {
         let since = |value: &ValueOps| match definite {
             true => earliest_take(value),
