@@ -1,8 +1,8 @@
 //! The command-line interface. Results go to stdout, and everything else goes to stderr.
 //!
-//! - `args`: declares the full set of subcommands.
-//! - `commands`: one module for each subcommand.
-//! - `flags`: flags that several commands share.
+//! - `args`: declares the global flags and the full set of subcommands.
+//! - `commands`: one module for each subcommand, with its arguments.
+//! - `flags`: flags and flag values that several commands share.
 //! - `output`: terminal output, progress lines, help and man pages.
 //! - `error`, `interrupt`: errors that end a command, and signal handling.
 //! - `logging`: the debug log, which `SPLITBRAIN_LOG` enables.
@@ -107,7 +107,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
 }
 
 fn run(cli: &Cli) -> Result<Exit, CliError> {
-    let output = output::Output::from_cli(cli);
+    let output = output::Output::new(cli.quiet, cli.verbose);
     init_sandbox(&cli.command, &output)?;
     match &cli.command {
         Command::Test(args) => commands::test::run(args, &output),

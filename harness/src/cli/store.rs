@@ -13,7 +13,7 @@ use results::{Exit, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
 
-use super::args::Format;
+use super::flags::format::Format;
 use super::output::Output;
 use super::{CliError, now};
 

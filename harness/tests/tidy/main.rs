@@ -154,9 +154,8 @@ fn crates_have_only_allowed_dependencies() {
         {
             let (network_dir, packages) = manifests::NETWORK_EXCEPTION;
             let has_network_dir = network_dir.starts_with(&format!("{}/", member.dir));
-            if !member.dir.starts_with("harness")
-                && !(has_network_dir && packages.contains(os_package))
-            {
+            let is_exempt = has_network_dir && packages.contains(os_package);
+            if !is_exempt && !member.dir.starts_with("harness") {
                 violations.push(format!("{} must not depend on {os_package}", member.name));
             }
         }

@@ -2,7 +2,7 @@
 //!
 //! | values | expose programs that |
 //! |---|---|
-//! | unordered, sparse numbers | keep the greatest value instead of the last, or use values as indices |
+//! | unordered, sparse numbers | keep the maximum instead of the last value, or index by value |
 //! | the same numbers | rely on hash table order, or compare boxed integers by identity |
 //! | 0 and `""` | test for truthiness with `if value` |
 //! | strings of digits | convert strings to numbers |

@@ -2,13 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use results::outcome::CommandOutcome;
 use results::{Exit, VerdictDocument};
 use workloads::loader::is_workload_file;
 use workloads::suite::scenario::{BUILT_IN, Scenario, built_in};
 
 use super::test::random_seed;
-use crate::cli::args::ClusterArgs;
+use crate::cli::flags::format::Format;
+use crate::cli::flags::limit_flags::LimitFlags;
+use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
@@ -17,6 +20,52 @@ use crate::cli::{CliError, workload};
 use crate::run::RunLocation;
 use crate::run::cluster::{ClusterError, ClusterRequest, cluster_score, run_cluster};
 use crate::supervisor::{Program, program_argv};
+
+/// Arguments for `splitbrain cluster`.
+#[derive(Debug, Args)]
+pub(crate) struct ClusterArgs {
+    /// A scenario name (see `splitbrain list scenarios`) or file.
+    pub(crate) scenario: String,
+
+    /// Directory of programs [default: .]
+    ///
+    /// The scenario specifies a subdirectory for each program. The programs run in a copy of DIR,
+    /// so the original is never modified.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
+
+    /// Run this program in place of every background process.
+    ///
+    /// Each instance gets its own directory, and build steps are skipped.
+    #[arg(long, value_name = "PATH")]
+    pub(crate) bin: Option<PathBuf>,
+
+    /// Arguments for the --bin program.
+    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    pub(crate) args: Vec<String>,
+
+    /// Random seed (decimal, hex or a git hash).
+    ///
+    /// The seed determines which requests the clients send and which connections a lossy link
+    /// drops.
+    #[arg(long)]
+    pub(crate) seed: Option<workloads::random::Seed>,
+
+    /// Write the results to DIR instead of under runs/.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+
+    /// Time limits and sandbox options.
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+
+    #[command(flatten)]
+    pub(crate) reports: ReportFlags,
+}
 
 /// Runs `splitbrain cluster`.
 pub(crate) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, CliError> {

@@ -2,6 +2,7 @@
 
 use checker::Guarantee;
 use checker::models::ModelKind;
+use clap::ValueEnum;
 use nodes::quorum;
 use results::Exit;
 use workloads::built_in_workloads;
@@ -9,10 +10,35 @@ use workloads::options::Fault;
 use workloads::suite::scenario;
 
 use super::explain::concepts;
-use crate::cli::args::{Format, ListKind};
+use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, Row};
 use crate::cli::store::RunFilters;
 use crate::cli::{CliError, store};
+
+/// The kind of item that `splitbrain list` prints.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ListKind {
+    /// Workloads for `test -w`.
+    Workloads,
+    /// Faults for `test --nemesis`.
+    Faults,
+    /// Suites for `grade`.
+    Suites,
+    /// Scenarios for `cluster`.
+    Scenarios,
+    /// Models for `check --model`, with their consistency levels.
+    Models,
+    /// Reference nodes for `node`.
+    Nodes,
+    /// Bugs for `node --bug`.
+    Bugs,
+    /// Protocol error codes.
+    Errors,
+    /// Anomalies that checks can report.
+    Anomalies,
+    /// Past runs under runs/.
+    Runs,
+}
 
 /// Runs `splitbrain list`.
 pub(crate) fn run(kind: ListKind, filters: &RunFilters, output: &Output) -> Result<Exit, CliError> {

@@ -1,4 +1,4 @@
-//! The subcommands, one module each.
+//! The subcommands, one module each, with their arguments.
 
 pub(super) mod campaign;
 pub(super) mod check;

@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::report::CheckResult;
+use clap::Args;
 use results::document::{EnvironmentDocument, TimeMode};
 use results::quote::shell_quote;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
 
-use crate::cli::args::ReplayArgs;
+use crate::cli::flags::clock_choice::ClockChoice;
+use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::output::Output;
 use crate::cli::trial_runner::TrialRunner;
 use crate::cli::{CliError, store};
@@ -20,6 +22,39 @@ use crate::explore::replay::{ReplayContext, RetestOutcome};
 use crate::run::recorded_run::{OpenRunError, RecordedRun};
 use crate::run::{Comparison, REPLAY_CHECK_NAME};
 use crate::supervisor::{Program, program_argv};
+
+/// Arguments for `splitbrain replay`.
+#[derive(Debug, Args)]
+pub(crate) struct ReplayArgs {
+    /// The run to replay [default: runs/latest]
+    ///
+    /// RUN can be a run directory, its verdict.json, or a bundle from `report --bundle`.
+    pub(crate) run: Option<PathBuf>,
+
+    /// Run this program instead of the recorded one.
+    ///
+    /// Use this option to replay a bundle or a run whose program has moved.
+    #[arg(long, value_name = "PATH")]
+    pub(crate) bin: Option<PathBuf>,
+
+    /// Arguments for the --bin program.
+    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    pub(crate) args: Vec<String>,
+
+    /// Write the replay to DIR and keep it.
+    ///
+    /// By default, the replay is written next to the original run and deleted if the two match.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Clock to use. An exact replay requires virtual time.
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
+    pub(crate) time: ClockChoice,
+
+    /// Time limits and sandbox options.
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+}
 
 /// Runs `splitbrain replay`.
 pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> {

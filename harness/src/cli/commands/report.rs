@@ -14,7 +14,7 @@ use results::{Exit, RunDir, store};
 use serde_json::json;
 
 use crate::cli::CliError;
-use crate::cli::args::Format;
+use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::{Output, write_file};
 use crate::cli::store::{latest_result, unpack_if_bundle};

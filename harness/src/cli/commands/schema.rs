@@ -1,11 +1,38 @@
 //! `splitbrain schema`: prints the JSON Schema of a result document or an input file.
 
+use clap::ValueEnum;
 use results::Exit;
 use results::schema::schema_by_name;
 
 use crate::cli::CliError;
-use crate::cli::args::SchemaName;
 use crate::cli::output::Output;
+
+/// The document or file type whose JSON Schema `splitbrain schema` prints.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum SchemaName {
+    /// `verdict.json` and `test --format json`.
+    Verdict,
+    /// `test --test-count N --format json`.
+    Tests,
+    /// `grade --format json`.
+    Grade,
+    /// `environment.json`.
+    Environment,
+    /// `check --format json`.
+    Check,
+    /// `grade --all --format json`.
+    Class,
+    /// `campaign.json` and `campaign --format json`.
+    CampaignResult,
+    /// A campaign file.
+    Campaign,
+    /// A suite file.
+    Suite,
+    /// A scenario file.
+    Scenario,
+    /// A workload file.
+    Workload,
+}
 
 /// Runs `splitbrain schema`.
 pub(crate) fn run(name: SchemaName, output: &Output) -> Result<Exit, CliError> {

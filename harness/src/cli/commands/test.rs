@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use checker::Verdict;
+use clap::Args;
 use results::document::{MultiRunDocument, TimeMode};
 use results::outcome::CommandOutcome;
 use results::run_dir::DirLock;
@@ -11,7 +12,9 @@ use workloads::Event;
 use workloads::event::{MessageEvent, MessageEventKind};
 use workloads::random::Seed;
 
-use crate::cli::args::{Format, ProgramArgs, TestArgs};
+use crate::cli::flags::format::Format;
+use crate::cli::flags::program_args::ProgramArgs;
+use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
@@ -22,6 +25,35 @@ use crate::supervisor::Program;
 
 /// The workload when `-w` is omitted, as in Maelstrom.
 const DEFAULT_WORKLOAD: &str = "lin-kv";
+
+/// Arguments for `splitbrain test`.
+#[derive(Debug, Args)]
+pub(crate) struct TestArgs {
+    /// Workload, network and fault options.
+    #[command(flatten)]
+    pub(crate) run: RunFlags,
+
+    /// Run up to N times with different seeds, stopping at the first run that does not pass. The
+    /// JSON output includes every run.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) test_count: u32,
+
+    /// Print the last lines of each node's stderr after the run.
+    #[arg(long)]
+    pub(crate) log_stderr: bool,
+
+    /// Log every message when it is sent.
+    #[arg(long)]
+    pub(crate) log_net_send: bool,
+
+    /// Log every message when it is delivered.
+    #[arg(long)]
+    pub(crate) log_net_recv: bool,
+
+    /// Program and output options.
+    #[command(flatten)]
+    pub(crate) program: ProgramArgs,
+}
 
 /// Runs `splitbrain test`. Stops at the first run that does not pass.
 pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::cli::CliError;
-use crate::cli::args::Format;
+use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, write_file};
 use crate::run::report::{render_html, save_grade, save_html};
 

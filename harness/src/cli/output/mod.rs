@@ -14,7 +14,7 @@ use results::render::{self, Style, escape_workflow_commands};
 use results::run_dir::write_atomically;
 
 use super::CliError;
-use super::args::{Cli, Format};
+use super::flags::format::Format;
 
 /// The output settings of a command, derived from its flags and the terminal.
 #[derive(Debug, Clone, Copy)]
@@ -42,15 +42,15 @@ pub(crate) type Row = (String, String);
 
 impl Output {
     /// Derives the settings from the global flags, the terminal and the environment.
-    pub(crate) fn from_cli(cli: &Cli) -> Self {
+    pub(crate) fn new(quiet: bool, verbose: bool) -> Self {
         let choice = anstream::AutoStream::choice(&io::stdout());
         let ci = std::env::var_os("CI").is_some();
         Self {
             color: choice != anstream::ColorChoice::Never,
             width: detect_width(),
-            progress: io::stderr().is_terminal() && !ci && !cli.quiet,
-            quiet: cli.quiet,
-            verbose: cli.verbose,
+            progress: io::stderr().is_terminal() && !ci && !quiet,
+            quiet,
+            verbose,
         }
     }
 

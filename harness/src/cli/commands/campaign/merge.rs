@@ -14,7 +14,7 @@ use results::{Exit, render};
 use workloads::random::Seed;
 
 use crate::cli::CliError;
-use crate::cli::args::Format;
+use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::Output;
 use crate::cli::store::create_result_dir;

@@ -19,7 +19,8 @@ use workloads::random::Seed;
 
 use crate::batch::{WorkerPool, detect_shard};
 use crate::cli::CliError;
-use crate::cli::args::{ClockChoice, Format};
+use crate::cli::flags::clock_choice::ClockChoice;
+use crate::cli::flags::format::Format;
 use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use workloads::campaign::{Campaign, ProgramSpec};
 use workloads::random::Seed;
 
-use crate::cli::args::Format;
 use crate::cli::commands::worker::{Job, RunTask, Task};
+use crate::cli::flags::format::Format;
 use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::output::Output;
 use crate::cli::{CliError, workload};

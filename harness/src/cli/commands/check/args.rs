@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::cli::args::Format;
+use crate::cli::flags::format::Format;
 use crate::cli::flags::level_name::LevelName;
 use crate::cli::flags::model_name::ModelName;
 

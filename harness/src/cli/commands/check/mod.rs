@@ -20,7 +20,7 @@ use results::Exit;
 use serde_json::json;
 
 use crate::cli::CliError;
-use crate::cli::args::Format;
+use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, write_file};
 use crate::run::recheck;
 use crate::run::recorded_run::RecordedRun;

@@ -10,10 +10,10 @@ use results::run_dir::{DirLock, remove_tree, write_json};
 use serde_json::json;
 use workloads::suite::Suite;
 
+use super::GradeArgs;
 use crate::batch::WorkerPool;
 use crate::batch::grade::placeholder_grade;
 use crate::cli::CliError;
-use crate::cli::args::GradeArgs;
 use crate::cli::commands::worker::{GradeTask, Job, Task};
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;

@@ -2,9 +2,10 @@
 
 mod class;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use checker::Verdict;
+use clap::Args;
 use results::document::{GradeDocument, ItemResult};
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::run_dir::DirLock;
@@ -14,9 +15,11 @@ use workloads::Event;
 use workloads::suite::Item;
 
 use super::test::{program_from_args, random_seed};
+use crate::batch::BuildOptions;
 use crate::batch::grade::{GradeObserver, exit_code, grade, most_relevant_run, placeholder_grade};
-use crate::cli::args::GradeArgs;
+use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::flags::strictness::Strictness;
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
@@ -24,6 +27,49 @@ use crate::cli::store::{DEFAULT_STORE_DIR, create_result_dir};
 use crate::cli::suite::GradeTarget;
 use crate::cli::{CliError, suite};
 use crate::run::grade_command;
+
+/// Arguments for `splitbrain grade`.
+#[derive(Debug, Args)]
+pub(crate) struct GradeArgs {
+    /// A suite name (see `splitbrain list suites`) or a TOML file.
+    ///
+    /// You can also pass a workload name or workload file.
+    pub(crate) suite: String,
+
+    /// Run only this item (repeatable).
+    #[arg(long, value_name = "ID")]
+    pub(crate) item: Vec<String>,
+
+    /// Show every failed item in full.
+    ///
+    /// By default, each distinct failure is shown once.
+    #[arg(long)]
+    pub(crate) full: bool,
+
+    /// Directory of programs, used by clusters and by items that specify their own program.
+    /// DIR is never modified. If you also pass --bin, its program replaces the cluster's background
+    /// processes.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
+
+    /// Grade each file or folder in DIR as one submission.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir", "full"])]
+    pub(crate) all: Option<PathBuf>,
+
+    /// With --all: number of submissions to grade in parallel [default: one per CPU]
+    #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) jobs: Option<u16>,
+
+    #[command(flatten)]
+    pub(crate) recipe: BuildOptions,
+
+    #[command(flatten)]
+    pub(crate) strictness: Strictness,
+
+    /// Program and output options.
+    #[command(flatten)]
+    pub(crate) program: ProgramArgs,
+}
 
 /// Runs `splitbrain grade`.
 pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {

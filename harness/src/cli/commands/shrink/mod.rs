@@ -5,12 +5,13 @@ mod runner;
 use std::path::{Path, PathBuf};
 
 use checker::formatting::pluralize;
+use clap::Args;
 use results::outcome::CommandOutcome;
 use results::{Exit, VerdictDocument};
 use serde_json::{Value, json};
 
 use crate::cli::CliError;
-use crate::cli::args::{Format, ShrinkArgs};
+use crate::cli::flags::format::Format;
 use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::output::Output;
 use crate::cli::trial_runner::TrialRunner;
@@ -20,6 +21,43 @@ use crate::run::ClockMode;
 use crate::run::recorded_run::RecordedRun;
 use crate::supervisor::Program;
 use runner::{CandidateRunner, OutputDirs};
+
+/// Arguments for `splitbrain shrink`.
+#[derive(Debug, Args)]
+pub(crate) struct ShrinkArgs {
+    /// The failed run to shrink [default: runs/latest]
+    ///
+    /// RUN can be a run directory or its verdict.json.
+    pub(crate) run: Option<PathBuf>,
+
+    /// Run this program instead of the recorded one.
+    #[arg(long, value_name = "PATH")]
+    pub(crate) bin: Option<PathBuf>,
+
+    /// Arguments for the --bin program.
+    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    pub(crate) args: Vec<String>,
+
+    /// Write the shrunk run to DIR [default: RUN-shrunk]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Maximum number of runs to try.
+    #[arg(long, value_name = "N", default_value_t = 500)]
+    pub(crate) max_runs: u32,
+
+    /// Maximum search time in seconds.
+    #[arg(long, value_name = "S", default_value_t = 300)]
+    pub(crate) max_seconds: u64,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+
+    /// Time limits and sandbox options.
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+}
 
 /// Runs `splitbrain shrink`.
 pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, CliError> {

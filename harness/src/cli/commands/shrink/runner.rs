@@ -8,8 +8,8 @@ use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
 use super::super::replay::compare_journals;
+use super::ShrinkArgs;
 use crate::cli::CliError;
-use crate::cli::args::ShrinkArgs;
 use crate::cli::trial_runner::TrialRunner;
 use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
 use crate::plan::Plan;
