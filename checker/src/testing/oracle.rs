@@ -11,11 +11,11 @@ use crate::linearizability::Model;
 /// The seeded random number generator for test histories.
 pub(crate) type SeededRng = ChaCha8Rng;
 
-/// Returns the number of random cases per test: 2,000, or the value of the `CASES` environment
+/// Returns the number of random cases per test: 5,000, or the value of the `CASES` environment
 /// variable at compile time.
 pub(crate) fn case_count() -> u64 {
     let cases = option_env!("CASES").and_then(|n| n.parse().ok());
-    cases.unwrap_or(2_000)
+    cases.unwrap_or(5_000)
 }
 
 /// Runs `test` once per case, passing the seed and a generator seeded with it.
