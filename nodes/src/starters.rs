@@ -17,9 +17,9 @@ pub struct Language {
     pub name: &'static str,
     /// Alternative names accepted on the command line.
     pub aliases: &'static [&'static str],
-    /// The path of the node's executable, as passed to `--bin`.
+    /// The path of the node's executable or source file, as passed to `--bin`.
     pub bin: &'static str,
-    /// The build command, for compiled languages.
+    /// The build command, if `bin` is not a source file.
     pub build: Option<&'static str>,
     /// The template files. The first is the one that the user should edit.
     files: &'static [Template],
@@ -65,11 +65,22 @@ pub const LANGUAGES: &[Language] = &[
     Language {
         name: "go",
         aliases: &["golang"],
-        bin: "./node",
-        build: Some("go build -o node ."),
+        bin: "./main.go",
+        build: None,
         files: &[
             template!("go", "main.go", false),
             template!("go", "go.mod", false),
+        ],
+        readme: README,
+    },
+    Language {
+        name: "java",
+        aliases: &[],
+        bin: "./Node.java",
+        build: None,
+        files: &[
+            template!("java", "Node.java", false),
+            template!("java", "Json.java", false),
         ],
         readme: README,
     },

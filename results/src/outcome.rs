@@ -3,13 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
-use crate::document::{ClassDocument, GradeDocument, VerdictDocument};
+use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
 use crate::run_dir::{RunDirError, VERDICT_FILE, read_json};
 
 /// The name of the file that holds a suite's grade.
 pub const GRADE_FILE: &str = "grade.json";
 /// The name of the file that holds the grades of all submissions from `grade --all`.
 pub const CLASS_FILE: &str = "class.json";
+/// The name of the HTML report of a grade that includes its hidden items.
+pub const STAFF_REPORT_FILE: &str = "staff.html";
 /// The name of the subdirectory of a class result that contains one directory per submission.
 pub const SUBMISSIONS_DIR: &str = "submissions";
 
@@ -74,7 +76,7 @@ impl CommandOutcome {
         let document = match names.find(|name| dir.join(name).is_file()) {
             Some(VERDICT_FILE) => ResultDocument::Run(read_json(&dir.join(VERDICT_FILE))?),
             Some(GRADE_FILE) => ResultDocument::Grade(read_json(&dir.join(GRADE_FILE))?),
-            Some(CLASS_FILE) => ResultDocument::Class(read_json(&dir.join(CLASS_FILE))?),
+            Some(CLASS_FILE) => ResultDocument::Class(read_class(&dir)?),
             Some(_) => {
                 let records = CampaignDir(&dir).read()?;
                 ResultDocument::Campaign(
@@ -86,4 +88,30 @@ impl CommandOutcome {
         };
         Ok(Self { dir, document })
     }
+}
+
+/// Returns the directory that holds the results of `submission` in the class result `class_dir`.
+#[must_use]
+pub fn submission_dir(class_dir: &Path, submission: &Submission) -> PathBuf {
+    class_dir.join(SUBMISSIONS_DIR).join(submission.dir_name())
+}
+
+/// Reads the saved grade of a submission. Returns `None` if it is missing or damaged.
+#[must_use]
+pub fn read_saved_grade(class_dir: &Path, submission: &Submission) -> Option<GradeDocument> {
+    let dir = submission_dir(class_dir, submission);
+    let has_link = dir.ancestors().take(2).any(Path::is_symlink);
+    read_json(&dir.join(GRADE_FILE)).ok().filter(|_| !has_link)
+}
+
+/// Reads a class. `class.json` is written only at the start and the end of grading, so the grades
+/// that have finished in between are read from their own files.
+fn read_class(dir: &Path) -> Result<ClassDocument, RunDirError> {
+    let mut class: ClassDocument = read_json(&dir.join(CLASS_FILE))?;
+    for submission in class.submissions.iter_mut().filter(|it| !it.is_finished()) {
+        if let Some(grade) = read_saved_grade(dir, submission) {
+            submission.grade = grade;
+        }
+    }
+    Ok(class)
 }

@@ -55,6 +55,12 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
         self.running.len() < self.max_jobs
     }
 
+    /// Returns whether no job is running.
+    #[must_use]
+    pub fn is_idle(&self) -> bool {
+        self.running.is_empty()
+    }
+
     /// Spawns a worker process and sends it `job`.
     ///
     /// # Errors

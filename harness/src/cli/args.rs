@@ -97,7 +97,7 @@ pub(crate) enum Command {
     },
     /// Create a starter node for a workload.
     New {
-        /// python, go, javascript, rust or labrpc.
+        /// python, go, java, javascript, rust or labrpc.
         ///
         /// labrpc is an adapter for raft.go from the MIT 6.5840 labs.
         language: String,

@@ -6,7 +6,8 @@
 //! - `output`: terminal output, progress lines, help and man pages.
 //! - `error`, `interrupt`: errors that end a command, and signal handling.
 //! - `logging`: the debug log, which `SPLITBRAIN_LOG` enables.
-//! - `names`, `workload`, `suite`, `store`: find workloads, suites and stored runs.
+//! - `names`, `workload`, `suite`, `program`, `store`: find workloads, suites, programs and stored
+//!   runs.
 //! - `trial_runner`: re-runs recorded plans, for `replay` and `shrink`.
 
 mod args;
@@ -17,11 +18,13 @@ mod interrupt;
 mod logging;
 mod names;
 mod output;
+mod program;
 mod store;
 mod suite;
 mod trial_runner;
 mod workload;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches};
@@ -92,11 +95,19 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
         Command::Campaign(args) => (&args.limits, &args.out),
         _ => return Ok(()),
     };
-    limits.init_sandbox(out.as_slice())?;
+    let mut hidden = out.as_slice().to_vec();
+    if let Command::Grade(args) = command
+        && args.is_autograder()
+    {
+        crate::supervisor::sandbox_policy::start_grading_submissions();
+        // The suite file may define hidden items.
+        hidden.extend(Some(args.suite.clone().into()).filter(|file: &PathBuf| file.is_file()));
+    }
+    limits.init_sandbox(&hidden)?;
     // The report of a campaign or of `grade --all` covers many runs, possibly from several
     // machines, so print this machine's sandbox status up front.
     if matches!(command, Command::Campaign(_))
-        || matches!(command, Command::Grade(args) if args.all.is_some())
+        || matches!(command, Command::Grade(args) if args.all.is_some() && !args.dry_run)
     {
         output.info(&format!(
             "Sandbox: {}",

@@ -7,7 +7,7 @@ use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
-use results::run_dir::{DirLock, PLAN_FILE, SCENARIO_FILE, remove_tree};
+use results::run_dir::{DirLock, PLAN_FILE, SCENARIO_FILE, disk_usage, remove_tree};
 use results::store::{self, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, RunDir, render};
 use serde_json::json;
@@ -240,7 +240,8 @@ pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, CliError>
         max_bytes: args.max_size.map(|mb| u64::from(mb) << 20),
     };
     let (all, mut removed) = (store::list_entries(&args.store), 0);
-    for StoreEntry { path, .. } in retention.expired_entries(&all, StoreEntry::disk_usage) {
+    for StoreEntry { path, .. } in retention.expired_entries(&all, |entry| disk_usage(&entry.path))
+    {
         // Skip results that are still being written.
         let Ok(_lock) = DirLock::acquire(path) else {
             continue;

@@ -66,9 +66,9 @@ impl<'a> TrialRunner<'a> {
             .split_first()
             .map(|(bin, args)| Program::new(bin, args));
         if recorded_program.map(|named| named.to_absolute(&cwd))
-            != Some(self.program.to_absolute(&cwd))
+            != Some(self.program.as_given().to_absolute(&cwd))
         {
-            plan.bin = program_argv(&self.program);
+            plan.bin = program_argv(self.program.as_given());
         }
         let location = RunLocation::Exact(dir.to_owned());
         let cancellation = &mut self.interrupts.cancellation;

@@ -19,7 +19,11 @@ pub(crate) fn program_mac(
     program: &Program,
     variables: &BTreeMap<String, String>,
 ) -> Option<String> {
-    let words = program_argv(&program.to_absolute(&std::env::current_dir().ok()?));
+    let words = program_argv(
+        &program
+            .as_given()
+            .to_absolute(&std::env::current_dir().ok()?),
+    );
     let key = load_or_create_key(&state_dir()?).ok()?.try_into().ok()?;
     Some(blake3::keyed_hash(&key, &serde_json::to_vec(&(words, variables)).ok()?).to_string())
 }

@@ -37,6 +37,7 @@ pub fn rerun_command(
     dir: Option<&Path>,
     seed: Seed,
 ) -> String {
+    let program = program.map(Program::as_given);
     let mut text = format!("splitbrain {command} {operands}");
     if let Some(program) = program {
         text += &format!(" --bin {}", shell_quote(&program.bin.to_string_lossy()));
@@ -76,6 +77,7 @@ pub fn replay_command(directory: &Path) -> String {
 /// includes any rules that a suite added to the workload.
 #[must_use]
 pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
+    let program = program.as_given();
     let mut words = vec!["splitbrain".to_owned(), "test".to_owned(), "-w".to_owned()];
     words.push(match options.workload_text {
         Some(_) => shell_quote(&run.join(WORKLOAD_FILE).to_string_lossy()),

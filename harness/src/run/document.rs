@@ -103,6 +103,7 @@ pub(crate) fn base_verdict(
         limit: cause
             .filter(|c| !c.is_interrupt())
             .map(StopReason::to_string),
+        machine_failed: error.is_some() || cause.is_some_and(StopReason::depends_on_machine),
         error,
         run_dir: directory.path().to_string_lossy().into_owned(),
         checks,

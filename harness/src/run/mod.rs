@@ -118,7 +118,7 @@ pub async fn run(
     resolve_workload(&request.options)
         .and_then(|workload| workload.validate_check_names(&request.options.without))
         .map_err(RunError::Workload)?;
-    let bin = program_argv(&request.program);
+    let bin = program_argv(request.program.as_given());
     let plan = Plan::generate(bin, request.seed, request.options.clone())?;
     let RunRequest {
         program,

@@ -166,7 +166,7 @@ impl RecordedRun {
         }
         let original_dir = self.environment.as_ref().map(|e| Path::new(&e.directory));
         match original_dir.map(|directory| program.to_absolute(directory)) {
-            Some(anchored) if anchored.bin.is_file() => anchored,
+            Some(anchored) if anchored.bin.exists() => anchored,
             _ => program,
         }
     }

@@ -8,18 +8,19 @@ use std::{fs, io};
 use results::run_dir::open_regular_file;
 use tokio::sync::mpsc;
 
-use super::{ExitStatus, NodeEventKind, NodeLimits, Program, StderrLog, Supervisor};
+use super::{ExitStatus, NodeEventKind, NodeLimits, Program, ResourceLimit, StderrLog, Supervisor};
 use crate::supervisor::StopReason;
+use CommandFailure::{Failed, Limit, Stalled};
 
 /// Names of directories that are not copied.
 const EXCLUDED_DIRS: &[&str] = &[".git", "runs"];
 
 /// Maximum total size of the files that `copy_tree` copies.
-pub(crate) const MAX_COPY_BYTES: u64 = 2 << 30;
+const MAX_COPY_BYTES: u64 = 2 << 30;
 
 /// Copies a regular file of at most `max_bytes`, and returns the number of bytes copied. The
 /// setuid, setgid and sticky bits are cleared. Fails if `to` exists.
-pub(crate) fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
+fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
     let mut file = open_regular_file(from, max_bytes)?;
     let mode = file.metadata()?.mode() & 0o777;
     io::copy(
@@ -64,15 +65,31 @@ fn copy_tree_with_quota(from: &Path, to: &Path, mut remaining_bytes: u64) -> io:
 /// The error for a command that failed to start or did not exit with code 0.
 pub(crate) struct CommandError {
     pub(crate) reason: String,
-    pub(crate) status: Option<ExitStatus>,
-    /// The host failure that caused the error, if any.
-    pub(crate) host_failure: Option<StopReason>,
+    pub(crate) failure: CommandFailure,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
 }
 
+/// The cause of a [`CommandError`].
+pub(crate) enum CommandFailure {
+    /// The command could not be started or reported an error.
+    Failed,
+    /// The command reached a limit.
+    Limit(ResourceLimit),
+    /// The command used almost no CPU time for a long time.
+    Stalled,
+    /// The machine ran out of a resource.
+    Host(StopReason),
+}
+
+/// A command has stalled if it gets less than one part in this many of a CPU.
+const MIN_CPU_SHARE: u32 = 100;
+
 /// Runs a command to completion under the CPU time limit `cpu`. Its output is written to
 /// `NAME.stdout.log` and `NAME.stderr.log` in `logs`.
+///
+/// There is no wall-clock limit, because a busy machine would make correct builds fail. A command
+/// that hangs is stopped once it has been almost idle for a period of length `cpu`.
 pub(crate) async fn run_to_completion(
     program: &Program,
     name: &str,
@@ -82,8 +99,7 @@ pub(crate) async fn run_to_completion(
     let (sender, mut events) = mpsc::channel(64);
     let failed = |error: io::Error| CommandError {
         reason: error.to_string(),
-        status: None,
-        host_failure: Some(StopReason::HostFailure(error.to_string())),
+        failure: CommandFailure::Host(StopReason::HostFailure(error.to_string())),
         output: Vec::new(),
     };
     let limits = NodeLimits {
@@ -105,7 +121,12 @@ pub(crate) async fn run_to_completion(
         while let Some(event) = events.recv().await {
             match event.kind {
                 NodeEventKind::StartFailed(error) => {
-                    host_failure = StopReason::from_start_error(&error);
+                    host_failure = match &error {
+                        super::StartError::NotInPath { name } => Some(StopReason::HostFailure(
+                            format!("`{name}` is not installed on this machine"),
+                        )),
+                        _ => StopReason::from_start_error(&error),
+                    };
                     let hint = error.hint().map(|hint| format!("; {hint}"));
                     return Err(format!("{error}{}", hint.unwrap_or_default()));
                 }
@@ -121,18 +142,39 @@ pub(crate) async fn run_to_completion(
         }
         Err("it ended without a word".to_owned())
     };
-    let ended = end.await;
-    supervisor.shutdown().await;
-    let reason = match &ended {
-        Ok(ExitStatus::Code(0)) => return Ok(()),
-        Ok(ExitStatus::Code(code)) => format!("it exited with code {code}"),
-        Ok(_) => "it was ended by a signal".to_owned(),
-        Err(reason) => reason.clone(),
+    let ended = tokio::select! {
+        ended = end => Some(ended),
+        () = wait_for_stall(&supervisor, cpu) => None,
     };
+    supervisor.shutdown().await;
+    let (reason, failure) = match ended {
+        Some(Ok(ExitStatus::Code(0))) => return Ok(()),
+        Some(Ok(ExitStatus::Code(code))) => (format!("it exited with code {code}"), Failed),
+        Some(Ok(ExitStatus::LimitExceeded(limit))) => (limit.to_string(), Limit(limit)),
+        Some(Ok(_)) => ("it was ended by a signal".to_owned(), Failed),
+        Some(Err(reason)) => (reason, Failed),
+        None => (
+            format!("it made no progress for {} s", cpu.as_secs()),
+            Stalled,
+        ),
+    };
+    let host_failure = host_failure.or_else(|| StopReason::detect_full_disk(logs));
     Err(CommandError {
         reason,
-        status: ended.ok(),
-        host_failure: host_failure.or_else(|| StopReason::detect_full_disk(logs)),
+        failure: host_failure.map_or(failure, CommandFailure::Host),
         output: [stdout.tail(), supervisor.stderr_tail(0)].concat(),
     })
+}
+
+/// Waits until the supervisor's only node has been almost idle for a whole `period`.
+async fn wait_for_stall(supervisor: &Supervisor, period: Duration) {
+    let mut used = Duration::ZERO;
+    loop {
+        #[expect(clippy::disallowed_methods, reason = "CPU time can only be polled")]
+        tokio::time::sleep(period).await;
+        let before = std::mem::replace(&mut used, supervisor.cpu_time(0));
+        if used.saturating_sub(before) < period / MIN_CPU_SHARE {
+            return;
+        }
+    }
 }

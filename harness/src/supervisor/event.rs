@@ -102,12 +102,33 @@ pub enum ExitStatus {
     Signal(i32),
     /// The status is not available, because the process was reaped elsewhere.
     Unknown,
-    /// The process was killed because it reached this CPU time limit.
-    CpuLimitExceeded(Duration),
+    /// The process was killed because it reached this limit.
+    LimitExceeded(ResourceLimit),
+}
+
+/// A limit that the harness enforces by killing a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ResourceLimit {
+    /// The CPU time of the node's processes.
+    Cpu(Duration),
+    /// The size of the node's files, in bytes.
+    Disk(u64),
+}
+
+impl fmt::Display for ResourceLimit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Cpu(limit) => {
+                let limit_s = limit.as_secs();
+                write!(f, "its processor time of {limit_s} s used up (--cpu-limit)")
+            }
+            Self::Disk(bytes) => write!(f, "more than {} MiB of files (--disk-limit)", bytes >> 20),
+        }
+    }
 }
 
 impl ExitStatus {
-    /// Returns true for a nonzero exit code, a signal or an exceeded CPU time limit.
+    /// Returns true for a nonzero exit code, a signal or an exceeded limit.
     #[must_use]
     pub fn is_failure(self) -> bool {
         !matches!(self, Self::Code(0) | Self::Unknown)
@@ -134,10 +155,7 @@ impl fmt::Display for ExitStatus {
                 Err(_) => write!(f, "signal {number}"),
             },
             Self::Unknown => write!(f, "an unknown exit status"),
-            Self::CpuLimitExceeded(limit) => {
-                let limit_s = limit.as_secs();
-                write!(f, "its processor time of {limit_s} s used up (--cpu-limit)")
-            }
+            Self::LimitExceeded(limit) => limit.fmt(f),
         }
     }
 }

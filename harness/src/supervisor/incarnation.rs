@@ -8,9 +8,9 @@ use super::process_table::ProcessTable;
 use super::process_tree::{ProcessTree, sweep_until_gone};
 use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
-use super::{SharedState, child, lock};
+use super::{ResourceLimit, SharedState, child, exceeds_disk_limit, lock};
 use crate::supervisor::os::MARKER_ENV_VAR;
-use crate::supervisor::sandbox_policy::program_environment;
+use crate::supervisor::sandbox_policy::{disk_limit_bytes, program_environment};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;
@@ -24,6 +24,9 @@ use tracing::{debug, trace};
 
 /// Interval at which a node's CPU time is checked.
 const CPU_POLL_INTERVAL: Duration = Duration::from_secs(1);
+const DISK_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
+const BUILD_DISK_FACTOR: u64 = 8;
 
 /// The signal that is reported for a process that was killed before it was spawned.
 const KILL_SIGNAL: i32 = Signal::SIGKILL as i32;
@@ -112,20 +115,38 @@ impl Incarnation {
         }
     }
 
-    /// Waits until the total CPU time of this incarnation's processes reaches `limit`.
-    async fn wait_for_cpu_limit(&self, limit: Duration, tables: &ProcessTableCache) {
+    /// Returns the total CPU time of this incarnation's processes.
+    pub(super) fn cpu_time(&self, table: &ProcessTable) -> Duration {
+        let state = lock(&self.state);
+        state
+            .tree
+            .as_ref()
+            .map_or(Duration::ZERO, |tree| tree.cpu_time(table))
+    }
+
+    /// Waits until this incarnation of `node` reaches its CPU time limit or its disk limit.
+    async fn wait_for_limit(&self, shared: &SharedState, node: usize) -> ResourceLimit {
+        let (home, dir) = (shared.home_dir(node), shared.program.dir.as_deref());
+        // Builds and cluster servers also write to their source directory, which is slower to walk.
+        let (interval, max_bytes) = match dir {
+            Some(_) => (CPU_POLL_INTERVAL, BUILD_DISK_FACTOR * disk_limit_bytes()),
+            None => (DISK_POLL_INTERVAL, disk_limit_bytes()),
+        };
         loop {
-            #[expect(clippy::disallowed_methods, reason = "CPU time can only be polled")]
-            tokio::time::sleep(CPU_POLL_INTERVAL).await;
+            #[expect(
+                clippy::disallowed_methods,
+                reason = "resource usage can only be polled"
+            )]
+            tokio::time::sleep(interval).await;
             // Accept a cached process table, so that all nodes share one read per interval.
-            let table = tables.get_with_max_age(CPU_POLL_INTERVAL).await;
-            let state = lock(&self.state);
-            if state
-                .tree
-                .as_ref()
-                .is_some_and(|f| f.cpu_time(&table) >= limit)
-            {
-                return;
+            let table = shared.tables.get_with_max_age(CPU_POLL_INTERVAL).await;
+            if self.cpu_time(&table) >= shared.limits.max_cpu_time {
+                return ResourceLimit::Cpu(shared.limits.max_cpu_time);
+            }
+            let pids = self.pids(&table);
+            let mut dirs = dir.into_iter().chain([&*home]);
+            if dirs.any(|dir| exceeds_disk_limit(dir, &pids, max_bytes)) {
+                return ResourceLimit::Disk(max_bytes);
             }
         }
     }
@@ -277,22 +298,21 @@ async fn wait_for_exit(
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let (exited_sender, exited) = watch::channel(false);
     let wait = async {
-        let limit = shared.limits.max_cpu_time;
         let status = tokio::select! {
-            status = child.wait() => Some(status),
-            () = incarnation.wait_for_cpu_limit(limit, &shared.tables) => None,
+            status = child.wait() => Ok(status),
+            limit = incarnation.wait_for_limit(shared, sender.node) => Err(limit),
         };
         let (status, by_harness) = match status {
-            Some(status) => {
+            Ok(status) => {
                 let status = status.map_or(ExitStatus::Unknown, ExitStatus::from);
                 (status, incarnation.lifecycle() == ProcessState::Killed)
             }
-            None => {
-                debug!(node = sender.node, ?limit, "CPU time limit reached");
+            Err(limit) => {
+                debug!(node = sender.node, ?limit, "limit reached");
                 incarnation.kill(&ProcessTable::read());
-                // Only reap the child. Its status is reported as `CpuLimitExceeded`.
+                // Only reap the child. Its status is reported as `LimitExceeded`.
                 let _killed = child.wait().await;
-                (ExitStatus::CpuLimitExceeded(limit), false)
+                (ExitStatus::LimitExceeded(limit), false)
             }
         };
         incarnation.transition(Transition::Exit);

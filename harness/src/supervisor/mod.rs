@@ -8,12 +8,14 @@
 //! `process_tree` module finds and kills descendants.
 //!
 //! - [`os`]: platform-specific process operations.
+//! - [`prepare`]: finds and builds the program in a source file, directory or archive.
 //! - `sandbox_policy`: the sandbox and the environment of programs.
 //! - `diagnose`: explains why a program failed to start or crashed.
 
 mod build;
 mod child;
 mod diagnose;
+mod disk;
 mod event;
 mod executable;
 mod incarnation;
@@ -22,6 +24,7 @@ mod limits;
 mod lines;
 pub mod os;
 mod outbox;
+pub mod prepare;
 mod process_cache;
 mod process_table;
 mod process_tree;
@@ -35,9 +38,10 @@ mod streams;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub(crate) use build::{CommandError, MAX_COPY_BYTES, copy_file, copy_tree, run_to_completion};
+pub(crate) use build::{CommandError, CommandFailure, copy_tree, run_to_completion};
 pub use diagnose::stack_trace::{CrashInfo, ExitSummary};
-pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit};
+pub(crate) use disk::{discard_large_dir, exceeds_disk_limit};
+pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};
 pub use lifecycle::{ProcessState, Transition};
 pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
@@ -238,6 +242,12 @@ impl Supervisor {
         })
     }
 
+    /// Returns the CPU time that the node's current process and its descendants have used.
+    fn cpu_time(&self, node: usize) -> std::time::Duration {
+        let current = self.nodes[node].current.as_ref();
+        current.map_or_else(Default::default, |it| it.cpu_time(&ProcessTable::read()))
+    }
+
     /// Returns the last lines of the node's stderr.
     #[must_use]
     pub fn stderr_tail(&self, node: usize) -> Vec<String> {
@@ -296,10 +306,12 @@ impl Drop for Supervisor {
                 task.abort();
             }
         }
-        // If the program has its own working directory, the node directories hold only temporary
-        // files.
-        for node in (0..self.nodes.len()).filter(|_| self.shared.program.dir.is_some()) {
-            let _ = results::run_dir::remove_tree(&self.shared.home_dir(node));
+        for home in (0..self.nodes.len()).map(|node| self.shared.home_dir(node)) {
+            match self.shared.program.dir {
+                // The program has its own working directory, so `home` holds only temporary files.
+                Some(_) => drop(results::run_dir::remove_tree(&home)),
+                None => drop(discard_large_dir(&home)),
+            }
         }
     }
 }

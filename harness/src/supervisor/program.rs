@@ -20,6 +20,9 @@ pub struct Program {
     pub folder: Option<PathBuf>,
     /// The program's access to the shared Go caches.
     pub go_cache: GoCacheAccess,
+    /// The source file, directory or archive that this program was prepared from, with the user's
+    /// arguments. `None` if the user named the program itself.
+    pub source: Option<Box<Self>>,
 }
 
 /// A program's access to the Go caches that all programs share. Without these caches, every build
@@ -46,6 +49,13 @@ impl Program {
         }
     }
 
+    /// Returns the program as the user named it. Plans and commands record this form, so that a
+    /// replay builds the current sources.
+    #[must_use]
+    pub fn as_given(&self) -> &Self {
+        self.source.as_deref().unwrap_or(self)
+    }
+
     /// Returns a copy for one suite item, with the placeholders `{item}` and `{workload}`
     /// substituted in its path and arguments.
     #[must_use]
@@ -57,6 +67,7 @@ impl Program {
                 .to_str()
                 .map_or(self.bin.clone(), |bin| fill(bin).into()),
             args: self.args.iter().map(|arg| fill(arg)).collect(),
+            source: (self.source.as_ref()).map(|source| Box::new(source.for_item(item, workload))),
             ..self.clone()
         }
     }
@@ -107,7 +118,10 @@ impl Program {
             return file();
         }
         // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
-        let is_file = || self.bin.extension().is_some() || base.join(&self.bin).is_file();
+        let is_file = || self.bin.extension().is_some() || base.join(&self.bin).exists();
+        if self.bin.as_os_str().is_empty() {
+            return self.bin.clone();
+        }
         find_in_path(&self.bin, base)
             .or_else(|| is_file().then(file))
             .unwrap_or_else(|| self.bin.clone())

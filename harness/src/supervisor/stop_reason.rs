@@ -13,8 +13,10 @@ use super::{ExitStatus, StartError};
 pub enum StopReason {
     /// An external request, such as Ctrl-C.
     Interrupt(Arc<str>),
-    /// A limit was reached.
+    /// The program reached a limit on its own use of a resource.
     Limit(String),
+    /// The wall-clock limit was reached, which may be due to other load on the machine.
+    WallLimit(String),
     /// The harness or the host failed, so the run does not show whether the program is correct.
     HostFailure(String),
 }
@@ -23,10 +25,10 @@ pub enum StopReason {
 const MIN_FREE_BYTES: u128 = 64 << 10;
 
 impl StopReason {
-    /// Returns a `Limit` reason if the process `name` was killed for exceeding its CPU time limit.
+    /// Returns a `Limit` reason if the process `name` was killed for exceeding a limit.
     #[must_use]
     pub fn from_exit_status(name: &str, status: ExitStatus) -> Option<Self> {
-        let is_limit = matches!(status, ExitStatus::CpuLimitExceeded(_));
+        let is_limit = matches!(status, ExitStatus::LimitExceeded(_));
         is_limit.then(|| Self::Limit(format!("{name} ended with {status}")))
     }
 
@@ -56,11 +58,17 @@ impl StopReason {
         matches!(self, Self::Interrupt(_))
     }
 
+    /// Returns true if the state of the machine may be the cause, so that a retry could succeed.
+    #[must_use]
+    pub fn depends_on_machine(&self) -> bool {
+        matches!(self, Self::WallLimit(_) | Self::HostFailure(_))
+    }
+
     /// Returns the text that is recorded in the history.
     pub(crate) fn as_str(&self) -> &str {
         match self {
             Self::Interrupt(text) => text,
-            Self::Limit(text) | Self::HostFailure(text) => text,
+            Self::Limit(text) | Self::WallLimit(text) | Self::HostFailure(text) => text,
         }
     }
 }

@@ -15,7 +15,7 @@ fn thirty_submissions_get_expected_points() {
     );
     env.check_doc_page("how-to/grade-a-class.md");
     assert_eq!(
-        env.stdout("tail -n +2 points.csv | cut -d, -f1,2 | tr , ' '"),
+        env.stdout("tail -n +2 points.csv | cut -d, -f1,2 | sed 's/,$//; s/,/ /'"),
         expected_points
     );
     assert_eq!(
@@ -29,22 +29,6 @@ fn thirty_submissions_get_expected_points() {
         "mkdir source results && cp suite.toml source && cp -r handed-in/bea-py submission
         AUTOGRADER=$PWD $ROOT/integrations/gradescope/run_autograder && cat results/results.json";
     env.assert_prints(gradescope, "\"score\": 4,");
-}
-
-#[test]
-fn build_timeout_affects_only_its_submission() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
-    env.write("all/a/make", "sleep 1000");
-    env.write(
-        "all/b/make",
-        "echo 'exec splitbrain node unique-ids' > out.sh",
-    );
-    env.assert_prints(
-        "splitbrain grade unique-ids --item alone --all all --build 'sh make' --build-limit 3 --program '*.sh'",
-        "a 0 0 the build took more than 3 s ... b 20 20",
-    );
 }
 
 #[test]

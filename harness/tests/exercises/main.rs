@@ -7,9 +7,11 @@
 mod campaigns;
 mod catalogue;
 mod class;
+mod class_cases;
 mod command_line;
 mod html_reports;
 mod maelstrom;
+mod programs;
 #[path = "../support/mod.rs"]
 mod support;
 mod untrusted;

@@ -64,6 +64,7 @@ impl World {
         fn next_deadline_ns() -> Option<TimeNs>;
         fn now_ns() -> TimeNs;
         fn cpu_time(usize) -> Duration;
+        fn pids(usize) -> Vec<i32>;
         fn resource_error() -> Option<std::io::Error>;
         fn buffered_stdin_bytes(usize) -> usize;
     }

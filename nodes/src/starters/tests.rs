@@ -51,7 +51,11 @@ fn write_starter(name: &str) -> TempDir {
 
 /// Sends `INPUT` to the node at `bin` and checks its output.
 fn check_node(dir: &TempDir, bin: &str) {
-    let mut child = Command::new(dir.0.join(bin))
+    check_command(&mut Command::new(dir.0.join(bin)));
+}
+
+fn check_command(command: &mut Command) {
+    let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -118,6 +122,15 @@ fn go_starter_handles_only_init() {
         let dir = write_starter("go");
         build(&dir, "go", &["build", "-o", "node", "."]);
         check_node(&dir, "node");
+    }
+}
+
+#[test]
+fn java_starter_handles_only_init() {
+    if is_installed("javac", "-version") {
+        let dir = write_starter("java");
+        build(&dir, "javac", &["Node.java"]);
+        check_command(Command::new("java").arg("Node").current_dir(&dir.0));
     }
 }
 

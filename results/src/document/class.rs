@@ -15,6 +15,10 @@ pub struct ClassDocument {
     pub schema: String,
     /// The name of the suite.
     pub suite: String,
+    /// A hash of the suite, the options and the location of the submissions. A later command with
+    /// the same hash continues this result.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub settings_hash: String,
     /// The submissions, sorted by name.
     pub submissions: Vec<Submission>,
 }
@@ -61,29 +65,49 @@ impl ClassDocument {
         items.map(|item| item.id.as_str())
     }
 
+    /// Returns the scores of the graded submissions in ascending order.
+    #[must_use]
+    pub fn scores(&self) -> Vec<u32> {
+        let all = self.submissions.iter();
+        let mut scores: Vec<u32> = all.filter_map(|it| it.grade.score()).collect();
+        scores.sort_unstable();
+        scores
+    }
+
+    /// Returns the submissions that have no score.
+    pub fn not_graded(&self) -> impl Iterator<Item = &Submission> + Clone {
+        self.submissions
+            .iter()
+            .filter(|it| it.grade.score().is_none())
+    }
+
     /// Returns a summary with the number of passing submissions and the median score.
     #[must_use]
     pub fn summary(&self) -> String {
-        let mut points: Vec<u32> = self
-            .submissions
-            .iter()
-            .map(|submission| submission.grade.points)
-            .collect();
-        points.sort_unstable();
-        let passed = self
-            .submissions
-            .iter()
-            .filter(|submission| submission.grade.verdict == Verdict::Valid)
+        let (all, scores) = (self.submissions.len(), self.scores());
+        let passed = self.submissions.iter();
+        let passed = passed
+            .filter(|it| it.grade.verdict == Verdict::Valid)
             .count();
-        let (all, median) = (points.len(), points.get(points.len() / 2).unwrap_or(&0));
-        format!("{passed} of {all} submissions passed every item. Median score: {median}.")
+        let mut text = format!("{passed} of {all} submissions passed every item.");
+        if let Some(median) = scores.get(scores.len() / 2) {
+            text += &format!(" Median score: {median}.");
+        }
+        if scores.len() < all {
+            text += &format!(" Not graded: {}.", all - scores.len());
+        }
+        text
     }
 
-    /// Groups the submissions by failure cause, most common cause first.
+    /// Groups the graded submissions by failure cause, most common cause first.
     #[must_use]
     pub fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
         let mut by_cause: BTreeMap<&str, FailureGroup<'_>> = BTreeMap::new();
-        for Submission { name, grade } in &self.submissions {
+        let graded = self
+            .submissions
+            .iter()
+            .filter(|it| it.grade.score().is_some());
+        for Submission { name, grade } in graded {
             let items = grade.items.iter().flat_map(ItemResult::leaves);
             for example in items.filter(|item| item.verdict != Verdict::Valid) {
                 let empty_group = FailureGroup {
@@ -106,10 +130,33 @@ impl ClassDocument {
 }
 
 impl Submission {
-    /// Describes the first failure, or the reason why the program did not start. Returns an empty
-    /// string if every item passed.
+    /// Returns the name of the directory that holds the results of this submission. Characters that
+    /// are special in paths, class paths or placeholders are percent-encoded.
+    #[must_use]
+    pub fn dir_name(&self) -> String {
+        let encode = |(at, c): (usize, char)| match "%/:{".contains(c) || (at, c) == (0, '.') {
+            true => format!("%{:02X}", u32::from(c)),
+            false => c.to_string(),
+        };
+        self.name.char_indices().map(encode).collect()
+    }
+
+    /// Returns whether grading has ended for this submission, with or without a score.
+    #[must_use]
+    pub fn is_finished(&self) -> bool {
+        !self.grade.inputs_hash.is_empty() || self.grade.verdict != Verdict::Unknown
+    }
+
+    /// Describes the first failure, or the reason why the submission was not graded. Returns an
+    /// empty string if every item passed.
     #[must_use]
     pub fn first_failure(&self) -> String {
+        let mut leaves = self.grade.items.iter().flat_map(ItemResult::leaves);
+        if self.grade.score().is_none()
+            && let Some(item) = leaves.find(|item| item.verdict == Verdict::Unknown)
+        {
+            return format!("not graded: {}", item.note);
+        }
         if let Some(start) = &self.grade.start {
             return start.summary.clone();
         }

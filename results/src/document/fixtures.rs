@@ -48,6 +48,7 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         evidence: evidence(),
         interrupted: false,
         limit: None,
+        machine_failed: false,
         error: None,
         run_dir: "runs/g-counter/20261121T031745-0x2a".to_owned(),
     }

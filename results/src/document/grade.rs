@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::VerdictDocument;
 
+/// The `cause` of an item that could not be decided because of the machine. A retry may succeed.
+pub const MACHINE_FAILED: &str = "machine-failed";
+
 /// The result of running a suite, as printed by `grade --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GradeDocument {
@@ -34,6 +37,10 @@ pub struct GradeDocument {
     /// Whether grading was interrupted by Ctrl-C or SIGTERM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// With `grade --all`, a hash of the submission's files, the suite and the options. The
+    /// submission is graded again only if it changes.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub inputs_hash: String,
     /// The run that showed that the program fails to start, if it does. In that case, no items were
     /// run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -60,8 +67,48 @@ impl GradeDocument {
             replay: String::new(),
             confinement: super::SandboxInfo::default(),
             interrupted: false,
+            inputs_hash: String::new(),
             start: None,
             items,
+        }
+    }
+
+    /// Returns whether a problem of the machine kept any item from being decided.
+    #[must_use]
+    pub fn has_machine_failure(&self) -> bool {
+        let mut leaves = self.items.iter().flat_map(ItemResult::leaves);
+        leaves.any(|item| item.cause == MACHINE_FAILED)
+    }
+
+    /// Returns the points, or `None` if the program was not graded: its verdict is unknown, or the
+    /// machine may have cost it points.
+    #[must_use]
+    pub fn score(&self) -> Option<u32> {
+        let is_graded = self.verdict != Verdict::Unknown && !self.has_machine_failure();
+        is_graded.then_some(self.points)
+    }
+
+    /// Returns whether any item must not be shown to students.
+    #[must_use]
+    pub fn has_hidden_items(&self) -> bool {
+        self.items.iter().any(ItemResult::has_hidden_items)
+    }
+
+    /// Returns the grade as a student may see it. The hidden items do not affect its points or its
+    /// verdict.
+    #[must_use]
+    pub fn without_hidden_items(&self) -> Self {
+        if !self.has_hidden_items() {
+            return self.clone();
+        }
+        let items = self
+            .items
+            .iter()
+            .filter_map(ItemResult::without_hidden_items);
+        Self {
+            confinement: self.confinement.clone(),
+            start: self.start.clone(),
+            ..Self::new(&self.suite, &self.title, &self.bin, items.collect())
         }
     }
 }
@@ -92,13 +139,18 @@ pub struct ItemResult {
     /// same label.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,
+    /// The kind of failure of a transcript, such as `wrong body.value`. Unlike `cause`, it has no
+    /// details of the program.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub kind: String,
     /// The expected transcript lines that did not match, in machine-readable form.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mismatches: Vec<Mismatch>,
     /// The mismatches formatted for display, as lines of at most 80 columns.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
-    /// The last lines of the program's stderr, if a transcript failed.
+    /// The last lines of the program's stderr if a transcript failed, or the compiler's output if
+    /// the build failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stderr_tail: Vec<String>,
     /// The Gradescope visibility of the item, if the suite sets one.
@@ -129,6 +181,7 @@ impl ItemResult {
             time_s: 0.0,
             note: String::new(),
             cause: String::new(),
+            kind: String::new(),
             mismatches: Vec::new(),
             details: Vec::new(),
             stderr_tail: Vec::new(),
@@ -160,9 +213,56 @@ impl ItemResult {
     pub fn failure_kind(&self) -> &str {
         match self.failed_run() {
             Some(run) => run.cause(),
-            None if self.cause.is_empty() || !self.mismatches.is_empty() => &self.id,
-            None => &self.cause,
+            None if !self.kind.is_empty() => &self.kind,
+            None if !self.cause.is_empty() => &self.cause,
+            None if self.verdict == Verdict::Unknown => "undecided",
+            None => "unexpected-result",
         }
+    }
+
+    /// Returns the Gradescope visibility that keeps this item, or one inside it, from students. If
+    /// there are several, returns the one that hides it longest.
+    #[must_use]
+    pub fn hidden_until(&self) -> Option<&str> {
+        let own = self.visibility.as_deref().filter(|it| *it != "visible");
+        let all = self.items.iter().filter_map(Self::hidden_until).chain(own);
+        all.max_by_key(|it| (*it == "hidden", *it == "after_published"))
+    }
+
+    fn has_hidden_items(&self) -> bool {
+        self.hidden_until().is_some()
+    }
+
+    /// Returns the part of this item that students may see, if there is one. A nested suite is
+    /// scored on its visible items, with their share of the points.
+    #[must_use]
+    pub fn without_hidden_items(&self) -> Option<Self> {
+        if !self.has_hidden_items() {
+            return Some(self.clone());
+        }
+        let is_visible = self.visibility.as_deref().is_none_or(|it| it == "visible");
+        let items = self.items.iter().filter(|_| is_visible);
+        let items: Vec<Self> = items.filter_map(Self::without_hidden_items).collect();
+        let total: u64 = self
+            .items
+            .iter()
+            .map(|item| u64::from(item.max_points))
+            .sum();
+        let share = |field: fn(&Self) -> u32| {
+            let points: u64 = items.iter().map(|item| u64::from(field(item))).sum();
+            (u64::from(self.max_points) * points / total.max(1)) as u32
+        };
+        let failed = items.iter().find(|item| item.verdict != Verdict::Valid);
+        let example = failed.or(items.first())?.clone();
+        Some(Self {
+            id: self.id.clone(),
+            title: self.title.clone(),
+            verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
+            points: share(|item| item.points),
+            max_points: share(|item| item.max_points),
+            items,
+            ..example
+        })
     }
 }
 
@@ -181,6 +281,40 @@ pub struct Mismatch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hidden_items_do_not_affect_the_visible_grade() {
+        let visible_grade = |hidden_verdict| {
+            let hidden = ItemResult {
+                visibility: Some("after_due_date".to_owned()),
+                note: format!("secret {hidden_verdict}"),
+                ..ItemResult::new("secret", "", hidden_verdict, 3)
+            };
+            let nested = ItemResult {
+                note: hidden.note.clone(),
+                items: vec![hidden.clone(), ItemResult::new("b", "", Verdict::Valid, 1)],
+                ..ItemResult::new("nested", "", hidden_verdict, 20)
+            };
+            GradeDocument::new("s", "", &[], vec![hidden, nested]).without_hidden_items()
+        };
+        let grade = visible_grade(Verdict::Invalid);
+        assert_eq!(grade, visible_grade(Verdict::Valid));
+        assert_eq!((grade.points, grade.max_points), (5, 5));
+        assert!(!format!("{grade:?}").contains("secret"));
+    }
+
+    #[test]
+    fn machine_failure_leaves_no_score() {
+        let failed = ItemResult::new("a", "", Verdict::Invalid, 5);
+        let score = |cause: &str| {
+            let undecided = ItemResult {
+                cause: cause.to_owned(),
+                ..ItemResult::new("b", "", Verdict::Unknown, 5)
+            };
+            GradeDocument::new("s", "", &[], vec![failed.clone(), undecided]).score()
+        };
+        assert_eq!([score(""), score(MACHINE_FAILED)], [Some(0), None]);
+    }
 
     #[test]
     fn points_are_added_and_verdicts_merged() {

@@ -20,7 +20,7 @@ pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, Program
 pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, StderrExcerpt,
 };
-pub use grade::{GradeDocument, ItemResult, Mismatch};
+pub use grade::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch};
 pub use multi_run::MultiRunDocument;
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::{LinkCounts, Stats};

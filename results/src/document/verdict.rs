@@ -61,9 +61,13 @@ pub struct VerdictDocument {
     /// Whether the run was interrupted by Ctrl-C or SIGTERM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
-    /// The time limit that stopped the run early, if any.
+    /// The limit that stopped the run early, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
+    /// Whether the machine may have kept the run from finishing, for example because it was
+    /// overloaded or its disk was full.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machine_failed: bool,
     /// An error in the harness itself, if one occurred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,

@@ -13,7 +13,7 @@ mod messages;
 mod terminal;
 
 pub use export::junit::{grade_to_junit, report_to_junit, run_to_junit};
-pub use export::{ReportCase, TestReport, escape_workflow_commands};
+pub use export::{ReportCase, TestReport, escape_workflow_commands, grade_to_gradescope};
 pub use html::{
     LinkBase, campaign_page, class_page, grade_page, history_page, run_page, store_page,
 };

@@ -20,6 +20,7 @@ mod lookup;
 mod node_log;
 mod remove;
 mod tail;
+mod usage;
 
 use std::path::{Path, PathBuf};
 
@@ -39,6 +40,7 @@ pub use lookup::EvidenceQuery;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
 pub use tail::read_tail;
+pub use usage::{disk_usage, exceeds_size, trim_to_size};
 
 use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
 

@@ -1,7 +1,6 @@
 //! Retention policy: decides which results to delete, based on age, count and total size.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The result directory of one command, such as a run, a graded suite or a campaign.
@@ -40,22 +39,6 @@ pub fn list_entries(root: &Path) -> Vec<StoreEntry> {
         .collect();
     all.sort_unstable_by(|a, b| b.cmp(a));
     all
-}
-
-impl StoreEntry {
-    /// Returns the disk usage of the directory tree, in bytes. Symlinks are not followed.
-    #[must_use]
-    pub fn disk_usage(&self) -> u64 {
-        let (mut bytes, mut stack) = (0, vec![self.path.clone()]);
-        while let Some(dir) = stack.pop() {
-            for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-                let Ok(file) = entry.metadata() else { continue };
-                bytes += file.blocks() * 512;
-                stack.extend(file.is_dir().then(|| entry.path()));
-            }
-        }
-        bytes
-    }
 }
 
 /// Limits on the contents of a store. Each limit applies independently, and `None` means unlimited.

@@ -30,9 +30,10 @@ use crate::driver::cancellation::Cancellation;
 use crate::run::cluster::{ClusterRequest, run_cluster};
 use crate::run::transcript::run_transcript;
 use crate::run::{ClockMode, RunLocation, RunRequest, run};
+use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
 pub use partial::{check_start, grade_item};
-pub use points::placeholder_grade;
+pub use points::{placeholder_grade, unprepared_grade};
 
 /// Nominal duration of a transcript, used to compute its limits. Its own timeout is shorter.
 const TRANSCRIPT_DURATION_S: f64 = 60.0;
@@ -125,7 +126,10 @@ pub async fn grade(
         .programs_dir
         .as_ref()
         .map(|dir| dir.to_string_lossy().into_owned());
-    let argv = request.program.as_ref().map(program_argv);
+    let argv = request
+        .program
+        .as_ref()
+        .map(|it| program_argv(it.as_given()));
     let bin = argv.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
@@ -227,8 +231,8 @@ impl<'a> Grader<'a> {
                         self.interrupted = true;
                         return;
                     }
-                    StopReason::Limit(_) | StopReason::HostFailure(_) => {
-                        let undecided = |item| points::unknown_result(item, cause.to_string());
+                    _ => {
+                        let undecided = |item| points::machine_failure(item, cause.to_string());
                         pair.iter().map(|(_, item, _)| undecided(item)).collect()
                     }
                 },
@@ -267,6 +271,19 @@ impl<'a> Grader<'a> {
             return points::unknown_result(item, "the suite was not loaded".to_owned());
         };
         part.dir = self.request.dir.join(&item.id);
+        if let Some(given) = part.program.take_if(|_| item.program.is_some()) {
+            let is_replacement = part.replaces_cluster_programs;
+            match prepare_program(given, &item.id, &BuildOptions::default()).await {
+                Ok(program) => part.program = Some(program),
+                Err(error) => {
+                    return points::score_sub_suite(item, &unprepared_grade(&part.suite, &error));
+                }
+            }
+            if let Some(program) = part.program.as_ref().filter(|it| it.source.is_some()) {
+                let scenarios = part.scenarios.values_mut().filter(|_| is_replacement);
+                scenarios.for_each(|scenario| scenario.override_command(&program_argv(program)));
+            }
+        }
         let document = Box::pin(grade(&part, &mut NestedObserver(self.observer), self.stop)).await;
         self.interrupted = document.interrupted;
         points::score_sub_suite(item, &document)

@@ -1,14 +1,16 @@
 //! Converts results to rows of the grade table: verdict, points and a note.
 
 use checker::Verdict;
+use checker::report::AnomalyKind;
 use results::VerdictDocument;
-use results::document::{GradeDocument, ItemResult, Mismatch, NodeReport};
+use results::document::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch, NodeReport};
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
 use crate::run::cluster::cluster_score;
 use crate::run::transcript::{Termination, TranscriptRun};
 use crate::supervisor::CrashInfo;
+use crate::supervisor::prepare::PrepareError;
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
@@ -19,7 +21,7 @@ const GENERIC_CHECKS: &[&str] = &["protocol", "crash", "progress"];
 pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
     let run = match outcome {
         Ok(run) => run,
-        Err(error) => return unknown_result(item, format!("could not be run: {error}")),
+        Err(error) => return machine_failure(item, format!("could not be run: {error}")),
     };
     if matches!(run.termination, Termination::StartFailed(_)) {
         // The program never started, so do not report its missing output.
@@ -39,6 +41,10 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
             (true, Some(location)) => location,
             (true, None) => first_difference(&result),
         },
+        kind: match failed {
+            true => transcript_failure_kind(&result, crashed),
+            false => String::new(),
+        },
         weak: result.weak,
         time_s: run.elapsed.as_secs_f64(),
         mismatches: result.missing.iter().map(convert_mismatch).collect(),
@@ -50,6 +56,20 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
         stderr_tail: if failed { run.stderr_tail } else { Vec::new() },
         note: result.note,
         ..base_result(item, result.verdict)
+    }
+}
+
+/// Classifies a failed transcript, so that the same mistake has the same label in every item.
+fn transcript_failure_kind(result: &TranscriptResult, has_crashed: bool) -> String {
+    let first = result.missing.first();
+    match first.map(|line| line.differences.first()) {
+        _ if has_crashed => AnomalyKind::Exited.to_string(),
+        Some(Some(difference)) if !difference.path.is_empty() => match difference.got {
+            Some(_) => format!("wrong {}", difference.path),
+            None => format!("missing {}", difference.path),
+        },
+        Some(None) => AnomalyKind::NoAnswer.to_string(),
+        Some(Some(_)) | None => "unexpected-output".to_owned(),
     }
 }
 
@@ -66,6 +86,9 @@ fn first_difference(result: &TranscriptResult) -> String {
 
 /// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
 fn failure_cause(run: &VerdictDocument) -> String {
+    if run.machine_failed && run.verdict == Verdict::Unknown {
+        return MACHINE_FAILED.to_owned();
+    }
     let Some(check) = VerdictDocument::primary_failure(&run.checks) else {
         return String::new();
     };
@@ -116,9 +139,14 @@ pub(super) fn score_runs(
     let first = worst_runs.min_by_key(|((_, note), _)| note.is_empty());
     let note = first.map_or("", |((_, note), _)| note).to_owned();
     let run = first.and_then(|(_, run)| run.as_ref().ok());
+    let has_machine_failure = *verdict == Verdict::Unknown
+        && (runs.iter()).any(|run| !run.as_ref().is_ok_and(|run| !run.machine_failed));
     let run = run.filter(|_| expect != Verdict::Invalid);
     ItemResult {
-        cause: run.map_or(String::new(), failure_cause),
+        cause: match has_machine_failure {
+            true => MACHINE_FAILED.to_owned(),
+            false => run.map_or(String::new(), failure_cause),
+        },
         note,
         runs: runs.into_iter().filter_map(Result::ok).collect(),
         ..base_result(item, *verdict)
@@ -171,7 +199,7 @@ fn valid_run_note(run: &VerdictDocument) -> String {
 pub(super) fn score_cluster(item: &Item, run: Result<VerdictDocument, String>) -> ItemResult {
     let run = match run {
         Ok(run) => run,
-        Err(error) => return unknown_result(item, format!("could not be run: {error}")),
+        Err(error) => return machine_failure(item, format!("could not be run: {error}")),
     };
     let (points, max_points) = cluster_score(&run);
     let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
@@ -244,6 +272,14 @@ pub(super) fn unknown_result(item: &Item, note: String) -> ItemResult {
     }
 }
 
+/// Returns an `unknown` result for an item that the machine could not run.
+pub(super) fn machine_failure(item: &Item, note: String) -> ItemResult {
+    ItemResult {
+        cause: MACHINE_FAILED.to_owned(),
+        ..unknown_result(item, note)
+    }
+}
+
 fn base_result(item: &Item, verdict: Verdict) -> ItemResult {
     ItemResult {
         visibility: item.visibility.clone(),
@@ -266,4 +302,15 @@ pub fn placeholder_grade(
         ..base_result(item, verdict)
     });
     GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
+}
+
+/// Returns the grade for a program that could not be found or built.
+#[must_use]
+pub fn unprepared_grade(suite: &Suite, error: &PrepareError) -> GradeDocument {
+    let kind = error.kind;
+    let mut grade = placeholder_grade(suite, kind.verdict(), kind.as_str(), &error.message);
+    for item in &mut grade.items {
+        item.stderr_tail.clone_from(&error.output);
+    }
+    grade
 }

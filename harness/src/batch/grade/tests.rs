@@ -35,6 +35,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         evidence: Evidence::default(),
         interrupted: false,
         limit: None,
+        machine_failed: false,
         error: None,
         run_dir: String::new(),
     }

@@ -120,7 +120,9 @@ pub(crate) fn run_variant(variant: &VariantArgs) -> Result<Exit, CliError> {
 pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliError> {
     let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
     let seed = args.seed.unwrap_or_else(random_seed);
-    let request = |program, dir| {
+    let request = |program: Option<Program>, dir| {
+        let prepare = |program| crate::cli::program::prepare(program, &suite.name);
+        let program = program.map(prepare).transpose()?;
         let target = GradeTarget {
             program,
             dir,

@@ -71,6 +71,8 @@ pub(crate) struct ClusterArgs {
 pub(crate) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, CliError> {
     let mut scenario = load_scenario(&args.scenario, "")?;
     let program = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
+    let prepare = |program| crate::cli::program::prepare(program, &scenario.name);
+    let program = program.map(prepare).transpose()?;
     if let Some(program) = &program {
         override_background_program(&mut scenario, program)?;
     }

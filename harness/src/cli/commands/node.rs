@@ -44,6 +44,10 @@ fn workload_bugs(name: &str) -> &'static [Bug] {
 
 /// Runs `splitbrain node`.
 pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    if crate::supervisor::sandbox_policy::is_started_by_grader() {
+        let message = "the reference nodes are not available to submissions";
+        return Err(CliError::new(Exit::Config, message));
+    }
     let name = workloads::canonical_workload_name(name);
     match name {
         QUORUM_KV => map_http_result(run_replica(bug), name, bug),

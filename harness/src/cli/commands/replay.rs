@@ -11,6 +11,7 @@ use results::document::{EnvironmentDocument, TimeMode};
 use results::quote::shell_quote;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
+use workloads::resolve_workload;
 
 use crate::cli::flags::clock_choice::ClockChoice;
 use crate::cli::flags::limit_flags::LimitFlags;
@@ -93,11 +94,23 @@ pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> 
     })
 }
 
-/// Returns the program to run: `given` if present, and otherwise the recorded program.
+/// Returns the program to run, built if necessary: `given` if present, and otherwise the recorded
+/// program.
 ///
 /// If the current user recorded the run, also restores its environment variables. A program
 /// recorded by someone else runs only after interactive confirmation.
 pub(crate) fn resolve_program(
+    recorded: &RecordedRun,
+    given: Option<Program>,
+    command: &str,
+    run: &Path,
+) -> Result<Program, CliError> {
+    let program = choose_program(recorded, given, command, run)?;
+    let exercise = resolve_workload(&recorded.plan.options).map_or("", |workload| workload.name);
+    crate::cli::program::prepare(program, exercise)
+}
+
+fn choose_program(
     recorded: &RecordedRun,
     given: Option<Program>,
     command: &str,

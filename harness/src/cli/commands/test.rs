@@ -79,6 +79,7 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
         ));
     }
     let options = args.run.to_options(Some(&workload.options));
+    let program = crate::cli::program::prepare(program, workload.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
     // A single run locks its own directory.
     let parent_dir = args.program.out.as_deref().filter(|_| args.test_count > 1);

@@ -5,29 +5,25 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use results::campaign::RunRecord;
-use results::document::GradeDocument;
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
-use results::run_dir::{
-    PROGRAMS_DIR, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
-};
+use results::run_dir::{VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json};
 use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::random::Seed;
 
-use crate::batch::grade::{grade, placeholder_grade};
-use crate::batch::{BuildOptions, SubmissionError, init_worker};
+use super::grade::submission::GradeTask;
+use crate::batch::init_worker;
+use crate::cli::CliError;
 use crate::cli::flags::limit_flags::LimitFlags;
-use crate::cli::flags::strictness::Strictness;
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
-use crate::cli::suite::GradeTarget;
-use crate::cli::{CliError, suite};
 use crate::driver::cancellation::Cancellation;
-use crate::run::report::{save_grade, save_html};
-use crate::run::{self, ClockMode, RunLocation, RunRequest, grade_command, test_command};
+use crate::run::report::save_html;
+use crate::run::{self, ClockMode, RunLocation, RunRequest, test_command};
 use crate::supervisor::Program;
+use crate::supervisor::sandbox_policy::start_grading_submissions;
 
 /// The input of a worker process.
 #[derive(Serialize, Deserialize)]
@@ -49,7 +45,7 @@ pub(crate) enum Task {
     /// A campaign run. The result is a [`RunRecord`] that holds only the outcome. The parent
     /// process fills in the fields that identify the run.
     Run(Box<RunTask>),
-    /// The grading of a submission. The result is a [`GradeDocument`].
+    /// The grading of a submission. The result is a `GradeDocument`.
     Grade(Box<GradeTask>),
 }
 
@@ -65,18 +61,6 @@ pub(crate) struct RunTask {
     pub(crate) shrinks: bool,
 }
 
-/// The parameters for grading one submission.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct GradeTask {
-    pub(crate) suite: String,
-    pub(crate) items: Vec<String>,
-    pub(crate) submission: PathBuf,
-    pub(crate) recipe: BuildOptions,
-    pub(crate) args: Vec<String>,
-    pub(crate) verify: bool,
-    pub(crate) strictness: Strictness,
-}
-
 /// Reads a job from stdin, executes it, and prints the result as JSON. `dir` is the results
 /// directory of the parent command.
 pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, CliError> {
@@ -88,15 +72,16 @@ pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, 
     let (runtime, mut to_shrink) = (crate::cli::build_runtime()?, None);
     let mut hidden = vec![dir.to_owned()];
     if let Task::Grade(task) = &job.task {
-        hidden.extend(task.submission.parent().map(Path::to_owned));
+        hidden.extend(task.hidden.iter().map(PathBuf::from));
+        start_grading_submissions();
     }
     job.limits.init_sandbox(&hidden)?;
     let mut interrupts =
         runtime.block_on(async { InterruptListener::install(job.limits.to_run_limits()) })?;
     let result = match &job.task {
-        Task::Grade(task) => serde_json::to_string(
-            &runtime.block_on(job.grade(task, &mut interrupts.cancellation))?,
-        )?,
+        Task::Grade(task) => {
+            serde_json::to_string(&runtime.block_on(task.run(&job, &mut interrupts.cancellation))?)?
+        }
         Task::Run(task) => {
             let record = runtime.block_on(job.run(task, &mut interrupts.cancellation))?;
             let should_shrink = task.shrinks
@@ -197,68 +182,6 @@ impl Job {
             verify: false,
         };
         Ok(run::run(&request, &mut |_| {}, cancellation).await?)
-    }
-
-    async fn grade(
-        &self,
-        task: &GradeTask,
-        cancellation: &mut Cancellation,
-    ) -> Result<GradeDocument, CliError> {
-        let suite = suite::select_items(suite::load(&task.suite)?, &task.items)?;
-        let copy = std::path::absolute(self.dir.join(PROGRAMS_DIR))?;
-        std::fs::write(
-            copy.with_added_extension(
-                crate::supervisor::sandbox_policy::SUBMISSION_MARKER_EXTENSION,
-            ),
-            "",
-        )?;
-        let mut target = GradeTarget {
-            program: None,
-            dir: Some(copy.clone()),
-            seed: self.seed,
-            clock: self.clock,
-            verify: task.verify,
-        };
-        let prepare = async {
-            task.recipe.copy_and_build(&task.submission, &copy).await?;
-            // Look for an entry point only if the suite needs one. Cluster items, and items that
-            // name their own program, use the copied directory as it is.
-            if task.submission.is_file() || target.build_request(suite.clone()).is_err() {
-                let program = target
-                    .program
-                    .insert(task.recipe.prepare_program(&task.submission, &copy).await?);
-                program.args.extend(task.args.clone());
-            }
-            Ok(())
-        };
-        let prepared: Result<(), SubmissionError> = tokio::select! {
-            prepared = prepare => prepared,
-            cause = cancellation.cancelled() =>
-                return Err(CliError::new(Exit::Terminated, cause.to_string())),
-        };
-        let document = match prepared {
-            Err(error) => placeholder_grade(&suite, error.verdict(), error.kind, &error.message),
-            Ok(()) => {
-                let mut request = target.build_request(suite)?;
-                suite::apply_strictness(&task.strictness, &mut request)?;
-                request.dir.clone_from(&self.dir);
-                request.replay = grade_command(
-                    request.program.as_ref(),
-                    request.programs_dir.as_deref(),
-                    self.seed,
-                    &task.suite,
-                    &task.items,
-                    &task.strictness.to_flags(),
-                );
-                GradeDocument {
-                    bin: vec![task.submission.display().to_string()],
-                    ..grade(&request, &mut (), cancellation).await
-                }
-            }
-        };
-        // Best effort: the score does not depend on the saved reports.
-        let _ = save_grade(&self.dir, &document);
-        Ok(document)
     }
 }
 

@@ -12,9 +12,9 @@ use super::report_flags::ReportFlags;
 /// Arguments shared by `test` and `grade`.
 #[derive(Debug, Args)]
 pub(crate) struct ProgramArgs {
-    /// The node program.
+    /// The node program: an executable, a source file, a project directory or an archive.
     ///
-    /// Each node runs in its own working directory.
+    /// Sources are built if necessary. Each node runs in its own working directory.
     #[arg(long, value_name = "PATH")]
     pub(crate) bin: Option<PathBuf>,
 

@@ -33,6 +33,8 @@ pub(crate) struct ReportFlags {
     junit: Option<PathBuf>,
 
     /// Write a Gradescope results.json. `grade` updates the file after each item.
+    ///
+    /// For a class, FILE is a directory that gets one file for each submission.
     #[arg(long, value_name = "FILE")]
     gradescope: Option<PathBuf>,
 
@@ -68,15 +70,29 @@ fn append_to_file(file: &Path, text: &str) -> Result<(), CliError> {
 impl ReportFlags {
     /// Returns whether any flag requests a report file that can hold only one result.
     pub(crate) fn has_report_files(&self) -> bool {
-        [
+        self.files().len() > usize::from(self.events.is_some())
+    }
+
+    /// Returns the paths of all requested files.
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        let reports = [
             &self.html,
             &self.junit,
             &self.gradescope,
             &self.markdown,
             &self.csv,
-        ]
-        .iter()
-        .any(|file| file.is_some())
+        ];
+        reports
+            .into_iter()
+            .chain([&self.events])
+            .flatten()
+            .cloned()
+            .collect()
+    }
+
+    /// Returns whether a score for Gradescope or GitHub Classroom is requested.
+    pub(crate) fn is_for_autograder(&self) -> bool {
+        self.gradescope.is_some() || self.classroom
     }
 
     /// Appends a JSON line to the `--events` file, if one was requested. `payload` must serialize
@@ -98,7 +114,7 @@ impl ReportFlags {
     ) -> Result<(), CliError> {
         let file = self.gradescope.as_ref();
         file.map_or(Ok(()), |file| {
-            write_file(file, TestReport::from_grade(grade).to_gradescope())
+            write_file(file, render::grade_to_gradescope(grade))
         })
     }
 
@@ -158,9 +174,8 @@ impl ReportFlags {
             ResultDocument::Grade(grade) => render::grade_to_junit(grade),
             _ => render::report_to_junit(&report),
         };
-        let files: [(_, Render<'_>); 5] = [
+        let files: [(_, Render<'_>); 4] = [
             (&self.junit, &|_| Ok(junit()?.into())),
-            (&self.gradescope, &|_| Ok(report.to_gradescope().into())),
             (&self.markdown, &|_| {
                 Ok(report.to_markdown(usize::MAX).into())
             }),
@@ -173,6 +188,9 @@ impl ReportFlags {
             file.as_ref()
                 .map_or(Ok(()), |file| write_file(file, render(file)?))
         });
+        let gradescope = self.gradescope.iter();
+        let gradescope = gradescope.map(|path| write_gradescope(path, outcome, &report));
+        let written: Vec<_> = written.into_iter().chain(gradescope).collect();
         report
             .cases
             .iter()
@@ -194,6 +212,33 @@ impl ReportFlags {
         }
         written.into_iter().collect()
     }
+}
+
+/// Writes a Gradescope file to `path`. For a class, `path` is a directory with one file for each
+/// submission, because Gradescope shows a file to the student whom it belongs to.
+fn write_gradescope(
+    path: &Path,
+    outcome: &CommandOutcome,
+    report: &TestReport,
+) -> Result<(), CliError> {
+    let class = match &outcome.document {
+        ResultDocument::Class(class) => class,
+        ResultDocument::Grade(grade) => {
+            return write_file(path, render::grade_to_gradescope(grade));
+        }
+        _ => return write_file(path, report.to_gradescope()),
+    };
+    std::fs::create_dir_all(path).map_err(|error| {
+        let message = format!(
+            "cannot create the directory {}, for one Gradescope file per submission: {error}",
+            path.display()
+        );
+        CliError::new(Exit::CannotCreate, message)
+    })?;
+    class.submissions.iter().try_for_each(|submission| {
+        let file = path.join(format!("{}.json", submission.dir_name()));
+        write_file(&file, render::grade_to_gradescope(&submission.grade))
+    })
 }
 
 /// Returns the relative path from the HTML file `page` to the result directory `dir`.

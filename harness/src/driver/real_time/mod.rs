@@ -259,7 +259,7 @@ pub(crate) fn to_node_exit(status: ExitStatus) -> NodeExit {
             code: None,
             signal: Some(signal),
         },
-        ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => NodeExit {
+        ExitStatus::Unknown | ExitStatus::LimitExceeded(_) => NodeExit {
             code: None,
             signal: None,
         },

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
+use nix::unistd::Pid;
 use vtime::{Command, EventKind, World};
 
 use super::work_dirs::WorkDirs;
@@ -16,10 +17,11 @@ use crate::driver::executor::NodeBackend;
 use crate::driver::real_time::{NodeReport, to_node_exit};
 use crate::engine::TimeNs;
 use crate::plan::{ClockSkew, Plan};
+use crate::supervisor::sandbox_policy::disk_limit_bytes;
 use crate::supervisor::sandbox_policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
 use crate::supervisor::{
-    ExitStatus, ExitSummary, LineSplitter, NodeLimits, OutputSegment, Program, StartError,
-    StderrLog, StopReason,
+    ExitStatus, ExitSummary, LineSplitter, NodeLimits, OutputSegment, Program, ResourceLimit,
+    StartError, StderrLog, StopReason, exceeds_disk_limit,
 };
 
 /// The final state of a run in virtual time.
@@ -47,8 +49,8 @@ pub(super) struct VirtualBackend {
     poll_count: u32,
 }
 
-/// Number of polls between CPU time checks, each of which reads one file per process.
-const CPU_CHECK_INTERVAL: u32 = 10;
+/// Number of polls between checks of the limits, each of which reads a few files per process.
+const LIMIT_CHECK_INTERVAL: u32 = 5;
 
 struct Node {
     lines: LineSplitter,
@@ -140,16 +142,32 @@ impl VirtualBackend {
         self.nodes.len()
     }
 
-    /// Returns a stop reason if a node has reached its CPU limit. Only checks on every tenth call.
-    pub(super) fn poll_cpu_limit(&mut self) -> Option<StopReason> {
+    /// Returns a stop reason if a node has reached its CPU time limit or its disk limit. Only
+    /// checks on every `LIMIT_CHECK_INTERVAL`th call.
+    pub(super) fn poll_limits(&mut self) -> Option<StopReason> {
         self.poll_count += 1;
-        if !self.poll_count.is_multiple_of(CPU_CHECK_INTERVAL) {
+        if !self.poll_count.is_multiple_of(LIMIT_CHECK_INTERVAL) {
             return None;
         }
-        let limit = self.limits.max_cpu_time;
-        let is_over_limit = |node: &usize| self.world.cpu_time(*node) >= limit;
-        let node = (0..self.nodes.len()).find(is_over_limit)?;
-        StopReason::from_exit_status(&self.ids[node], ExitStatus::CpuLimitExceeded(limit))
+        (0..self.nodes.len()).find_map(|node| {
+            let status = ExitStatus::LimitExceeded(self.exceeded_limit(node)?);
+            StopReason::from_exit_status(&self.ids[node], status)
+        })
+    }
+
+    fn exceeded_limit(&self, node: usize) -> Option<ResourceLimit> {
+        let (max_time, max_bytes) = (self.limits.max_cpu_time, disk_limit_bytes());
+        if self.world.cpu_time(node) >= max_time {
+            return Some(ResourceLimit::Cpu(max_time));
+        }
+        let pids: Vec<Pid> = self
+            .world
+            .pids(node)
+            .into_iter()
+            .map(Pid::from_raw)
+            .collect();
+        exceeds_disk_limit(self.work_dirs.directory(node), &pids, max_bytes)
+            .then_some(ResourceLimit::Disk(max_bytes))
     }
 
     /// Returns whether the node was killed during the current batch of events.

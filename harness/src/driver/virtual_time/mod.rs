@@ -102,12 +102,12 @@ impl Driver<'_, VirtualBackend> {
     }
 
     /// Returns the reason if the run must stop now: a signal such as Ctrl-C, the wall-clock limit,
-    /// or a node's CPU limit.
+    /// or a node's CPU or disk limit.
     async fn poll_stop_reason(&mut self, stop: &mut StopHandle<'_>) -> Option<String> {
         if let Some(reason) = poll_stop_request(stop).await {
             return Some(reason);
         }
-        let cause = self.backend.poll_cpu_limit()?;
+        let cause = self.backend.poll_limits()?;
         Some(stop.record(cause))
     }
 

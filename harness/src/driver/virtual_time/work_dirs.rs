@@ -10,14 +10,15 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{Flock, FlockArg};
 use results::run_dir::{make_writable, remove_tree};
 
 use crate::plan::Plan;
-use crate::supervisor::sandbox_policy::work_root;
+use crate::supervisor::discard_large_dir;
+use crate::supervisor::sandbox_policy::{create_private_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;
@@ -35,7 +36,12 @@ impl WorkDirs {
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
         let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
         let preferred = hash.as_bytes()[0].into();
-        Self::acquire_in(&ensure_work_root()?, preferred, nodes_dir, &plan.node_ids)
+        Self::acquire_in(
+            &create_private_dir(work_root())?,
+            preferred,
+            nodes_dir,
+            &plan.node_ids,
+        )
     }
 
     fn acquire_in(
@@ -93,26 +99,6 @@ impl Drop for WorkDirs {
     }
 }
 
-/// Creates the work root with mode 0700, and checks that the current user owns it.
-fn ensure_work_root() -> io::Result<PathBuf> {
-    let user = nix::unistd::getuid();
-    let root = work_root();
-    match fs::DirBuilder::new().mode(0o700).create(&root) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
-        _ => {}
-    }
-    let metadata = fs::symlink_metadata(&root)?;
-    if metadata.is_dir() && metadata.uid() == user.as_raw() {
-        Ok(root)
-    } else {
-        let message = format!(
-            "{} is not a directory owned by the current user",
-            root.display()
-        );
-        Err(io::Error::other(message))
-    }
-}
-
 fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
     for number in (0..SLOT_COUNT).map(|step| (preferred + step) % SLOT_COUNT) {
         let slot = root.join(format!("{number:02}"));
@@ -132,6 +118,9 @@ fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<Fil
 /// Replaces the symlink `to` with the directory `from`.
 fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
     fs::remove_file(to)?;
+    if discard_large_dir(from) {
+        return Ok(());
+    }
     make_writable(from);
     match fs::rename(from, to) {
         // `rename` fails across file systems, so fall back to copying.

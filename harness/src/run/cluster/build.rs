@@ -7,7 +7,9 @@ use workloads::suite::scenario::Process;
 
 use super::hints::find_hint;
 use super::members::{is_go_command, program_for_command};
-use crate::supervisor::{CommandError, GoCacheAccess, StopReason, run_to_completion};
+use crate::supervisor::{
+    CommandError, CommandFailure, GoCacheAccess, StopReason, run_to_completion,
+};
 
 /// The reason why a build did not succeed.
 pub(super) enum BuildError {
@@ -61,25 +63,23 @@ async fn run_step(
     }
     let Err(CommandError {
         reason,
-        status,
-        host_failure,
+        failure,
         output,
     }) = run_to_completion(&program, &name, logs, cpu_limit).await
     else {
         return Ok(());
     };
-    Err(
-        match host_failure
-            .or_else(|| StopReason::from_exit_status(&format!("`{command}`"), status?))
-        {
-            Some(cause) => BuildError::Stopped(cause),
-            None => BuildError::Failed(format!(
-                "Building {} with `{command}` failed: {reason}.{}",
-                process.name,
-                format_output_tail(&output)
-            )),
-        },
-    )
+    let stopped = |text| BuildError::Stopped(StopReason::Limit(text));
+    Err(match failure {
+        CommandFailure::Host(cause) => BuildError::Stopped(cause),
+        CommandFailure::Limit(limit) => stopped(format!("`{command}` ended with {limit}")),
+        CommandFailure::Stalled => stopped(format!("`{command}` was stopped because {reason}")),
+        CommandFailure::Failed => BuildError::Failed(format!(
+            "Building {} with `{command}` failed: {reason}.{}",
+            process.name,
+            format_output_tail(&output)
+        )),
+    })
 }
 
 /// Formats the last lines of `output`, and a hint if one applies, for appending to a message. The

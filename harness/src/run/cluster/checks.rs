@@ -211,7 +211,7 @@ fn check_exit(process: &str, state: Option<&MemberState>, expected: i32) -> Resu
                 Err(format!("{process} did not exit before its timeout."))
             }
             ExitStatus::Signal(signal) => Err(format!("{process} was killed by signal {signal}.")),
-            ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => {
+            ExitStatus::Unknown | ExitStatus::LimitExceeded(_) => {
                 Err(format!("The exit status of {process} is unknown."))
             }
         },

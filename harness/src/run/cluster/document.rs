@@ -67,7 +67,7 @@ pub(super) fn write_verdict(
 /// Returns the command line of the program under test, or else the directory of the programs.
 fn describe_target(request: &ClusterRequest<'_>) -> Vec<String> {
     match (&request.program, &request.dir) {
-        (Some(program), _) => program_argv(program),
+        (Some(program), _) => program_argv(program.as_given()),
         (None, dir) => dir.iter().map(|dir| dir.to_string_lossy().into()).collect(),
     }
 }

@@ -273,6 +273,7 @@ pub(super) fn program_for_command(
             true => GoCacheAccess::Reads,
             false => GoCacheAccess::Own,
         },
+        source: None,
     }
 }
 

@@ -51,7 +51,7 @@ pub(super) fn describe_exit(status: ExitStatus) -> String {
     match status {
         ExitStatus::Code(code) => format!("exited with code {code}"),
         ExitStatus::Signal(signal) => format!("was ended by signal {signal}"),
-        ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => "ended".to_owned(),
+        ExitStatus::Unknown | ExitStatus::LimitExceeded(_) => "ended".to_owned(),
     }
 }
 

@@ -56,6 +56,15 @@ pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
 /// Fails if a file cannot be read or written.
 pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
     write_json(&dir.join(GRADE_FILE), grade)?;
+    save_grade_reports(dir, grade)
+}
+
+/// Writes the HTML reports of a grade and of its runs.
+///
+/// # Errors
+///
+/// Fails if a file cannot be read or written.
+pub fn save_grade_reports(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
     save_html(&CommandOutcome {
         dir: dir.to_owned(),
         document: ResultDocument::Grade(grade.clone()),

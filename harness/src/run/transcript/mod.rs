@@ -124,7 +124,7 @@ pub async fn run_transcript(
     result.note = outcome.format_note(&result);
     if matches!(
         termination,
-        Termination::Exited(ExitStatus::CpuLimitExceeded(_))
+        Termination::Exited(ExitStatus::LimitExceeded(_))
     ) {
         result.verdict = result.verdict.min(Verdict::Unknown);
     } else if outcome.is_fatal() {

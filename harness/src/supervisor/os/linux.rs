@@ -4,6 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use nix::sys::prctl;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
@@ -61,6 +62,18 @@ pub(crate) fn terminate_on_parent_death() -> std::io::Result<()> {
 /// this process's memory or descriptors.
 pub(crate) fn set_non_dumpable() -> nix::Result<()> {
     prctl::set_dumpable(false)
+}
+
+/// Marks this process and all its future descendants by lowering the hard `RLIMIT_LOCKS` to zero.
+/// Linux has not enforced that limit since 2.4.25, and only `CAP_SYS_RESOURCE` can raise it again.
+pub(crate) fn set_inherited_mark() {
+    // Callers check `has_inherited_mark`, because some container runtimes ignore this limit.
+    let _ = setrlimit(Resource::RLIMIT_LOCKS, 0, 0);
+}
+
+/// Returns true if this process or an ancestor has called `set_inherited_mark`.
+pub(crate) fn has_inherited_mark() -> bool {
+    getrlimit(Resource::RLIMIT_LOCKS).is_ok_and(|(_, hard)| hard == 0)
 }
 
 /// Parses a `/proc/PID/stat` line: `pid (name) state parent group session ...`. The name can

@@ -21,7 +21,8 @@ cfg_if::cfg_if! {
 
 pub use chosen::IS_LINUX;
 pub(crate) use chosen::{
-    kill_on_parent_death, set_child_subreaper, set_non_dumpable, terminate_on_parent_death,
+    has_inherited_mark, kill_on_parent_death, set_child_subreaper, set_inherited_mark,
+    set_non_dumpable, terminate_on_parent_death,
 };
 
 /// The environment variable whose value identifies the node that a process belongs to. Descendants

@@ -31,6 +31,14 @@ const PS_SCRIPT: &str = r#"ps "$@" -o pid= -o ppid= -o pgid= -o stat= -o time= -
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// Does nothing, because other systems have no unused limit that descendants cannot reset.
+pub(crate) fn set_inherited_mark() {}
+
+/// Returns false. See `set_inherited_mark`.
+pub(crate) fn has_inherited_mark() -> bool {
+    false
+}
+
 impl ProcessInfo {
     /// Reads the process with this pid. Returns `None` if it has exited.
     pub(crate) fn read(pid: Pid) -> Option<Self> {

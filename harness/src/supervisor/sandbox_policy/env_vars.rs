@@ -10,7 +10,6 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use super::files::xdg_dir;
 use crate::supervisor::{GoCacheAccess, Program};
 
 /// Variables that name the directories of runtimes and packages, which programs may read.
@@ -141,7 +140,7 @@ pub(super) fn go_caches() -> impl Iterator<Item = (&'static str, PathBuf)> {
     let modules = env::var_os("GOMODCACHE")
         .map(PathBuf::from)
         .or_else(|| Some(env::home_dir()?.join("go/pkg/mod")));
-    let cache_dir = |name| Some(xdg_dir("XDG_CACHE_HOME", ".cache")?.join(name));
+    let cache_dir = |name| Some(super::cache_dir()?.join(name));
     let all = [
         ("GOCACHE", cache_dir("go-build")),
         (
@@ -158,6 +157,7 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
     let mut vars = inherited_vars();
     vars.extend(FIXED_VARS.map(|(name, value)| (name.to_owned(), value.into())));
     vars.extend(["HOME", "TMPDIR"].map(|name| (name.to_owned(), home.into())));
+    vars.extend(super::grading::marker_variable());
     if program.go_cache != GoCacheAccess::Own {
         vars.extend(go_caches().map(|(name, dir)| (name.to_owned(), dir.into())));
     }

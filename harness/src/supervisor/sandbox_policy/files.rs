@@ -2,9 +2,10 @@
 //! and its own folder.
 
 use std::collections::BTreeSet;
-use std::env;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+use std::{env, fs, io};
 
 use sandbox::{Access, View};
 
@@ -87,6 +88,9 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
             .into_iter()
             .chain([work_root(), nodes_dir.to_owned()]),
     );
+    if super::is_grading_submissions() {
+        view.set_access(Access::Hidden, super::grading::installed_binaries());
+    }
     view
 }
 
@@ -220,7 +224,7 @@ fn installation_root(bin: &Path) -> Option<&Path> {
 
 /// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, or one of
 /// their ancestors.
-fn is_shared(dir: &Path) -> bool {
+pub(crate) fn is_shared(dir: &Path) -> bool {
     let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
     let local = env::home_dir().map(|home| real(&home).join(".local"));
     let dir = real(dir);
@@ -244,9 +248,14 @@ pub(crate) fn state_dir() -> Option<PathBuf> {
     xdg_dir("XDG_STATE_HOME", ".local/state")
 }
 
+/// Returns the directory for Splitbrain's per-user caches.
+pub(crate) fn cache_dir() -> Option<PathBuf> {
+    xdg_dir("XDG_CACHE_HOME", ".cache")
+}
+
 /// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults
 /// to `home_fallback` inside the home directory.
-pub(super) fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
+fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
     let from_env = env::var_os(variable)
         .map(PathBuf::from)
         .filter(|dir| dir.is_absolute());
@@ -261,6 +270,23 @@ pub(super) fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
 /// directories in its own numbered subdirectory.
 pub(crate) fn work_root() -> PathBuf {
     format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
+}
+
+/// Creates `dir` with mode 0700 if it is missing, and checks that the current user owns it.
+pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
+    match fs::DirBuilder::new().mode(0o700).create(&dir) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+        _ => {}
+    }
+    let metadata = fs::symlink_metadata(&dir)?;
+    if metadata.is_dir() && metadata.uid() == nix::unistd::getuid().as_raw() {
+        return Ok(dir);
+    }
+    let message = format!(
+        "{} is not a directory owned by the current user",
+        dir.display()
+    );
+    Err(io::Error::other(message))
 }
 
 /// Returns the path at which the node directory `directory` is mounted in a sandbox with

@@ -5,6 +5,7 @@
 
 mod env_vars;
 mod files;
+mod grading;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,10 +22,16 @@ use crate::supervisor::Program;
 pub(crate) use env_vars::{
     STABLE_CWD_PATH, env_var, program_environment, recorded_environment, restore_environment,
 };
-pub(crate) use files::{SUBMISSION_MARKER_EXTENSION, is_within, state_dir, work_root};
+pub(crate) use files::{
+    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
+    work_root,
+};
+pub(crate) use grading::{is_grading_submissions, is_started_by_grader, start_grading_submissions};
 
 /// Default of `--memory-limit`.
 const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
+/// Default of `--disk-limit`.
+const DEFAULT_DISK_LIMIT_MIB: u32 = 256;
 
 /// Flags that configure the sandbox of the programs under test.
 #[derive(Debug, Args, Clone, Serialize, Deserialize)]
@@ -44,6 +51,10 @@ pub(crate) struct SandboxFlags {
     /// Memory limit for each sandboxed process, in MiB [default: 8192]
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(16..))]
     memory_limit: Option<u32>,
+
+    /// Stop a run when a node's files take more than this many MiB [default: 256]
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
+    disk_limit: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
@@ -73,6 +84,14 @@ fn active_layers() -> Option<Layers> {
 /// Returns the variable names given by `--env`.
 fn env_flag_names() -> &'static [String] {
     SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
+}
+
+/// Returns the maximum size of one node's files.
+pub(crate) fn disk_limit_bytes() -> u64 {
+    let given = SETTINGS
+        .get()
+        .and_then(|settings| settings.flags.disk_limit);
+    u64::from(given.unwrap_or(DEFAULT_DISK_LIMIT_MIB)) << 20
 }
 
 impl SandboxFlags {
@@ -122,7 +141,12 @@ pub(crate) fn format_flags() -> String {
     let memory = flags
         .memory_limit
         .map(|mib| format!(" --memory-limit {mib}"));
-    read.chain(env).chain(memory).chain(off).collect()
+    let disk = flags.disk_limit.map(|mib| format!(" --disk-limit {mib}"));
+    read.chain(env)
+        .chain(memory)
+        .chain(disk)
+        .chain(off)
+        .collect()
 }
 
 /// Describes the active sandbox, for verdict documents.
@@ -164,6 +188,9 @@ pub(crate) fn error_hint(error: &str) -> Option<&'static str> {
             .iter()
             .any(|pattern| error.to_lowercase().contains(pattern))
     };
+    if is_grading_submissions() && error.contains("splitbrain:") {
+        return Some("a submission cannot run Splitbrain or its reference nodes");
+    }
     active_layers()?;
     match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
         (true, _) => Some("in the sandbox a program writes only to its working directory"),

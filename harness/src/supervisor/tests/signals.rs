@@ -48,7 +48,10 @@ async fn cpu_limit_kills_node_and_children() {
     let mut rig = Fixture::with_limits("(while :; do :; done) & wait", 1, limits);
     let pid = rig.start(0).await;
     let exit = rig.wait_for_exit().await;
-    assert_eq!(exit.status, ExitStatus::CpuLimitExceeded(cpu));
+    assert_eq!(
+        exit.status,
+        ExitStatus::LimitExceeded(crate::supervisor::ResourceLimit::Cpu(cpu))
+    );
     assert!(
         !exit.killed_by_harness,
         "exceeding the limit counts against the node"

@@ -78,24 +78,24 @@ fn assert_start_fails(node: &Program, parts: &[&str]) -> RunOutput {
 
 #[test]
 fn reports_missing_interpreter() {
-    let node = Program::from_source("node.py", "#!/usr/bin/env python9.99\nprint()\n");
+    let node = Program::from_source("node.pl", "#!/usr/bin/env perl9.99\nprint()\n");
     assert_start_fails(
         &node,
-        &["node.py", "python9.99", "not installed", "first line"],
+        &["node.pl", "perl9.99", "not installed", "first line"],
     );
-    let node = Program::from_source("node.py", "#!/no/such/python3\nprint()\n");
-    assert_start_fails(&node, &["/no/such/python3"]);
+    let node = Program::from_source("node.pl", "#!/no/such/perl\nprint()\n");
+    assert_start_fails(&node, &["/no/such/perl"]);
 }
 
 #[test]
 fn reports_crlf_shebang() {
-    let node = Program::from_source("node.py", "#!/usr/bin/env python3\r\nprint()\r\n");
+    let node = Program::from_source("node.pl", "#!/usr/bin/env perl\r\nprint()\r\n");
     assert_start_fails(&node, &["Windows", "sed -i"]);
 }
 
 #[test]
 fn non_executable_file_suggests_chmod() {
-    let node = Program::from_source("node.sh", SILENT_NODE);
+    let node = Program::from_source("node.pl", SILENT_NODE);
     node.set_mode(0o644);
     assert_start_fails(&node, &["is not executable", "chmod +x"]);
 }
@@ -109,8 +109,8 @@ fn missing_file_suggests_similar_name() {
 
 #[test]
 fn missing_shebang_suggests_one() {
-    let node = Program::from_source("node.py", "import sys\n");
-    assert_start_fails(&node, &["node.py", "#!/usr/bin/env python3"]);
+    let node = Program::from_source("node.pl", "print 1;\n");
+    assert_start_fails(&node, &["node.pl", "#!/usr/bin/env perl"]);
 }
 
 #[test]

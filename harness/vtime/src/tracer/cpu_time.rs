@@ -16,6 +16,13 @@ impl World {
         Duration::from_millis(ticks * TICK_MS)
     }
 
+    /// Returns the host's process IDs of the node's processes.
+    #[must_use]
+    pub fn pids(&self, node: usize) -> Vec<i32> {
+        let processes = self.processes.values().filter(|p| p.node == node);
+        processes.map(|p| p.tid).collect()
+    }
+
     /// Returns and resets the CPU time that the node has spent in long computations. A long
     /// computation is a time slice without a system call and without a clock read.
     pub fn take_compute_time(&mut self, node: usize) -> Duration {

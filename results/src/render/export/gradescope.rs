@@ -4,6 +4,48 @@ use checker::Verdict;
 use serde_json::{Value, json};
 
 use super::report::{ReportCase, TestReport};
+use crate::document::{GradeDocument, ItemResult};
+
+/// Renders a grade as Gradescope's `results.json`.
+///
+/// If nothing was decided or the machine failed, the file has no score. Gradescope then reports an
+/// autograder error instead of recording zero points.
+#[must_use]
+pub fn grade_to_gradescope(grade: &GradeDocument) -> String {
+    let is_unknown = |item: &ItemResult| item.verdict == Verdict::Unknown;
+    if grade.has_machine_failure() || grade.items.iter().all(is_unknown) {
+        let visible = grade.without_hidden_items();
+        let reason = visible.items.iter().find(|item| is_unknown(item));
+        let reason = reason.map_or("the autograder could not finish", |item| &item.note);
+        let document = json!({
+            "output": format!("Not graded: {reason}"),
+            "output_format": "text",
+            "stdout_visibility": "hidden",
+        });
+        return format!("{document:#}\n");
+    }
+    let items = grade.items.iter().flat_map(split_by_visibility).collect();
+    TestReport::from_grade(&GradeDocument::new(&grade.suite, "", &[], items)).to_gradescope()
+}
+
+/// Splits a nested suite that has hidden items into a visible and a hidden test, whose points add
+/// up to the item's. Any other item remains one test.
+fn split_by_visibility(item: &ItemResult) -> Vec<ItemResult> {
+    let Some(visibility) = item.hidden_until() else {
+        return vec![item.clone()];
+    };
+    let mut hidden = ItemResult {
+        visibility: Some(visibility.to_owned()),
+        ..item.clone()
+    };
+    let visible = item.without_hidden_items();
+    if let Some(visible) = &visible {
+        hidden.id += " (hidden items)";
+        hidden.points = item.points.saturating_sub(visible.points);
+        hidden.max_points = item.max_points.saturating_sub(visible.max_points);
+    }
+    visible.into_iter().chain([hidden]).collect()
+}
 
 impl TestReport {
     /// Renders Gradescope's `results.json`. All output is plain text, and the output of a hidden

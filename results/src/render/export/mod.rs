@@ -10,4 +10,5 @@ mod tests;
 mod text;
 
 pub use github::escape_workflow_commands;
+pub use gradescope::grade_to_gradescope;
 pub use report::{ReportCase, TestReport};

@@ -65,9 +65,12 @@ pub struct ReportCase {
     /// The Gradescope visibility, if the suite sets one.
     #[serde(skip)]
     pub(super) visibility: Option<String>,
-    /// The points earned for each item. Set only for a submission.
+    /// Whether this is a submission without a score. `points` is then only a lower bound.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) not_graded: bool,
+    /// The points earned for each item, or `None` if it is undecided. Set only for a submission.
     #[serde(skip)]
-    pub(super) parts: Vec<u32>,
+    pub(super) parts: Vec<Option<u32>>,
 }
 
 impl ReportCase {
@@ -210,8 +213,9 @@ impl TestReport {
                 .grade
                 .items
                 .iter()
-                .map(|item| item.points)
+                .map(|item| (item.verdict != Verdict::Unknown).then_some(item.points))
                 .collect(),
+            not_graded: submission.grade.score().is_none(),
             ..ReportCase::new(
                 &submission.name,
                 submission.grade.verdict,

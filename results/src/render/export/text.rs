@@ -14,17 +14,18 @@ impl TestReport {
     /// item.
     #[must_use]
     pub fn to_csv(&self) -> Vec<u8> {
-        let mut writer = csv::Writer::from_writer(Vec::new());
+        // The writer quotes cells that contain the comment character. Some spreadsheets split
+        // unquoted cells at semicolons.
+        let mut writer = csv::WriterBuilder::new()
+            .comment(Some(b';'))
+            .from_writer(Vec::new());
         let mut write = |first: [&str; 4], rest: Vec<String>| {
             let cells = first.into_iter().chain(rest.iter().map(String::as_str));
-            // Prevent CSV injection: spreadsheets evaluate a cell that starts like a formula.
-            let cells =
-                cells.map(
-                    |cell| match cell.trim_start().starts_with(['=', '+', '-', '@']) {
-                        true => format!("'{}", escape_control(cell)),
-                        false => escape_control(cell).into_owned(),
-                    },
-                );
+            let cells = cells.enumerate().map(|(column, cell)| match column {
+                0 => escape_formula(cell),
+                // A spreadsheet that splits at semicolons honors only quotes that start a line.
+                _ => Vec::from_iter(cell.split(';').map(escape_formula)).join(";"),
+            });
             // Writing to memory cannot fail.
             let _ = writer.write_record(cells);
         };
@@ -42,12 +43,12 @@ impl TestReport {
             .concat(),
         );
         for case in &self.cases {
-            let parts = case.parts.iter().map(u32::to_string);
+            let parts = case.parts.iter().map(|points| format_points(*points));
             let rest = parts.chain([case.note.clone()]).collect();
             write(
                 [
                     &case.name,
-                    &case.points.to_string(),
+                    &format_points((!case.not_graded).then_some(case.points)),
                     &case.max_points.to_string(),
                     case.verdict.as_str(),
                 ],
@@ -68,12 +69,8 @@ impl TestReport {
             self.verdict.label()
         );
         let rows = self.cases.iter().map(|case| {
-            let ReportCase {
-                verdict,
-                points,
-                max_points,
-                ..
-            } = case;
+            let (verdict, max_points) = (case.verdict, case.max_points);
+            let points = format_points((!case.not_graded).then_some(case.points));
             format!(
                 "| {} | {} | {points} / {max_points} | {} |\n",
                 escape_markdown(&case.name),
@@ -102,6 +99,21 @@ impl TestReport {
             text += &part;
         }
         text + "\n"
+    }
+}
+
+fn format_points(points: Option<u32>) -> String {
+    points.map_or_else(String::new, |points| points.to_string())
+}
+
+/// Prevents CSV injection: spreadsheets evaluate a cell that starts like a formula.
+fn escape_formula(cell: &str) -> String {
+    match cell
+        .trim_start_matches([' ', '\t', '"'])
+        .starts_with(['=', '+', '-', '@'])
+    {
+        true => format!("'{}", escape_control(cell)),
+        false => escape_control(cell).into_owned(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! The terminal report of a class: failures grouped by cause, then a row per submission.
 
+use checker::Verdict;
 use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
@@ -14,6 +15,8 @@ const MAX_LISTED: usize = 8;
 /// The width, in terminal columns, reserved for the table columns other than the items: submission,
 /// points and first failure.
 const RESERVED_WIDTH: usize = 50;
+/// The maximum length of a name in the table. Exported names start with the student and end with IDs.
+const MAX_NAME_CHARS: usize = 32;
 
 /// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers
 /// or the item columns are omitted.
@@ -25,6 +28,7 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
         .take(MAX_LISTED)
         .map(|group| render_failure_group(group, style))
         .collect();
+    parts.push(render_not_graded(class, style));
     let mut items: Vec<String> = class.item_ids().map(str::to_owned).collect();
     let is_too_wide = |items: &[String]| {
         items.iter().map(|id| id.len().max(2) + 2).sum::<usize>() + RESERVED_WIDTH > style.columns()
@@ -54,10 +58,10 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
     let mut grid = (1..head.len() - 1).fold(Grid::new(&head).truncate_rows(), Grid::align_right);
     for submission in &class.submissions {
         let mut row = vec![
-            escape_and_truncate_middle(&submission.name, 24).into(),
+            escape_and_truncate_end(&submission.name, MAX_NAME_CHARS).into(),
             Cell::new(
                 Tone::from_verdict(submission.grade.verdict),
-                submission.grade.points.to_string(),
+                format_points(submission.grade.score()),
             ),
         ];
         row.extend(
@@ -66,7 +70,8 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
                 .items
                 .iter()
                 .take(items.len())
-                .map(|item| item.points.to_string().into()),
+                .map(|item| (item.verdict != Verdict::Unknown).then_some(item.points))
+                .map(|points| format_points(points).into()),
         );
         row.push(submission.first_failure().into());
         grid.push(row);
@@ -76,6 +81,32 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
         wrap_to_terminal(&class.summary(), style),
     ]);
     join_sections(parts)
+}
+
+fn format_points(points: Option<u32>) -> String {
+    points.map_or_else(|| "-".to_owned(), |points| points.to_string())
+}
+
+/// Renders the full reason for each of the first submissions that have no score.
+fn render_not_graded(class: &ClassDocument, style: Style) -> String {
+    let finished = class
+        .not_graded()
+        .filter(|submission| submission.is_finished());
+    let lines = finished.take(MAX_LISTED).map(|submission| {
+        let reason = escape_and_truncate_end(&submission.first_failure(), 220);
+        format_paragraph(
+            &format!("{}: {reason}", submission.name),
+            2,
+            style.columns(),
+        )
+    });
+    match class.not_graded().count() {
+        0 => String::new(),
+        count => {
+            let title = format!("{}: not graded", pluralize(count, "submission"));
+            style.paint(Tone::Strong, &title) + "\n" + &lines.collect::<String>()
+        }
+    }
 }
 
 fn render_failure_group(

@@ -150,15 +150,35 @@ fn render_transcript_diff(item: &ItemResult, style: Style) -> String {
     let mut parts = vec![indent_lines(&lines, 0)];
     if !item.stderr_tail.is_empty() {
         let columns = style.columns() - 2;
-        let lines =
-            last_lines(&item.stderr_tail, MAX_STDERR_LINES).flat_map(|line| wrap(&line, columns));
+        // A compiler reports the most useful error first.
+        let shown = match is_build_output(item) {
+            true => &item.stderr_tail[..item.stderr_tail.len().min(MAX_STDERR_LINES)],
+            false => &item.stderr_tail,
+        };
+        let lines = last_lines(shown, MAX_STDERR_LINES).flat_map(|line| wrap(&line, columns));
         let lines: Vec<String> = lines.collect();
         parts.push(format!(
-            "Last lines of stderr:\n{}",
+            "{}:\n{}",
+            stderr_title(item),
             indent_lines(&lines, 2)
         ));
     }
     join_sections(parts)
+}
+
+/// Returns whether the item's `stderr_tail` is from a build. Failed transcripts have a `kind`.
+fn is_build_output(item: &ItemResult) -> bool {
+    item.leaves()
+        .iter()
+        .all(|leaf| leaf.kind.is_empty() && leaf.mismatches.is_empty())
+}
+
+/// Returns the heading for the `stderr_tail` of an item.
+pub(in crate::render) fn stderr_title(item: &ItemResult) -> &'static str {
+    match is_build_output(item) {
+        true => "Build output",
+        false => "Last lines of stderr",
+    }
 }
 
 fn render_replay_command(grade: &GradeDocument, style: Style) -> String {

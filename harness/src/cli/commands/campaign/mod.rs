@@ -115,6 +115,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
             .print(&plan.format_runs(&manifest, args.format, output)?)
             .map(|()| Exit::Valid);
     }
+    plan.build_programs()?;
     let new_dir =
         || crate::cli::store::create_result_dir(&format!("campaign-{}", manifest.name), args.seed);
     let path = args

@@ -2,7 +2,7 @@
 //! jobs.
 
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
@@ -12,14 +12,17 @@ use results::{Exit, render};
 use serde_json::{Value, json};
 use workloads::campaign::{Campaign, ProgramSpec};
 use workloads::random::Seed;
+use workloads::resolve_workload;
 
 use crate::cli::commands::worker::{Job, RunTask, Task};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::output::Output;
+use crate::cli::program::prepare;
 use crate::cli::{CliError, workload};
 use crate::run::ClockMode;
 use crate::supervisor::Program;
+use crate::supervisor::prepare::hash_sources;
 
 /// A parsed campaign file, with the settings needed to run it on this machine.
 pub(super) struct CampaignPlan {
@@ -27,6 +30,8 @@ pub(super) struct CampaignPlan {
     /// The directory of the campaign file, against which relative paths are resolved.
     base_dir: PathBuf,
     current_exe: PathBuf,
+    /// The program of each cell, once `build_programs` has been called.
+    programs: Vec<Program>,
     clock: ClockMode,
     limits: LimitFlags,
 }
@@ -50,6 +55,7 @@ impl CampaignPlan {
             campaign,
             base_dir,
             current_exe: std::env::current_exe()?,
+            programs: Vec::new(),
             clock,
             limits: limits.clone(),
         })
@@ -62,9 +68,26 @@ impl CampaignPlan {
         }
     }
 
+    /// Finds and builds the program of every cell.
+    pub(super) fn build_programs(&mut self) -> Result<(), CliError> {
+        let mut built = BTreeMap::new();
+        for cell in &self.campaign.cells {
+            let (spec, workload) = (&cell.program, &cell.options.workload);
+            let program = match built.entry((&spec.bin, &spec.args, workload)) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    let exercise = resolve_workload(&cell.options).map_or("", |it| it.name);
+                    new.insert(prepare(self.resolve_program(spec), exercise)?)
+                }
+            };
+            self.programs.push(program.clone());
+        }
+        Ok(())
+    }
+
     /// Builds the manifest for `shard`.
     ///
-    /// The plan hash covers the contents of the files named in each program's command line, so that
+    /// The plan hash covers the files named in each program's command line, or the sources in its directory, so that
     /// results from different versions of a program are never mixed. It includes nothing else that
     /// is specific to this machine.
     pub(super) fn to_manifest(&self, shard: Shard) -> Manifest {
@@ -96,9 +119,11 @@ impl CampaignPlan {
                 ..
             } = &cell.program;
             for word in args.iter().chain([bin]).filter(|_| bin != "splitbrain") {
+                let path = self.base_dir.join(word);
+                let is_program = path.is_file() || word == bin && path.is_dir();
                 files
                     .entry(word)
-                    .or_insert_with(|| content_hash(&self.base_dir.join(word)));
+                    .or_insert_with(|| is_program.then(|| hash_sources(&path)));
             }
             hasher.update(
                 json!([
@@ -154,7 +179,7 @@ impl CampaignPlan {
             .map(ToString::to_string)
             .collect();
         let task = RunTask {
-            program: self.resolve_program(&campaign_cell.program),
+            program: self.programs[cell].clone(),
             workload_text: run.options.workload_text.as_deref().map(str::to_owned),
             options: run.options,
             must_fail: campaign_cell.control == Some(Verdict::Invalid),
@@ -236,15 +261,4 @@ impl CampaignPlan {
         output.info(&format!("{} planned{more}", pluralize(lines.len(), "run")));
         Ok(lines.concat())
     }
-}
-
-fn content_hash(path: &Path) -> Option<String> {
-    let file = File::open(Some(path).filter(|path| path.is_file())?).ok()?;
-    Some(
-        blake3::Hasher::new()
-            .update_reader(file)
-            .ok()?
-            .finalize()
-            .to_string(),
-    )
 }

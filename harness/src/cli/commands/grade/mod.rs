@@ -1,6 +1,9 @@
 //! `splitbrain grade`: runs a suite against a program and scores it.
 
 mod class;
+mod dry_run;
+mod roster;
+pub(super) mod submission;
 
 use std::path::{Path, PathBuf};
 
@@ -12,11 +15,13 @@ use results::run_dir::DirLock;
 use results::{Exit, RunDir};
 use serde_json::json;
 use workloads::Event;
-use workloads::suite::Item;
+use workloads::random::Seed;
+use workloads::suite::{Item, Suite};
 
 use super::test::{program_from_args, random_seed};
-use crate::batch::BuildOptions;
-use crate::batch::grade::{GradeObserver, exit_code, grade, most_relevant_run, placeholder_grade};
+use crate::batch::grade::{
+    GradeObserver, exit_code, grade, most_relevant_run, placeholder_grade, unprepared_grade,
+};
 use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
@@ -27,6 +32,7 @@ use crate::cli::store::{DEFAULT_STORE_DIR, create_result_dir};
 use crate::cli::suite::GradeTarget;
 use crate::cli::{CliError, suite};
 use crate::run::grade_command;
+use crate::supervisor::prepare::BuildOptions;
 
 /// Arguments for `splitbrain grade`.
 #[derive(Debug, Args)]
@@ -52,13 +58,24 @@ pub(crate) struct GradeArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
 
-    /// Grade each file or folder in DIR as one submission.
+    /// Grade each file, folder or archive in DIR as one submission.
+    ///
+    /// DIR can also be an archive from a learning management system. Run the same command again to
+    /// resume, or to regrade the submissions that changed. The default seed is 1.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir", "full"])]
     pub(crate) all: Option<PathBuf>,
 
     /// With --all: number of submissions to grade in parallel [default: one per CPU]
     #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,
+
+    /// With --all: list what would run for each submission, without building or running it.
+    #[arg(long, requires = "all")]
+    pub(crate) dry_run: bool,
+
+    /// With --all: a TOML file that sets `program` or `build` for individual submissions.
+    #[arg(long, value_name = "FILE", requires = "all")]
+    pub(crate) overrides: Option<PathBuf>,
 
     #[command(flatten)]
     pub(crate) recipe: BuildOptions,
@@ -71,11 +88,26 @@ pub(crate) struct GradeArgs {
     pub(crate) program: ProgramArgs,
 }
 
+impl GradeArgs {
+    /// Returns whether `--bin` is a student's submission on Gradescope or GitHub Classroom. It is
+    /// not if the user names Splitbrain itself, to try the setup with a reference node.
+    pub(crate) fn is_autograder(&self) -> bool {
+        let own = std::env::current_exe().ok();
+        let is_splitbrain =
+            |bin: &PathBuf| *bin == Path::new("splitbrain") || Some(bin) == own.as_ref();
+        self.program.reports.is_for_autograder()
+            && self.all.is_none()
+            && !self.program.bin.as_ref().is_some_and(is_splitbrain)
+    }
+}
+
 /// Runs `splitbrain grade`.
 pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
     let suite = suite::select_items(suite::load(&args.suite)?, &args.item)?;
-    let seed = args.program.seed.unwrap_or_else(random_seed);
-    let target = GradeTarget {
+    // A class has a fixed default seed, so that the same command resumes it.
+    let default_seed = || args.all.as_ref().map_or_else(random_seed, |_| Seed(1));
+    let seed = args.program.seed.unwrap_or_else(default_seed);
+    let mut target = GradeTarget {
         program: program_from_args(&args.program),
         dir: args.dir.clone(),
         seed,
@@ -85,49 +117,69 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
     if let Some(all) = &args.all {
         return class::run(args, all, &suite, &target, output);
     }
+    // Report errors in the suite and the flags before spending time on a build.
+    suite::apply_strictness(&args.strictness, &mut target.build_request(suite.clone())?)?;
+    let dir = match &args.program.out {
+        Some(out) => out.clone(),
+        None => create_result_dir(&format!("grade-{}", suite.name), seed)?,
+    };
+    let _lock = DirLock::acquire(&dir)?;
+    let reports = &args.program.reports;
+    reports.write_partial_grade(&placeholder_grade(&suite, Verdict::Unknown, "", "not run"))?;
+    let prepare = |given| crate::cli::program::try_prepare(given, &suite.name, &args.recipe);
+    let (document, signal_exit) = match target.program.take().map(prepare).transpose()?.transpose()
+    {
+        Ok(program) => {
+            target.program = program;
+            grade_program(args, &suite, &target, &dir, output)?
+        }
+        Err(error) => (unprepared_grade(&suite, &error), None),
+    };
+    if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
+        RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
+    }
+    let table = output.render_grade_report(&document, args.full);
+    let exit = signal_exit.unwrap_or(exit_code(&document));
+    let outcome = CommandOutcome {
+        dir,
+        document: ResultDocument::Grade(document),
+    };
+    reports.print_and_publish(&outcome, &table, args.program.format, output)?;
+    Ok(exit)
+}
+
+/// Runs the suite and writes its runs to `dir`. Also returns the exit code for a signal, if one
+/// interrupted it.
+fn grade_program(
+    args: &GradeArgs,
+    suite: &Suite,
+    target: &GradeTarget,
+    dir: &Path,
+    output: &Output,
+) -> Result<(GradeDocument, Option<Exit>), CliError> {
     let mut request = target.build_request(suite.clone())?;
     suite::apply_strictness(&args.strictness, &mut request)?;
+    request.dir = dir.to_owned();
     request.replay = grade_command(
         request.program.as_ref(),
         request.programs_dir.as_deref(),
-        seed,
+        target.seed,
         &args.suite,
         &args.item,
         &args.strictness.to_flags(),
     );
-    request.dir = match &args.program.out {
-        Some(out) => out.clone(),
-        None => create_result_dir(&format!("grade-{}", suite.name), seed)?,
-    };
-    let _lock = DirLock::acquire(&request.dir)?;
-    let (reports, partial_grade) = (
-        &args.program.reports,
-        placeholder_grade(&suite, Verdict::Unknown, "", "not run"),
-    );
-    reports.write_partial_grade(&partial_grade)?;
     crate::cli::build_runtime()?.block_on(async {
         let mut interrupts = InterruptListener::install(args.program.limits.to_run_limits())?;
         let mut reporter = ProgressReporter::new(output);
-        reporter.partial = Some((reports, partial_grade));
+        let partial_grade = placeholder_grade(suite, Verdict::Unknown, "", "not run");
+        reporter.partial = Some((&args.program.reports, partial_grade));
         let document = grade(&request, &mut reporter, &mut interrupts.cancellation).await;
         drop(reporter);
         // The notes explain the scoring, so omit them if the program failed to start.
         if let Some(notes) = suite.notes.as_ref().filter(|_| document.start.is_none()) {
             output.info(&format!("{}\n", notes.trim()));
         }
-        if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
-            RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
-        }
-        let (table, exit) = (
-            output.render_grade_report(&document, args.full),
-            exit_code(&document),
-        );
-        let outcome = CommandOutcome {
-            dir: request.dir,
-            document: ResultDocument::Grade(document),
-        };
-        reports.print_and_publish(&outcome, &table, args.program.format, output)?;
-        Ok(interrupts.exit_code().unwrap_or(exit))
+        Ok((document, interrupts.exit_code()))
     })
 }
 

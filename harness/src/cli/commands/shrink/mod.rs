@@ -61,7 +61,8 @@ pub(crate) struct ShrinkArgs {
 
 /// Runs `splitbrain shrink`.
 pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, CliError> {
-    shrink(args, output, Some(args.format))
+    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
+    shrink(args, given, output, Some(args.format))
 }
 
 /// Shrinks a campaign run with the default limits, without writing to stdout.
@@ -73,23 +74,27 @@ pub(crate) fn run_quietly(
 ) -> Result<Exit, CliError> {
     let args = ShrinkArgs {
         run: Some(run.to_owned()),
-        bin: Some(program.bin.clone()),
-        args: program.args.clone(),
+        bin: None,
+        args: Vec::new(),
         out: None,
         max_runs: 200,
         max_seconds: 60,
         format: Format::Json,
         limits: limits.clone(),
     };
-    shrink(&args, output, None)
+    shrink(&args, Some(program.clone()), output, None)
 }
 
 /// Shrinks a run, and prints the result in `format` if one is given.
-fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<Exit, CliError> {
+fn shrink(
+    args: &ShrinkArgs,
+    program_override: Option<Program>,
+    output: &Output,
+    format: Option<Format>,
+) -> Result<Exit, CliError> {
     let run = crate::cli::store::run_or_latest(args.run.as_deref(), "shrink", output)?;
     let recorded = RecordedRun::open(&run)?;
     let target = shrink_target(&recorded)?;
-    let program_override = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
     let program = super::replay::resolve_program(&recorded, program_override, "shrink", &run)?;
     output.info(&format!("Searching for a smaller run in which {target}."));
     let mut runner = CandidateRunner {

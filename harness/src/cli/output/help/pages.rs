@@ -34,7 +34,7 @@ const CHECKS: FlagGroup = FlagGroup {
 };
 const SUBMISSIONS: FlagGroup = FlagGroup {
     heading: "Submissions",
-    flags: "dir jobs program build build-limit",
+    flags: "dry-run overrides dir jobs program build build-limit",
 };
 const EXECUTION: FlagGroup = FlagGroup {
     heading: "Execution",
@@ -42,7 +42,7 @@ const EXECUTION: FlagGroup = FlagGroup {
 };
 const LIMITS: FlagGroup = FlagGroup {
     heading: "Limits and sandbox",
-    flags: "wall-limit cpu-limit memory-limit sandbox sandbox-read env",
+    flags: "wall-limit cpu-limit memory-limit disk-limit sandbox sandbox-read env",
 };
 const OUTPUT: FlagGroup = FlagGroup {
     heading: "Output",

@@ -1,0 +1,162 @@
+//! Grades one submission of a class, inside a worker process.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use results::document::{GradeDocument, ItemResult};
+use results::run_dir::{PROGRAMS_DIR, disk_usage, trim_to_size};
+use serde::{Deserialize, Serialize};
+use workloads::suite::Suite;
+
+use crate::batch::grade::{GradeObserver, GradeRequest, grade, unprepared_grade};
+use crate::cli::commands::worker::Job;
+use crate::cli::flags::strictness::Strictness;
+use crate::cli::suite::GradeTarget;
+use crate::cli::{CliError, suite};
+use crate::driver::cancellation::Cancellation;
+use crate::run::grade_command;
+use crate::run::report::save_grade_reports;
+use crate::supervisor::Program;
+use crate::supervisor::prepare::{BuildOptions, PrepareError, Upload, Workspace};
+
+/// Maximum size of the logs, journals and reports of one submission.
+const MAX_RESULT_BYTES: u64 = 256 << 20;
+
+/// The parameters for grading one submission.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct GradeTask {
+    pub(super) suite: String,
+    pub(super) items: Vec<String>,
+    pub(super) name: String,
+    pub(super) uploads: Vec<Upload>,
+    pub(super) options: BuildOptions,
+    pub(super) layout: Layout,
+    /// Paths that the submission must not see, such as the other submissions.
+    pub(crate) hidden: Vec<OsString>,
+    pub(super) args: Vec<String>,
+    pub(super) verify: bool,
+    pub(super) strictness: Strictness,
+}
+
+/// The form of submission that a suite expects: one program, or a directory with one for each role.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Layout {
+    /// The top-level files and directories that the suite's items and scenarios name.
+    pub(super) expected: Vec<String>,
+    /// Whether some items run the default program.
+    requires_program: bool,
+    /// Whether one program is enough for all items.
+    accepts_program: bool,
+}
+
+impl Layout {
+    /// Derives the layout from `suite`. `request` must have been built for it.
+    pub(super) fn new(suite: &Suite, target: &GradeTarget, request: &GradeRequest) -> Self {
+        let is_enough = |program: Option<Program>, dir: Option<PathBuf>| {
+            let mut target = target.clone();
+            (target.program, target.dir) = (program, dir);
+            target.build_request(suite.clone()).is_ok()
+        };
+        let (mut paths, mut pending) = (Vec::new(), vec![request]);
+        while let Some(request) = pending.pop() {
+            let processes = request.scenarios.values().flat_map(|it| &it.processes);
+            paths.extend(processes.map(|process| &process.dir));
+            paths.extend(request.suite.items.iter().flat_map(|item| &item.program));
+            pending.extend(request.sub_suites.values());
+        }
+        let first =
+            |path: &&String| Some(path.trim_start_matches("./").split('/').next()?.to_owned());
+        Self {
+            expected: paths.iter().filter_map(first).collect(),
+            requires_program: !is_enough(None, Some(".".into())),
+            accepts_program: suite.items.iter().all(|item| item.program.is_none())
+                && is_enough(Some(Program::new("", &[])), None),
+        }
+    }
+
+    /// Returns whether an entry point must be found in the submission at `root`.
+    pub(super) fn needs_program(&self, root: &Path) -> bool {
+        let has_expected = self.expected.iter().any(|name| root.join(name).exists());
+        self.requires_program || self.accepts_program && !has_expected
+    }
+}
+
+impl GradeTask {
+    /// Builds and grades the submission, and writes its HTML reports. The parent process writes
+    /// `grade.json`, so a worker that outlives a killed parent never leaves a grade behind.
+    pub(crate) async fn run(
+        &self,
+        job: &Job,
+        cancellation: &mut Cancellation,
+    ) -> Result<GradeDocument, CliError> {
+        let suite = suite::select_items(suite::load(&self.suite)?, &self.items)?;
+        let prepared = tokio::select! {
+            prepared = self.prepare(job, &suite.name) => prepared,
+            cause = cancellation.cancelled() =>
+                return Err(CliError::new(Exit::Terminated, cause.to_string())),
+        };
+        let mut document = match prepared {
+            Err(error) => unprepared_grade(&suite, &error),
+            Ok(target) => {
+                let mut request = target.build_request(suite)?;
+                suite::apply_strictness(&self.strictness, &mut request)?;
+                request.dir.clone_from(&job.dir);
+                request.replay = grade_command(
+                    request.program.as_ref(),
+                    request.programs_dir.as_deref(),
+                    job.seed,
+                    &self.suite,
+                    &self.items,
+                    &self.strictness.to_flags(),
+                );
+                grade(&request, &mut ResultTrimmer(&job.dir), cancellation).await
+            }
+        };
+        document.bin = vec![self.name.clone()];
+        trim_to_size(&job.dir, None, fair_share(&job.dir));
+        // Best effort: the score does not depend on the saved reports.
+        let _ = save_grade_reports(&job.dir, &document);
+        Ok(document)
+    }
+
+    async fn prepare(&self, job: &Job, exercise: &str) -> Result<GradeTarget, PrepareError> {
+        let workspace = Workspace::stage(&self.uploads, &job.dir, &self.layout.expected)?;
+        workspace.run_custom_build(&self.options).await?;
+        let mut program = None;
+        if self.layout.needs_program(&workspace.root) {
+            let built = program.insert(workspace.build(exercise, &self.options).await?);
+            built.args.extend(self.args.clone());
+        }
+        Ok(GradeTarget {
+            program,
+            dir: Some(workspace.root),
+            seed: job.seed,
+            clock: job.clock,
+            verify: self.verify,
+        })
+    }
+}
+
+/// An observer that limits the size of a submission's results after each item.
+struct ResultTrimmer<'a>(&'a Path);
+
+impl GradeObserver for ResultTrimmer<'_> {
+    fn on_item_finish(&mut self, _: &ItemResult) {
+        let max_bytes = fair_share(self.0).min(MAX_RESULT_BYTES);
+        trim_to_size(self.0, Some(&self.0.join(PROGRAMS_DIR)), max_bytes);
+    }
+}
+
+/// Returns a quarter of the disk space that would be free without `dir`, in bytes. A submission that
+/// keeps no more than this leaves room for the others.
+fn fair_share(dir: &Path) -> u64 {
+    let disk = nix::sys::statvfs::statvfs(dir).ok();
+    // Some file systems report no sizes.
+    let disk = disk.filter(|disk| disk.blocks() > 0);
+    let free = disk.map(|it| u128::from(it.blocks_available()) * u128::from(it.fragment_size()));
+    let share = free.map(|free| (free + u128::from(disk_usage(dir))) / 4);
+    share
+        .and_then(|share| share.try_into().ok())
+        .unwrap_or(u64::MAX)
+}

@@ -1,0 +1,31 @@
+//! Resolves `--bin`, building the program if necessary.
+
+use results::Exit;
+
+use super::CliError;
+use crate::supervisor::Program;
+use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, prepare_program};
+
+/// Returns a program that can be started, given an executable, a source file, a project directory
+/// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.
+pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, CliError> {
+    let name = given.bin.display().to_string();
+    try_prepare(given, exercise, &BuildOptions::default())?.map_err(|error| {
+        let details = match error.kind {
+            PrepareErrorKind::AmbiguousProgram => "\nPass the one to run with --bin.".to_owned(),
+            _ if error.output.len() > 1 => format!("\n\n{}", error.output.join("\n")),
+            _ => String::new(),
+        };
+        let exit = Exit::from_verdict(error.kind.verdict());
+        CliError::new(exit, format!("{name}: {error}{details}"))
+    })
+}
+
+/// Like [`prepare`], but leaves a failure to find or build the program to the caller.
+pub(crate) fn try_prepare(
+    given: Program,
+    exercise: &str,
+    options: &BuildOptions,
+) -> std::io::Result<Result<Program, PrepareError>> {
+    Ok(super::build_runtime()?.block_on(prepare_program(given, exercise, options)))
+}

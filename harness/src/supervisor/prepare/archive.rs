@@ -1,0 +1,109 @@
+//! Reads zip and tar archives, and passes their entries to a [`Stager`].
+
+use std::fs::File;
+use std::io::{self, BufReader, Read, Seek};
+use std::path::Path;
+
+use results::run_dir::open_regular_file;
+use tar::EntryType;
+
+use super::stage::{Stager, invalid_data};
+use super::upload::decode_name;
+
+/// The extensions of archives. The last ones are recognized only to give a clear error.
+const EXTENSIONS: [&str; 8] = [
+    ".zip", ".tar", ".tar.gz", ".tgz", ".7z", ".rar", ".tar.bz2", ".tar.xz",
+];
+/// Maximum size of an archive file, and of a tar stream after decompression. It bounds the time
+/// spent on entries that are skipped.
+const MAX_STREAM_BYTES: u64 = 8 << 30;
+/// Maximum size of a tar extension header, which the tar reader holds in memory.
+const MAX_EXTENSION_BYTES: u64 = 1 << 20;
+/// Maximum length of the target of a symbolic link in a zip file.
+const MAX_LINK_BYTES: u64 = 4096;
+
+/// Returns whether the name of `path` has the extension of an archive.
+#[must_use]
+pub fn is_archive(path: &Path) -> bool {
+    let name = path.to_string_lossy().to_lowercase();
+    EXTENSIONS.iter().any(|extension| name.ends_with(extension))
+}
+
+/// Unpacks the archive at `path`. The format is detected from the contents.
+pub(super) fn unpack(path: &Path, stager: &mut Stager) -> io::Result<()> {
+    let mut file = open_regular_file(path, MAX_STREAM_BYTES)?;
+    let mut head = Vec::new();
+    file.by_ref().take(262).read_to_end(&mut head)?;
+    file.rewind()?;
+    match head[..] {
+        [b'P', b'K', ..] => unpack_zip(file, stager),
+        [0x1f, 0x8b, ..] => unpack_tar(flate2::read::MultiGzDecoder::new(file), stager),
+        _ if head.ends_with(b"ustar") => unpack_tar(BufReader::new(file), stager),
+        _ => Err(invalid_data(
+            "it is not a zip, tar or tar.gz file".to_owned(),
+        )),
+    }
+}
+
+fn unpack_zip(file: File, stager: &mut Stager) -> io::Result<()> {
+    let mut archive = zip::ZipArchive::new(BufReader::new(file))?;
+    for index in 0..archive.len() {
+        let entry = archive.by_index(index)?;
+        // macOS writes UTF-8 without setting the flag for it. Other names are in code page 437.
+        let name = match str::from_utf8(entry.name_raw()) {
+            Ok(name) => name.to_owned(),
+            Err(_) => entry.name()?.into_owned(),
+        };
+        if name.ends_with(['/', '\\']) {
+            stager.add_dir(&name)?;
+        } else if entry.is_symlink() {
+            stager.add_link(
+                &name,
+                io::read_to_string(entry.take(MAX_LINK_BYTES))?.into(),
+            )?;
+        } else {
+            stager.add_file(&name, entry.unix_mode().unwrap_or(0), entry)?;
+        }
+    }
+    Ok(())
+}
+
+fn unpack_tar(stream: impl Read, stager: &mut Stager) -> io::Result<()> {
+    // Headers may use only a small allowance. It is raised for the contents of each entry.
+    let allowance = std::cell::Cell::new(MAX_EXTENSION_BYTES);
+    let mut archive = tar::Archive::new(Metered(stream, &allowance));
+    let mut total_bytes = 0_u64;
+    for entry in archive.entries()? {
+        let entry = entry?;
+        total_bytes = total_bytes.saturating_add(entry.size()).saturating_add(512);
+        if total_bytes > MAX_STREAM_BYTES {
+            let limit_gib = MAX_STREAM_BYTES >> 30;
+            return Err(invalid_data(format!("it is larger than {limit_gib} GiB")));
+        }
+        allowance.set(entry.size() + MAX_EXTENSION_BYTES);
+        let name = decode_name(entry.path()?.as_os_str());
+        let target = entry.link_name()?.unwrap_or_default().into_owned();
+        match entry.header().entry_type() {
+            EntryType::Directory => stager.add_dir(&name)?,
+            EntryType::Symlink => stager.add_link(&name, target)?,
+            EntryType::Link => stager.add_hard_link(&name, &decode_name(target.as_os_str()))?,
+            EntryType::Regular => stager.add_file(&name, entry.header().mode()?, entry)?,
+            _ => {}
+        }
+    }
+    // Read to the end, so that gzip verifies its checksum.
+    io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop)
+}
+
+/// A reader that fails once it has used up a shared allowance of bytes.
+struct Metered<'a, R>(R, &'a std::cell::Cell<u64>);
+
+impl<R: Read> Read for Metered<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        let remaining = self.1.get().checked_sub(count as u64);
+        let too_large = || invalid_data("it has an oversized header".to_owned());
+        self.1.set(remaining.ok_or_else(too_large)?);
+        Ok(count)
+    }
+}

@@ -1,0 +1,71 @@
+//! The errors that keep a program from being run.
+
+use checker::Verdict;
+use results::document::MACHINE_FAILED;
+use results::quote::escape_and_truncate_middle;
+
+/// Maximum length of a message, which may quote file names and compiler output.
+const MAX_MESSAGE_CHARS: usize = 400;
+
+/// An error from finding or building a program.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{message}")]
+pub struct PrepareError {
+    /// The cause.
+    pub kind: PrepareErrorKind,
+    /// A one-line description, such as the first compiler error.
+    pub message: String,
+    /// The first lines of the build's output, if there was a build.
+    pub output: Vec<String>,
+}
+
+/// The cause of a [`PrepareError`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PrepareErrorKind {
+    /// The files cannot be read, or an archive is damaged, unsafe or too large.
+    Unreadable,
+    /// No file is a program in a supported language.
+    NoProgram,
+    /// Several files could be the entry point.
+    AmbiguousProgram,
+    /// The compiler or the build command failed.
+    BuildFailed,
+    /// The build reached its CPU time limit or disk limit, or stalled.
+    BuildLimit,
+    /// A tool is missing, a download failed, or the machine ran out of a resource.
+    MachineFailed,
+}
+
+impl PrepareError {
+    pub(super) fn new(kind: PrepareErrorKind, message: impl AsRef<str>) -> Self {
+        Self {
+            kind,
+            message: escape_and_truncate_middle(message.as_ref(), MAX_MESSAGE_CHARS),
+            output: Vec::new(),
+        }
+    }
+}
+
+impl PrepareErrorKind {
+    /// Returns the label that grades use as the `cause` of each item.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Unreadable => "unreadable",
+            Self::NoProgram => "no-program",
+            Self::AmbiguousProgram => "ambiguous-program",
+            Self::BuildFailed => "build-failed",
+            Self::BuildLimit => "build-limit",
+            Self::MachineFailed => MACHINE_FAILED,
+        }
+    }
+
+    /// Returns the program's verdict. Only a failed build shows that the program is wrong.
+    #[must_use]
+    pub fn verdict(self) -> Verdict {
+        match self {
+            Self::BuildFailed => Verdict::Invalid,
+            _ => Verdict::Unknown,
+        }
+    }
+}

@@ -1,0 +1,257 @@
+//! The source files of a submission, and what their text says about their roles.
+
+use std::collections::BTreeSet;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use regex::Regex;
+use results::run_dir::open_regular_file;
+use serde_json::Value;
+
+use super::language::Language;
+use super::stage::MAX_ENTRIES;
+use super::upload::walk;
+
+/// Number of bytes of each file that are searched for imports and `main` functions.
+const MAX_TEXT_BYTES: u64 = 256 << 10;
+/// Maximum number of source files that are considered.
+const MAX_FILES: usize = 2000;
+/// Directories of third-party code.
+const DEPENDENCY_DIRS: [&str; 3] = ["node_modules", "site-packages", "vendor"];
+/// The extensions of languages that need `--build` and `--program`.
+const OTHER_LANGUAGES: [&str; 11] = [
+    "clj", "cs", "erl", "ex", "hs", "kt", "ml", "scala", "swift", "ts", "zig",
+];
+
+/// Compiles a constant pattern on first use.
+macro_rules! regex {
+    ($pattern:literal) => {{
+        static REGEX: LazyLock<Regex> =
+            LazyLock::new(|| Regex::new($pattern).expect("the pattern is valid"));
+        &*REGEX
+    }};
+}
+
+/// The programs and modules in a directory tree.
+pub(super) struct Project {
+    /// The absolute path of the directory.
+    pub(super) root: PathBuf,
+    pub(super) files: Vec<SourceFile>,
+    /// The entry point that each `package.json` declares. It may not exist until it is built.
+    pub(super) declared: Vec<SourceFile>,
+    /// A source file in a language that is not built automatically, if there is one.
+    pub(super) unsupported: Option<PathBuf>,
+}
+
+/// A file that is a program or a module.
+#[derive(Debug, Clone)]
+pub(super) struct SourceFile {
+    /// The path relative to the project's root.
+    pub(super) path: PathBuf,
+    pub(super) language: Language,
+    /// The start of the file. Invalid UTF-8 is replaced by U+FFFD.
+    pub(super) text: String,
+}
+
+impl Project {
+    /// Lists the files below `root`, except hidden ones and third-party packages.
+    pub(super) fn scan(root: &Path) -> Self {
+        let mut project = Self {
+            root: root.canonicalize().unwrap_or(root.to_owned()),
+            files: Vec::new(),
+            declared: Vec::new(),
+            unsupported: None,
+        };
+        let root = &project.root.clone();
+        for entry in walk(root).take(MAX_ENTRIES).flatten() {
+            let path = entry.path().strip_prefix(root).unwrap_or(root);
+            let mut names = path.iter().map(|name| name.to_string_lossy());
+            let is_skipped = names.any(|it| it.starts_with('.') || DEPENDENCY_DIRS.contains(&&*it));
+            if is_skipped || !entry.file_type().is_file() || project.files.len() == MAX_FILES {
+                continue;
+            }
+            if path.ends_with("package.json") {
+                project.declared.extend(project.declared_entry(path));
+            } else if OTHER_LANGUAGES
+                .iter()
+                .any(|e| path.extension() == Some(e.as_ref()))
+            {
+                project.unsupported.get_or_insert(path.to_owned());
+            } else if let Some(language) = Language::detect_file(entry.path()) {
+                project.files.push(project.load(path, language));
+            }
+        }
+        project
+    }
+
+    /// Returns the file at the relative path `path` as a source file of the given language.
+    pub(super) fn load(&self, path: &Path, language: Language) -> SourceFile {
+        SourceFile {
+            path: path.to_owned(),
+            language,
+            text: self.read(path),
+        }
+    }
+
+    /// Returns the start of a file, or an empty string if it is not a readable regular file.
+    pub(super) fn read(&self, path: &Path) -> String {
+        let mut bytes = Vec::new();
+        let file = open_regular_file(&self.root.join(path), u64::MAX);
+        let _ = file.and_then(|file| file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
+        String::from_utf8_lossy(&bytes).into_owned()
+    }
+
+    /// Returns the relative path of the nearest ancestor of `file` that contains `manifest`.
+    pub(super) fn find_manifest<'a>(&self, file: &'a Path, manifest: &str) -> Option<&'a Path> {
+        let mut dirs = file.ancestors().skip(1);
+        dirs.find(|dir| self.root.join(dir).join(manifest).is_file())
+    }
+
+    /// Returns the parsed `package.json` in `dir`, or null.
+    pub(super) fn package_json(&self, dir: &Path) -> Value {
+        let text = self.read(&dir.join("package.json"));
+        serde_json::from_str(text.trim_start_matches('\u{feff}')).unwrap_or_default()
+    }
+
+    /// Returns the file that `scripts.start`, `bin` or `main` names in a `package.json`.
+    fn declared_entry(&self, manifest: &Path) -> Option<SourceFile> {
+        let dir = manifest.parent()?;
+        let package = self.package_json(dir);
+        let start = package["scripts"]["start"].as_str().unwrap_or_default();
+        let start = start.strip_prefix("node ").unwrap_or_default();
+        let bins = package["bin"].as_object().filter(|bins| bins.len() == 1);
+        let bin = bins.and_then(|bins| bins.values().next());
+        let fields = [bin.unwrap_or(&package["bin"]), &package["main"]];
+        let names = start
+            .split(' ')
+            .chain(fields.into_iter().filter_map(Value::as_str));
+        let names = names.filter(|name| !name.starts_with('/') && !name.contains(".."));
+        let paths: Vec<PathBuf> = names
+            .flat_map(|name| [name.to_owned(), format!("{name}.js")])
+            .map(|name| dir.join(name.trim_start_matches("./")))
+            .collect();
+        let is_javascript = |path: &&PathBuf| {
+            Language::from_extension(path) == Some(Language::JavaScript)
+                && package["scripts"]["build"].is_string()
+        };
+        let existing = paths.iter().find(|path| self.root.join(path).is_file());
+        let path = existing.or_else(|| paths.iter().find(is_javascript))?;
+        Some(self.load(path, Language::JavaScript))
+    }
+
+    /// Returns the stems of the files that `file` imports or starts.
+    pub(super) fn imports<'a>(&'a self, file: &'a SourceFile) -> BTreeSet<&'a str> {
+        let text = &file.text;
+        let last_segment = |path: &'a str| Path::new(path).file_stem()?.to_str();
+        let quoted = |regex: &Regex| {
+            let paths = regex.captures_iter(text).filter_map(|found| found.get(1));
+            paths
+                .filter_map(|path| last_segment(path.as_str()))
+                .collect()
+        };
+        let mut names: BTreeSet<&str> = match file.language {
+            Language::Python => self.python_imports(text),
+            Language::JavaScript => quoted(regex!(r#"['"`](\.{1,2}/[^'"`\n]+)['"`]"#)),
+            Language::Ruby => quoted(regex!(r#"(?:require|load)\w*[ (]*['"]([^'"\n]+)"#)),
+            Language::Java => quoted(regex!(r"\bnew (\w+)\(")),
+            _ => BTreeSet::new(),
+        };
+        names.retain(|name| *name != file.stem() && self.has_module(file.language, name));
+        names
+    }
+
+    fn python_imports<'a>(&self, text: &'a str) -> BTreeSet<&'a str> {
+        let statement = regex!(r"(?m)^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^#;\n]+)");
+        let words = |text: &'a str| text.split(|c: char| !c.is_alphanumeric() && c != '_');
+        let mut names = BTreeSet::new();
+        for found in statement.captures_iter(text) {
+            let [from, imported] = [1, 2].map(|group| found.get(group).map_or("", |m| m.as_str()));
+            names.extend(words(from));
+            // After `from MODULE`, the names are functions and classes. After a package, they may
+            // be modules.
+            let module = words(from).next_back();
+            if !self.files.iter().any(|file| Some(file.stem()) == module) {
+                names.extend(words(imported));
+            }
+        }
+        names
+    }
+
+    /// Returns whether a file of the language, or its directory, has this name.
+    fn has_module(&self, language: Language, name: &str) -> bool {
+        let mut files = self.files.iter().filter(|file| file.language == language);
+        files.any(|file| file.stem() == name || file.dir().ends_with(name))
+    }
+}
+
+impl SourceFile {
+    pub(super) fn stem(&self) -> &str {
+        let stem = self.path.file_stem().and_then(|stem| stem.to_str());
+        stem.unwrap_or_default()
+    }
+
+    pub(super) fn dir(&self) -> &Path {
+        self.path.parent().unwrap_or(Path::new(""))
+    }
+
+    /// Returns whether the file can be started: it defines `main`, or its language needs none.
+    pub(super) fn has_main(&self) -> bool {
+        let main = match self.language {
+            Language::Go => regex!(r"(?m)^func main\s*\("),
+            Language::Rust => regex!(r"(?m)^(pub )?(async )?fn main\s*\("),
+            Language::Java => regex!(r"(?m)^[^/*\n]*\bvoid\s+main\s*\("),
+            Language::C | Language::Cpp => regex!(r"(?m)^\s*((int|void|auto)\s+)?main\s*\("),
+            _ => return self.stem() != "__init__",
+        };
+        main.is_match(&self.text)
+    }
+
+    /// Returns whether the path is that of a test, an example, a backup or a build script.
+    pub(super) fn is_auxiliary(&self) -> bool {
+        let path = self.path.with_extension("");
+        let auxiliary = regex!(
+            r"(?x)(^|/)(__tests__|backup|benches|examples?|old|spec|tests?)/
+            | (^|/)(build|conftest|gradlew|mvnw|setup|tests?|test_[^/]*|Test[A-Z][^/]*)$
+            | ([._-](config|spec|tests?)|Tests?)$"
+        );
+        // `com/example/` is a common Java package.
+        auxiliary.is_match(&path.to_string_lossy().replace("/example/", "/"))
+    }
+
+    /// Returns whether the text mentions a way to read standard input.
+    pub(super) fn mentions_stdin(&self) -> bool {
+        regex!(r"(?i)stdin|maelstrom|\b(input\(|fileinput|gets\b|ARGF|open\(0|read\w*\(0)")
+            .is_match(&self.text)
+    }
+
+    /// Returns whether the file is a shell script that only starts a program next to itself.
+    pub(super) fn is_launcher(&self) -> bool {
+        let tools = regex!(
+            r"\b(go (build|run)|cargo|make|mvn|gradlew?|javac?|gcc|g\+\+|npm|pip3?)\b|(maelstrom|splitbrain)\S* (test|grade)"
+        );
+        self.language == Language::Shell
+            && regex!(r"\$\{?(0|BASH_SOURCE)").is_match(&self.text)
+            && regex!(r"\.(py|[cm]?js|rb)\b").is_match(&self.text)
+            && !tools.is_match(&self.text)
+    }
+}
+
+/// Returns the package that a Java source file declares.
+pub(super) fn java_package(text: &str) -> Option<&str> {
+    let found = regex!(r"(?m)^\s*package\s+([\w.]+)\s*;").captures(text)?;
+    Some(found.get(1)?.as_str())
+}
+
+/// Returns the name of the public class of a Java source file.
+pub(super) fn java_public_class(text: &str) -> Option<&str> {
+    let found = regex!(r"(?m)^public\s+(?:final\s+)?class\s+(\w+)").captures(text)?;
+    Some(found.get(1)?.as_str())
+}
+
+/// Returns the name of the class whose `main` method a Java source file defines.
+pub(super) fn java_main_class(text: &str) -> Option<&str> {
+    let before_main = &text[..regex!(r"\bvoid\s+main\s*\(").find(text)?.start()];
+    let classes = regex!(r"(?m)^(?:public\s+|final\s+)*class\s+(\w+)").captures_iter(before_main);
+    Some(classes.last()?.get(1)?.as_str())
+}

@@ -1,0 +1,373 @@
+//! The build command and the command line for each language.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use super::error::{PrepareError, PrepareErrorKind};
+use super::language::{Language, Shebang};
+use super::project::{Project, SourceFile, java_main_class, java_package};
+use crate::supervisor::{Program, StartError, find_in_path, program_argv};
+
+/// The directory for build output, below the project's root. Scripts get its path as `$OUT`.
+pub(super) const OUTPUT_DIR: &str = ".built";
+
+/// Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
+const GO_SCRIPT: &str = r#"test -f go.mod || go mod init node 2>&-
+go list -m >"$OUT/module" 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
+test -d vendor && mode=vendor || mode=mod
+go build -mod=$mode -buildvcs=false -o "$OUT/node" "$@""#;
+const CARGO_SCRIPT: &str = r#"cargo build --quiet --release --target-dir "$OUT/target" --bin="$NAME" &&
+mv "$OUT/target/release/$NAME" "$OUT/node" && rm -r "$OUT/target""#;
+const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O --crate-name node -o "$OUT/node" "$1""#;
+/// The first attempt compiles only what the entry point needs, so unrelated files may be broken.
+const JAVA_SCRIPT: &str = r#"if test -n "$MAVEN"; then
+mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$OUT/lib" || exit
+fi
+mkdir -p "$OUT/lib" && find . -name '*.jar' ! -path '*/.built/*' ! -path '*/target/*' -exec cp {} "$OUT/lib" \;
+compile() { javac -proc:none -encoding "$ENCODING" -cp "$OUT/lib/*:$CLASSPATH" -d "$OUT" "$@"; }
+compile -sourcepath "$SOURCES" "$1" >"$OUT/first.log" 2>&1 || compile "$@" || exit
+if test -d src/main/resources; then cp -R src/main/resources/. "$OUT"; fi"#;
+/// The second attempt is for an entry point that includes the other source files.
+const C_SCRIPT: &str = r#"compile() { $CC -O2 -I. -Iinclude -Isrc -o "$OUT/node" "$@" -lm -pthread; }
+compile "$@" || { test $# -gt 1 && compile "$1"; }"#;
+const NPM_SCRIPT: &str = r#"test -d node_modules || npm install --no-audit --no-fund --loglevel=error $OMIT || exit
+test -f "$1" || npm run --silent build"#;
+/// Runs the module `argv[2]` of the packages in `argv[1]`, as `python3 -m` does in that directory.
+const RUN_PYTHON_MODULE: &str = "import runpy, sys; sys.path[0] = sys.argv.pop(1); \
+    runpy.run_module(sys.argv.pop(1), None, '__main__', True)";
+
+/// Instructions for building and starting one program.
+#[derive(Debug, Clone)]
+pub struct Recipe {
+    /// The entry point, relative to the root of the submission.
+    pub entry: PathBuf,
+    pub(super) build: Option<BuildStep>,
+    program: Program,
+}
+
+/// A shell script that builds a program.
+#[derive(Debug, Clone)]
+pub(super) struct BuildStep {
+    /// The programs that must be installed. The first one names the build in listings.
+    pub(super) tools: Vec<&'static str>,
+    pub(super) script: &'static str,
+    /// The absolute path of the working directory.
+    pub(super) dir: PathBuf,
+    /// The arguments of the script, which are absolute paths inside the project.
+    pub(super) files: Vec<PathBuf>,
+    pub(super) env: Vec<(&'static str, String)>,
+}
+
+impl Recipe {
+    /// Returns the recipe for a script or a jar that runs where it is. `path` is absolute.
+    pub(super) fn for_file(path: &Path, language: Language) -> Self {
+        let text = String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into_owned();
+        Self {
+            entry: path.to_owned(),
+            build: None,
+            program: interpreter(language, &text, &[path.display().to_string()]),
+        }
+    }
+
+    /// Returns the recipe for the entry point `entry` of `project`.
+    pub(super) fn new(project: &Project, entry: &SourceFile) -> Result<Self, PrepareError> {
+        let (path, out) = (
+            project.root.join(&entry.path),
+            project.root.join(OUTPUT_DIR),
+        );
+        let compiled = Program::new(out.join("node"), &[]);
+        let interpreted = |args: &[String]| interpreter(entry.language, &entry.text, args);
+        let file = [path.display().to_string()];
+        let (build, program) = match entry.language {
+            Language::Executable => (None, Program::new(path, &[])),
+            Language::Ruby | Language::Shell | Language::Jar => (None, interpreted(&file)),
+            Language::Python => match python_module(project, entry) {
+                Some(args) => (None, interpreted(&args)),
+                None => (None, interpreted(&file)),
+            },
+            Language::JavaScript => (npm_step(project, entry), interpreted(&file)),
+            Language::Go => (Some(go_step(project, entry)), compiled),
+            Language::Rust => (Some(rust_step(project, entry)), compiled),
+            Language::C | Language::Cpp => (Some(c_step(project, entry)), compiled),
+            Language::Java => (Some(java_step(project, entry)?), java_command(entry, &out)),
+        };
+        Ok(Self {
+            entry: entry.path.clone(),
+            build,
+            program: Program {
+                folder: Some(project.root.clone()),
+                ..program
+            },
+        })
+    }
+
+    /// Returns the tool that builds the program, such as `go`, if it needs a build.
+    #[must_use]
+    pub fn build_tool(&self) -> Option<&'static str> {
+        self.build.as_ref()?.tools.first().copied()
+    }
+
+    /// Returns the command line that starts the program, for display.
+    #[must_use]
+    pub fn command(&self) -> Vec<String> {
+        let mut words = program_argv(&self.program);
+        if let Some(at) = words.iter().position(|word| word == RUN_PYTHON_MODULE) {
+            words.splice(at - 1..at + 2, ["-m".to_owned()]);
+        }
+        words
+    }
+
+    /// Checks that the compiler and the interpreter are installed.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the name of the first tool that is not in `PATH`.
+    pub fn check_tools(&self) -> Result<(), PrepareError> {
+        let tools = self
+            .build
+            .iter()
+            .flat_map(|step| &step.tools)
+            .map(Path::new);
+        let interpreter = self.program.is_bare_name().then_some(&*self.program.bin);
+        let mut all = tools.chain(interpreter);
+        match all.find(|tool| find_in_path(tool, Path::new("/")).is_none()) {
+            None => Ok(()),
+            Some(tool) => Err(PrepareError::new(
+                PrepareErrorKind::MachineFailed,
+                format!(
+                    "{} needs `{}`, which is not installed on this machine",
+                    self.entry.display(),
+                    tool.display()
+                ),
+            )),
+        }
+    }
+
+    /// Returns the program to start once the build, if any, has succeeded.
+    pub(super) fn into_program(self) -> Result<Program, PrepareError> {
+        self.check_tools()?;
+        match self.program.validate() {
+            Err(error @ StartError::MissingInterpreter { .. }) => Err(PrepareError::new(
+                PrepareErrorKind::MachineFailed,
+                checker::report::display_text(&error.to_string()),
+            )),
+            _ => Ok(self.program),
+        }
+    }
+}
+
+/// Returns the command that runs a script with `args`. The shebang line selects the interpreter
+/// only if it names a known one that is installed.
+fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
+    let is_installed = |name: &str| find_in_path(name.as_ref(), Path::new("/")).is_some();
+    let shebang = Shebang::parse(text);
+    let shebang = shebang.filter(|it| Language::from_interpreter(it.name) == Some(language));
+    let is_system = |it: &Shebang<'_>| {
+        Path::new(it.command) == Path::new("/usr/bin").join(it.name) && is_installed(it.command)
+    };
+    let bin = match (&shebang, language) {
+        (Some(shebang), _) if is_system(shebang) => shebang.command,
+        (Some(shebang), _) if is_installed(shebang.name) => shebang.name,
+        (_, Language::Python) => "python3",
+        (_, Language::JavaScript) => "node",
+        (_, Language::Ruby) => "ruby",
+        (_, Language::Jar) => "java",
+        _ if is_installed("bash") => "bash",
+        _ => "sh",
+    };
+    let options = shebang.iter().flat_map(|it| it.options.iter().copied());
+    let options = options.chain((language == Language::Jar).then_some("-jar"));
+    let all: Vec<String> = options.map(str::to_owned).chain(args.to_vec()).collect();
+    Program::new(bin, &all)
+}
+
+/// Returns the arguments that run `entry` as a module, if it imports the package that contains it.
+fn python_module(project: &Project, entry: &SourceFile) -> Option<[String; 4]> {
+    let is_package = |dir: &&Path| project.root.join(dir).join("__init__.py").is_file();
+    let dirs = entry.dir().ancestors();
+    let package = dirs.take_while(is_package).last().unwrap_or(entry.dir());
+    let (parent, name) = (package.parent()?, package.file_name()?.to_str()?);
+    let imports = [
+        "from .".to_owned(),
+        format!("from {name}."),
+        format!("import {name}."),
+    ];
+    let is_package_import = |line: &str| {
+        imports.iter().any(|import| line.starts_with(import))
+            || line.starts_with(&format!("from {name} import"))
+                && !project
+                    .root
+                    .join(entry.dir())
+                    .join(format!("{name}.py"))
+                    .exists()
+    };
+    let module = entry.path.strip_prefix(parent).ok()?.with_extension("");
+    let module = module.to_str()?.replace('/', ".");
+    let is_identifier = module
+        .chars()
+        .all(|c| c.is_alphanumeric() || "._-".contains(c));
+    let search_path = project.root.join(parent).display().to_string();
+    (is_identifier && entry.text.lines().any(is_package_import)).then(|| {
+        [
+            "-c".to_owned(),
+            RUN_PYTHON_MODULE.to_owned(),
+            search_path,
+            module,
+        ]
+    })
+}
+
+impl BuildStep {
+    fn new(tool: &'static str, script: &'static str, dir: PathBuf, files: Vec<PathBuf>) -> Self {
+        Self {
+            tools: vec![tool],
+            script,
+            dir,
+            files,
+            env: Vec::new(),
+        }
+    }
+}
+
+/// Returns the absolute paths of `entry` and of the files that `is_related` selects, except tests
+/// and other programs.
+fn with_modules(
+    project: &Project,
+    entry: &SourceFile,
+    is_related: impl Fn(&SourceFile) -> bool,
+) -> Vec<PathBuf> {
+    let is_module = |file: &&SourceFile| {
+        file.path != entry.path && is_related(file) && !file.has_main() && !file.is_auxiliary()
+    };
+    let files = [entry]
+        .into_iter()
+        .chain(project.files.iter().filter(is_module));
+    files.map(|file| project.root.join(&file.path)).collect()
+}
+
+fn go_step(project: &Project, entry: &SourceFile) -> BuildStep {
+    let module = project.find_manifest(&entry.path, "go.mod");
+    let is_sibling = |file: &SourceFile| file.language == Language::Go && file.dir() == entry.dir();
+    let is_other_program = |file| is_sibling(file) && file.has_main() && file.path != entry.path;
+    // Building the package respects build constraints, but fails if it has two `main` functions.
+    let files = match module.is_none() || project.files.iter().any(is_other_program) {
+        true => with_modules(project, entry, is_sibling),
+        false => vec![project.root.join(entry.dir())],
+    };
+    let dir = project.root.join(module.unwrap_or(entry.dir()));
+    BuildStep::new("go", GO_SCRIPT, dir, files)
+}
+
+fn rust_step(project: &Project, entry: &SourceFile) -> BuildStep {
+    let Some(dir) = project.find_manifest(&entry.path, "Cargo.toml") else {
+        let file = project.root.join(&entry.path);
+        return BuildStep::new("rustc", RUSTC_SCRIPT, project.root.clone(), vec![file]);
+    };
+    // Cargo reports the error if the manifest is invalid.
+    let manifest: Value =
+        toml::from_str(&project.read(&dir.join("Cargo.toml"))).unwrap_or_default();
+    let path = entry.path.strip_prefix(dir).unwrap_or(&entry.path);
+    let mut bins = manifest["bin"].as_array().into_iter().flatten();
+    let declared = bins.find(|bin| bin["path"].as_str().map(Path::new) == Some(path));
+    let name = match (declared, path.strip_prefix("src/bin")) {
+        (Some(bin), _) => bin["name"].as_str(),
+        (None, Ok(rest)) => rest.iter().next().and_then(|name| name.to_str()),
+        (None, Err(_)) => manifest["package"]["name"].as_str(),
+    };
+    let name = name.unwrap_or("node").trim_end_matches(".rs");
+    BuildStep {
+        env: vec![("NAME", name.to_owned())],
+        ..BuildStep::new("cargo", CARGO_SCRIPT, project.root.join(dir), Vec::new())
+    }
+}
+
+fn c_step(project: &Project, entry: &SourceFile) -> BuildStep {
+    let files = with_modules(project, entry, |file| {
+        [entry.language, Language::C].contains(&file.language)
+    });
+    let (tool, command) = match entry.language {
+        Language::C => ("cc", "cc"),
+        _ => ("c++", "c++ -std=gnu++20"),
+    };
+    BuildStep {
+        env: vec![("CC", command.to_owned())],
+        ..BuildStep::new(tool, C_SCRIPT, project.root.clone(), files)
+    }
+}
+
+fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildStep> {
+    let dir = project.find_manifest(&entry.path, "package.json")?;
+    let (package, dir) = (project.package_json(dir), project.root.join(dir));
+    let has_dependencies = package["dependencies"]
+        .as_object()
+        .is_some_and(|all| !all.is_empty());
+    let file = project.root.join(&entry.path);
+    let omit = match file.is_file() {
+        true if !has_dependencies || dir.join("node_modules").is_dir() => return None,
+        true => "--omit=dev",
+        false => "",
+    };
+    Some(BuildStep {
+        env: vec![("OMIT", omit.to_owned())],
+        ..BuildStep::new("npm", NPM_SCRIPT, dir, vec![file])
+    })
+}
+
+fn java_step(project: &Project, entry: &SourceFile) -> Result<BuildStep, PrepareError> {
+    let depth = java_package(&entry.text).map_or(0, |name| name.split('.').count());
+    let sources = entry.dir().ancestors().nth(depth).unwrap_or(Path::new(""));
+    let is_related =
+        |file: &SourceFile| file.language == Language::Java && file.path.starts_with(sources);
+    let mut related = project.files.iter().filter(|file| is_related(file));
+    let is_latin1 = related.any(|file| file.text.contains('\u{fffd}'));
+    let has_jars = project.files.iter().any(|file| {
+        file.language == Language::Jar && file.dir().iter().any(|dir| dir == "lib" || dir == "libs")
+    });
+    let manifest = |name: &str| {
+        let dir = project.find_manifest(&entry.path, name)?;
+        Some((dir, project.read(&dir.join(name))))
+    };
+    let gradle = manifest("build.gradle").or_else(|| manifest("build.gradle.kts"));
+    let is_dependency = |line: &str| line.trim_start().starts_with("implementation");
+    if !has_jars
+        && gradle
+            .as_ref()
+            .is_some_and(|(_, text)| text.lines().any(is_dependency))
+    {
+        let message = "the Gradle project has dependencies, which are not downloaded automatically";
+        return Err(PrepareError::new(PrepareErrorKind::NoProgram, message));
+    }
+    let pom = manifest("pom.xml");
+    let needs_maven = pom.as_ref().is_some_and(|(_, text)| {
+        !has_jars && text.matches("<dependency>").count() > text.matches("<scope>test").count()
+    });
+    let dir = project
+        .root
+        .join(pom.or(gradle).map_or(Path::new(""), |(dir, _)| dir));
+    let files = with_modules(project, entry, is_related);
+    let mut step = BuildStep::new("javac", JAVA_SCRIPT, dir, files);
+    step.env = vec![
+        ("SOURCES", project.root.join(sources).display().to_string()),
+        (
+            "ENCODING",
+            if is_latin1 { "ISO-8859-1" } else { "UTF-8" }.to_owned(),
+        ),
+    ];
+    if needs_maven {
+        step.tools.insert(0, "mvn");
+        step.env.push(("MAVEN", "1".to_owned()));
+    }
+    Ok(step)
+}
+
+fn java_command(entry: &SourceFile, out: &Path) -> Program {
+    let stem = || entry.stem().replace(|c: char| !c.is_alphanumeric(), "_");
+    let class = java_main_class(&entry.text).map_or_else(stem, str::to_owned);
+    let package = java_package(&entry.text).map_or(String::new(), |name| format!("{name}."));
+    let mut class_path = format!("{0}:{0}/lib/*", out.display());
+    if let Some(shared) = crate::supervisor::sandbox_policy::env_var("CLASSPATH") {
+        class_path += &format!(":{}", shared.display());
+    }
+    Program::new("java", &["-cp".to_owned(), class_path, package + &class])
+}
