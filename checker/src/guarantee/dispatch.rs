@@ -6,6 +6,7 @@ use crate::level::Level;
 use crate::linearizability::engine::check_linearizability;
 use crate::linearizability::object::Object;
 use crate::linearizability::online::OnlineChecker;
+use crate::linearizability::states::format_states;
 use crate::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
     LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets,
@@ -48,6 +49,22 @@ impl ModelKind {
     #[must_use]
     pub fn online_checker(self, settings: &Settings) -> OnlineChecker {
         self.visit(settings, OnlineCheckerFactory)
+    }
+
+    /// Returns the model's state after each operation of `order`, formatted for display. `order`
+    /// holds indices into `history`, which must contain a single object. The result is shorter than
+    /// `order` if that is not a valid linearization.
+    #[must_use]
+    pub fn format_states(
+        self,
+        settings: &Settings,
+        history: &History,
+        order: &[u32],
+    ) -> Vec<String> {
+        match self {
+            Self::Log => format_states(&Logs::from_history(history), history, order),
+            _ => self.visit(settings, StateFormatter(history, order)),
+        }
     }
 
     /// Checks whether a history is linearizable with respect to this model. Transactional models
@@ -100,6 +117,21 @@ impl ModelVisitor for OnlineCheckerFactory {
 
     fn visit_transactions(self, model: ModelKind) -> OnlineChecker {
         OnlineChecker(Box::new(txn::OnlineTransactionChecker::new(model)))
+    }
+}
+
+/// Formats the states along a linearization. The fields are the history and the linearization.
+struct StateFormatter<'a>(&'a History, &'a [u32]);
+
+impl ModelVisitor for StateFormatter<'_> {
+    type Output = Vec<String>;
+
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Vec<String> {
+        format_states(&object, self.0, self.1)
+    }
+
+    fn visit_transactions(self, _: ModelKind) -> Vec<String> {
+        Vec::new()
     }
 }
 

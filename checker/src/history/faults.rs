@@ -17,6 +17,8 @@ struct FaultSpan {
     start: u32,
     /// The position of the first event after the fault, or [`NEVER`].
     end: u32,
+    /// The times of the start and the stop in nanoseconds, if the history records them.
+    times_ns: [Option<u64>; 2],
 }
 
 /// The effect of a nemesis event on a fault.
@@ -36,7 +38,7 @@ impl FaultIntervals {
     ///
     /// The nemesis logs each action twice, as an invocation and a completion. A fault is active
     /// from the invocation of its start to the completion of its stop. Further stops are ignored.
-    pub(super) fn record(&mut self, function: &str, position: u32) {
+    pub(super) fn record(&mut self, function: &str, position: u32, time_ns: Option<u64>) {
         let just_closed = self.just_closed.take();
         match self.parse(function) {
             Some(FaultChange::Start(fault)) if self.active_span(fault).is_none() => {
@@ -44,6 +46,7 @@ impl FaultIntervals {
                     fault: fault.into(),
                     start: position,
                     end: NEVER,
+                    times_ns: [time_ns, None],
                 });
             }
             Some(FaultChange::Stop(fault)) => {
@@ -51,6 +54,7 @@ impl FaultIntervals {
                 let completed = just_closed.filter(|index| *self.spans[*index].fault == *fault);
                 if let Some(index) = self.just_closed.or(completed) {
                     self.spans[index].end = position;
+                    self.spans[index].times_ns[1] = time_ns;
                 }
             }
             _ => {}
@@ -84,6 +88,13 @@ impl FaultIntervals {
         spans.position(|span| *span.fault == *fault && span.end == NEVER)
     }
 
+    /// Returns the name, start time and stop time of each fault whose start has a time. Times are in
+    /// nanoseconds. The name is empty if the nemesis only logged `start` and `stop`.
+    pub fn timed_spans(&self) -> impl Iterator<Item = (&str, u64, Option<u64>)> {
+        let spans = self.spans.iter();
+        spans.filter_map(|span| Some((&*span.fault, span.times_ns[0]?, span.times_ns[1])))
+    }
+
     /// Returns the ranges of event positions during which any fault was active, sorted and merged.
     /// Each range is a half-open `(start, end)`, and `end` is `NEVER` if the fault never stopped.
     #[must_use]
@@ -111,7 +122,7 @@ mod tests {
     fn spans(events: &[(&str, u32)]) -> Vec<(u32, u32)> {
         let mut faults = FaultIntervals::default();
         for (function, position) in events {
-            faults.record(function, *position);
+            faults.record(function, *position, None);
         }
         faults.merged_spans()
     }

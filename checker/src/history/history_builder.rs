@@ -97,8 +97,8 @@ impl HistoryBuilder {
     }
 
     /// Records a nemesis event at the current position.
-    pub fn push_nemesis(&mut self, function: &str) {
-        self.history.faults.record(function, self.position);
+    pub fn push_nemesis(&mut self, function: &str, time_ns: Option<u64>) {
+        self.history.faults.record(function, self.position, time_ns);
     }
 
     fn intern_process(&mut self, name: Val) -> u32 {

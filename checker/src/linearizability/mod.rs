@@ -11,6 +11,7 @@
 //! - `online`: incremental checking of a growing history.
 //! - `window`, `minimize`: shrink a failed search to a small witness.
 //! - `evidence`, `explainer`: human-readable explanations of violations.
+//! - `states`: the states along a linearization, for display.
 //! - `coverage`: statistics on how well the history could have exposed a bug.
 //!
 //! The built-in models are in [`crate::models`].
@@ -27,6 +28,7 @@ mod model;
 pub(crate) mod object;
 pub(crate) mod online;
 pub mod search;
+pub(crate) mod states;
 pub(crate) mod subhistory;
 mod window;
 

@@ -96,6 +96,13 @@ pub trait Object: Sync {
         None
     }
 
+    /// Formats a state as a value, such as `[1, 2]`, for display next to a linearization point.
+    /// Returns `None` if the model does not support this.
+    fn format_state(&self, state: &ObjectState<Self>, history: &History) -> Option<String> {
+        let _ = (state, history);
+        None
+    }
+
     /// Returns a superset of the states that are possible after `ops`, which must all have
     /// completed. The online checker uses these states to discard old operations. Returns `None` if
     /// they cannot be computed cheaply.

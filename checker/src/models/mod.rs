@@ -74,6 +74,20 @@ fn format_unwritten_value<O: Object>(
     )
 }
 
+/// Formats a collection as `[1, 2]`. A long one shows its length and its last values.
+fn format_values<'a>(values: impl ExactSizeIterator<Item = &'a Val>, history: &History) -> String {
+    const MAX_SHOWN: usize = 8;
+    let skipped = values.len().saturating_sub(MAX_SHOWN);
+    let shown = values
+        .skip(skipped)
+        .map(|value| history.values.display(*value));
+    let more = (skipped > 0).then(|| format!("({skipped} more)"));
+    format!(
+        "[{}]",
+        Vec::from_iter(more.into_iter().chain(shown)).join(", ")
+    )
+}
+
 /// Returns the function name of a recorded operation.
 fn function_name<'a>(history: &'a History, recorded: &Op) -> &'a str {
     &history.functions[usize::from(recorded.function)]

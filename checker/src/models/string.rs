@@ -95,6 +95,10 @@ impl Object for Strings {
         Ok(())
     }
 
+    fn format_state(&self, state: &Arc<str>, _: &History) -> Option<String> {
+        Some(format!("{state:?}"))
+    }
+
     fn describe_op(&self, op: &StringOp, _: &ValueTable) -> String {
         match op {
             StringOp::Put(text) => format!("wrote {text:?}"),

@@ -49,7 +49,40 @@ macro_rules! anomaly_kinds {
 
 include!("anomalies.def");
 
+/// The type of property that an anomaly violates. More serious categories come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum AnomalyCategory {
+    /// The system returned a wrong result or broke an invariant.
+    Safety,
+    /// A node crashed, did not start or violated the message protocol.
+    NodeError,
+    /// The system was too slow or did not respond.
+    Liveness,
+}
+
 impl AnomalyKind {
+    /// Returns the type of property that this kind of anomaly violates.
+    #[must_use]
+    pub fn category(self) -> AnomalyCategory {
+        let node_errors = [
+            Self::NoProgram..=Self::ExitedEarly,
+            Self::NotJson..=Self::InitRefused,
+        ];
+        match self {
+            Self::NoAnswer
+            | Self::Stuck
+            | Self::Unavailable
+            | Self::TooManyMessages
+            | Self::TooSlow
+            | Self::TimedOut
+            | Self::NeverAcknowledged => AnomalyCategory::Liveness,
+            _ if node_errors.iter().any(|kinds| kinds.contains(&self)) => {
+                AnomalyCategory::NodeError
+            }
+            _ => AnomalyCategory::Safety,
+        }
+    }
+
     /// Returns the kind with this id.
     #[must_use]
     pub fn from_id(id: &str) -> Option<Self> {

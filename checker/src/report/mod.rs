@@ -24,7 +24,7 @@ pub use anomaly_collector::AnomalyCollector;
 pub use check_result::CheckResult;
 pub(crate) use check_result::not_tested_summary;
 pub use coverage::Coverage;
-pub use kind::AnomalyKind;
+pub use kind::{AnomalyCategory, AnomalyKind};
 pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
 pub use verdict::Verdict;

@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use checker::Verdict;
 use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
@@ -157,6 +156,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError>
         cause: args.anomaly.clone(),
         seed: args.seed.map(|seed| seed.to_string()),
         limit: args.limit,
+        ..RunFilter::default()
     };
     let (mut runs, count) = store::list_runs(&args.store, &filter)
         .map_err(|error| CliError::new(Exit::Io, error.to_string()))?;
@@ -174,7 +174,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError>
         };
         format!(
             "{:7}  {}\n{:9}{}\n",
-            verdict_label(&run.verdict),
+            run.verdict.label(),
             escape_and_truncate_middle(&run.path, 1000),
             "",
             escape_and_truncate_middle(&description, output.width - 9)
@@ -188,20 +188,13 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError>
     })?;
     match count {
         0 => output.info("No runs found."),
-        _ if count > args.limit => output.info(&format!(
+        _ if count > args.limit.into() => output.info(&format!(
             "Showing the newest {} of {count} runs. Use --limit to see more.",
             args.limit
         )),
         _ => {}
     }
     Ok(Exit::Valid)
-}
-
-/// Converts a stored verdict such as `invalid` to its label, `FAIL`.
-fn verdict_label(stored: &str) -> &str {
-    let all = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown];
-    let found = all.into_iter().find(|verdict| verdict.as_str() == stored);
-    found.map_or(stored, |verdict| verdict.label())
 }
 
 /// Arguments of `splitbrain prune`.

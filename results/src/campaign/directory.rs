@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
+use super::anomalies::Changes;
 use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
 use crate::run_dir::{RunDirError, open_regular_file, read_json, write_atomically, write_json};
@@ -19,6 +20,8 @@ pub const MANIFEST_FILE: &str = "manifest.json";
 pub const RECORDS_FILE: &str = "results.jsonl";
 /// The name of the file that holds the campaign's `CampaignDocument`.
 pub const CAMPAIGN_FILE: &str = "campaign.json";
+/// The name of the file that holds the comparison with the previous campaign.
+const CHANGES_FILE: &str = "changes.json";
 /// The name of the directory that contains the run directories, each named after its run ID.
 pub const RUNS_DIR: &str = "runs";
 
@@ -39,7 +42,13 @@ impl CampaignDir<'_> {
     ///
     /// Fails if the manifest is missing or invalid.
     pub fn read_manifest(self) -> Result<Manifest, RunDirError> {
-        read_json(&self.0.join(MANIFEST_FILE))
+        let path = self.0.join(MANIFEST_FILE);
+        let manifest: Manifest = read_json(&path)?;
+        manifest.validate().map_err(|reason| RunDirError::Parse {
+            path,
+            source: serde::de::Error::custom(reason),
+        })?;
+        Ok(manifest)
     }
 
     /// Reads the manifest and the run records, skipping truncated or malformed lines.
@@ -101,26 +110,44 @@ impl CampaignDir<'_> {
             .map_err(RunDirError::write(&path))
     }
 
-    /// Returns the result of the most recent earlier campaign in the same parent directory that has
-    /// the same name and shard as `manifest` and is not missing any shards.
+    /// Finds the most recent campaign that started before this one, has the same name and shard, and
+    /// is complete. Searches the sibling directories and `others`.
     #[must_use]
-    pub fn previous_result(self, manifest: &Manifest) -> Option<CampaignDocument> {
-        let path = self.0.canonicalize().ok()?;
-        let mut earlier: Vec<PathBuf> = fs::read_dir(path.parent()?)
-            .ok()?
-            .flatten()
-            .map(|entry| entry.path())
-            .collect();
-        earlier.retain(|other| *other < path);
-        earlier.sort_unstable();
-        let is_comparable = |other: Manifest| {
-            (&other.name, other.shard) == (&manifest.name, manifest.shard)
-                && other.missing_shards().is_empty()
-        };
-        let last = earlier
-            .iter()
-            .rfind(|other| CampaignDir(other).read_manifest().is_ok_and(is_comparable))?;
-        read_json(&last.join(CAMPAIGN_FILE)).ok()
+    pub fn find_previous(self, manifest: &Manifest, others: Vec<PathBuf>) -> Option<PathBuf> {
+        let siblings = fs::read_dir(self.0.canonicalize().ok()?.parent()?)
+            .into_iter()
+            .flatten();
+        let candidates = siblings.flatten().map(|entry| entry.path()).chain(others);
+        let earlier = candidates.filter_map(|dir| {
+            let other = CampaignDir(&dir).read_manifest().ok()?;
+            let is_comparable = (&other.name, other.shard) == (&manifest.name, manifest.shard)
+                && other.origin.date < manifest.origin.date
+                && other.missing_shards().is_empty();
+            is_comparable.then_some((other.origin, dir))
+        });
+        earlier.max().map(|(_, dir)| dir)
+    }
+
+    /// Compares `document` with the campaign in `previous`, and saves the result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the previous campaign cannot be read or the file cannot be written.
+    pub fn write_changes(
+        self,
+        document: &CampaignDocument,
+        previous: &Path,
+    ) -> Result<(), RunDirError> {
+        let records = CampaignDir(previous).read()?;
+        let before = CampaignDocument::from_records(&records);
+        let changes = Changes::new(records.manifest.origin, &before, document);
+        write_json(&self.0.join(CHANGES_FILE), &changes)
+    }
+
+    /// Reads the comparison with the previous campaign, if there is one.
+    #[must_use]
+    pub fn read_changes(self) -> Option<Changes> {
+        read_json(&self.0.join(CHANGES_FILE)).ok()
     }
 }
 

@@ -6,7 +6,8 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::{Cell, Records, RunRecord, Shard};
+use super::anomalies::{AnomalyCount, CellFailure};
+use super::records::{Cell, Records, Shard};
 
 /// The result of a campaign, as printed by `campaign --format json` and `merge --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -25,6 +26,9 @@ pub struct CampaignDocument {
     pub plan_hash: String,
     /// A hash of the ids, verdicts and journals of all completed runs.
     pub results_hash: String,
+    /// Each kind of anomaly that was found, with safety violations first.
+    #[serde(default)]
+    pub anomalies: Vec<AnomalyCount>,
     /// The result for each combination of program and options, excluding self-checks.
     pub cells: Vec<CellResult>,
     /// The self-checks: known-bad programs that must fail and known-good programs that must pass.
@@ -49,23 +53,9 @@ pub struct CellResult {
     pub flaky: usize,
     /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
     pub not_done: Vec<[u32; 2]>,
-    /// The first run for each distinct cause. Failed runs are listed before inconclusive ones.
+    /// The first run for each kind of anomaly, with safety violations first and inconclusive runs
+    /// last.
     pub failures: Vec<CellFailure>,
-}
-
-/// The first run in a cell that failed for a given cause.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct CellFailure {
-    /// The anomaly id, or the name of the check that did not pass.
-    pub cause: String,
-    /// The 1-based number of the run within its cell.
-    pub after_seeds: u32,
-    /// The seed of the run.
-    pub seed: String,
-    /// The run id. The run is stored in `runs/ID` in the campaign directory.
-    pub id: String,
-    /// A short description of the failure.
-    pub summary: String,
 }
 
 /// The result of one self-check on one workload.
@@ -87,7 +77,7 @@ impl CampaignDocument {
     pub const SCHEMA: &'static str = "splitbrain/campaign/1";
 
     /// Computes the verdict of a campaign. If `records` holds a single shard, only the runs of that
-    /// shard count. Takes time linear in the number of planned runs.
+    /// shard count. Takes time linear in the number of records.
     #[must_use]
     pub fn from_records(records: &Records) -> Self {
         let manifest = &records.manifest;
@@ -145,6 +135,7 @@ impl CampaignDocument {
             void: misbehaving.is_some(),
             plan_hash: manifest.plan_hash.clone(),
             results_hash: format!("blake3:{}", hasher.finalize()),
+            anomalies: AnomalyCount::from_cells(&cells),
             cells,
             controls,
         }
@@ -227,38 +218,15 @@ impl CellResult {
             with_verdict(Verdict::Invalid).count(),
             with_verdict(Verdict::Unknown).count(),
         );
-        let (mut not_done, mut done, mut in_gap) =
-            (Vec::<[u32; 2]>::new(), all.clone().peekable(), false);
-        for run in 0..cell.planned {
-            match not_done.last_mut() {
-                _ if done.next_if(|done| done.number == run).is_some() => in_gap = false,
-                _ if !manifest.shard.contains(cell_index, run) => {}
-                Some([_, last]) if in_gap => *last = run + 1,
-                _ => {
-                    not_done.push([run + 1; 2]);
-                    in_gap = true;
-                }
-            }
-        }
-        let mut failures: Vec<CellFailure> = Vec::new();
-        for run in with_verdict(Verdict::Invalid).chain(with_verdict(Verdict::Unknown)) {
-            if failures.iter().all(|known| known.cause != run.cause) {
-                let RunRecord {
-                    cause,
-                    seed,
-                    id,
-                    summary,
-                    ..
-                } = run.clone();
-                failures.push(CellFailure {
-                    cause,
-                    after_seeds: run.number + 1,
-                    seed,
-                    id,
-                    summary,
-                });
-            }
-        }
+        let starts = [0].into_iter().chain(all.clone().map(|run| run.number + 1));
+        let ends = all.clone().map(|run| run.number).chain([cell.planned]);
+        let gaps = starts
+            .zip(ends)
+            .filter_map(|(a, b)| manifest.shard.select(cell_index, a..b));
+        let not_done: Vec<_> = gaps
+            .map(|(range, _)| range.map(|number| number + 1))
+            .collect();
+        let failures = CellFailure::from_runs(all.clone());
         // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
         // campaign must fail. With a time budget, only the completed runs count.
         let total = if manifest.is_timed {
@@ -285,11 +253,14 @@ impl CellResult {
         }
     }
 
-    /// Returns a one-line summary of the first failure, the flaky runs and the missing runs.
+    /// Returns a one-line summary of the anomalies, the flaky runs and the missing runs.
     #[must_use]
     pub fn note(&self) -> String {
-        let first = self.failures.first();
-        let first = first.map(|it| format!("{}, first on run {}", it.cause, it.after_seeds));
+        let kinds = self
+            .failures
+            .iter()
+            .map(|it| format!("{} {}", it.runs, it.cause));
+        let first = (!self.failures.is_empty()).then(|| Vec::from_iter(kinds).join(", "));
         let flaky = (self.flaky > 0).then(|| format!("{} flaky", self.flaky));
         let ranges = self
             .not_done

@@ -3,14 +3,17 @@
 //! A [`Manifest`] lists the planned runs, and a [`RunRecord`] holds the result of one run.
 //! [`Records`] combines the two and merges like a grow-only set. The [`CampaignDocument`] is
 //! derived from the records and contains no timestamps, so it does not depend on how the runs were
-//! ordered, interrupted or sharded.
+//! ordered, interrupted or sharded. The date and the commit are in the manifest, and the comparison
+//! with the previous campaign is in [`Changes`].
 
+mod anomalies;
 mod directory;
 mod document;
 mod records;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use anomalies::{AnomalyCount, Category, Change, ChangeStatus, Changes};
 pub use directory::{CAMPAIGN_FILE, CampaignDir, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR};
 pub use document::{CampaignDocument, CellResult, ControlResult};
-pub use records::{Cell, Manifest, Records, RunRecord, Shard};
+pub use records::{Cell, Manifest, Origin, Records, RunRecord, Shard};

@@ -2,11 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Range;
 use std::str::FromStr;
 
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// The largest number of runs that a campaign file can plan.
+const MAX_PLANNED_RUNS: u64 = 10_000_000;
 
 /// The parts of a campaign's plan that are needed to interpret its results.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -24,6 +28,31 @@ pub struct Manifest {
     pub shard: Shard,
     /// The shards that have finished.
     pub ended: BTreeSet<Shard>,
+    /// The time and the commit at which the campaign started.
+    #[serde(flatten)]
+    pub origin: Origin,
+}
+
+/// The time and the version of the code at which a campaign started. Orders by time.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Origin {
+    /// The time in UTC, as `2026-01-31T23:59:59.999Z`. Empty in results of older versions.
+    pub date: String,
+    /// The git commit of the directory that contains the campaign file, if there is one.
+    pub commit: Option<String>,
+}
+
+impl fmt::Display for Origin {
+    /// Writes the time to the minute and the abbreviated commit.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.date.parse::<jiff::Timestamp>() {
+            Ok(time) => write!(f, "{}", time.strftime("%F %R UTC"))?,
+            Err(_) => f.write_str("an unknown date")?,
+        }
+        let commit = self.commit.as_deref().map(crate::quote::escape_control);
+        commit.map_or(Ok(()), |commit| write!(f, ", commit {commit:.10}"))
+    }
 }
 
 /// One program with one set of options. The runs of a cell differ in their seeds.
@@ -73,6 +102,18 @@ impl Shard {
     pub fn contains(self, cell: usize, number: u32) -> bool {
         (cell + number as usize) % self.count as usize == self.index as usize - 1
     }
+
+    /// Returns the first and the last of the run `numbers` of `cell` that belong to this shard, and
+    /// how many do. Takes constant time.
+    pub(super) fn select(self, cell: usize, numbers: Range<u32>) -> Option<([u32; 2], u32)> {
+        let (count, start) = (u64::from(self.count), u64::from(numbers.start));
+        let offset = (u64::from(self.index) - 1 + count - (cell as u64 + start) % count) % count;
+        let first = u32::try_from(start + offset)
+            .ok()
+            .filter(|it| *it < numbers.end)?;
+        let steps = (numbers.end - 1 - first) / self.count;
+        Some(([first, first + steps * self.count], steps + 1))
+    }
 }
 
 impl FromStr for Shard {
@@ -121,12 +162,41 @@ impl Manifest {
         if self.ended.contains(&self.shard) {
             return Vec::new();
         }
-        let counts: BTreeSet<u32> = self.ended.iter().map(|shard| shard.count).collect();
-        let missing = counts.into_iter().map(|count| {
-            let all = (1..=count).map(|index| Shard { index, count });
-            all.filter(|shard| !self.ended.contains(shard)).collect()
-        });
-        missing.min_by_key(Vec::len).unwrap_or(vec![self.shard])
+        let mut missing_by_count = BTreeMap::new();
+        for shard in &self.ended {
+            *missing_by_count.entry(shard.count).or_insert(shard.count) -= 1;
+        }
+        let Some((count, _)) = missing_by_count
+            .into_iter()
+            .min_by_key(|(_, missing)| *missing)
+        else {
+            return vec![self.shard];
+        };
+        let all = (1..=count).map(|index| Shard { index, count });
+        all.filter(|shard| !self.ended.contains(shard)).collect()
+    }
+
+    /// Returns the number of runs that this shard plans, excluding self-checks.
+    #[must_use]
+    pub fn planned_runs(&self) -> u64 {
+        let cells = self
+            .cells
+            .iter()
+            .enumerate()
+            .filter(|(_, cell)| cell.control.is_none());
+        let selected = cells.filter_map(|(index, cell)| self.shard.select(index, 0..cell.planned));
+        selected.map(|(_, count)| u64::from(count)).sum()
+    }
+
+    /// Returns an error message if no campaign file could have produced this manifest.
+    pub(super) fn validate(&self) -> Result<(), String> {
+        let planned: u64 = self.cells.iter().map(|cell| u64::from(cell.planned)).sum();
+        match planned <= MAX_PLANNED_RUNS {
+            true => Ok(()),
+            false => Err(format!(
+                "it plans {planned} runs, but the limit is {MAX_PLANNED_RUNS}"
+            )),
+        }
     }
 }
 
@@ -154,10 +224,23 @@ pub struct RunRecord {
     /// A one-sentence description of the cause.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub summary: String,
+    /// Every kind of anomaly in a failed run, with the summary of its first occurrence.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub anomalies: BTreeMap<String, String>,
     /// The hash of the journal, if the run is deterministic.
     pub journal_hash: String,
     /// The wall-clock duration of the run, in milliseconds.
     pub wall_ms: u64,
+}
+
+impl RunRecord {
+    /// Returns the kind and the summary of each anomaly. For a run that has none but did not pass,
+    /// returns its cause instead.
+    pub fn findings(&self) -> impl Iterator<Item = (&String, &String)> {
+        let has_only_cause = self.anomalies.is_empty() && self.verdict != Verdict::Valid;
+        let cause = has_only_cause.then_some((&self.cause, &self.summary));
+        self.anomalies.iter().chain(cause)
+    }
 }
 
 /// A campaign's manifest together with the records of its completed runs.
@@ -197,6 +280,7 @@ impl Records {
         }
         self.manifest.shard = Shard::WHOLE;
         self.manifest.ended.extend(other.manifest.ended);
+        self.manifest.origin = self.manifest.origin.min(other.manifest.origin);
         other
             .runs
             .into_values()

@@ -30,6 +30,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         .into(),
         shard: Shard::WHOLE,
         ended: [Shard::WHOLE].into(),
+        origin: Origin::default(),
     };
     let mut records = Records {
         manifest,
@@ -92,7 +93,7 @@ fn verdict_respects_failure_rate_and_time_budget() {
         assert_eq!(verdict(&all), expected, "{runs}");
     }
     let note = CampaignDocument::from_records(&sample_records(["-i--", "", ""])).cells[0].note();
-    insta::assert_snapshot!(note, @"lost-add, first on run 2; missing runs: 1, 3 to 4");
+    insta::assert_snapshot!(note, @"1 lost-add; missing runs: 1, 3 to 4");
 }
 
 #[test]
@@ -113,7 +114,35 @@ fn truncated_file_keeps_complete_records() {
     }
 }
 
+#[test]
+fn anomaly_is_fixed_only_if_its_cell_was_tested() {
+    let document = |runs| CampaignDocument::from_records(&sample_records([runs, "iiii", "vvvv"]));
+    for (before, now, expected) in [
+        ("vvvv", "vivv", Some(ChangeStatus::New)),
+        ("ivvv", "vivv", Some(ChangeStatus::StillFailing)),
+        ("ivvv", "vvvv", Some(ChangeStatus::Fixed)),
+        ("ivvv", "-v--", Some(ChangeStatus::NotTested)),
+        ("uvvv", "vvvv", None),
+    ] {
+        let changes = Changes::new(Origin::default(), &document(before), &document(now)).changes;
+        assert_eq!(
+            changes.first().map(|it| it.status),
+            expected,
+            "{before} {now}"
+        );
+    }
+}
+
 proptest! {
+    #[test]
+    fn shard_selection_matches_enumeration(index in 1..6_u32, cell in 0..9_usize, ends: [u8; 2]) {
+        let shard: Shard = format!("{index}/5").parse().expect("a shard");
+        let numbers = u32::from(ends[0] % 20)..u32::from(ends[1] % 20);
+        let all: Vec<u32> = numbers.clone().filter(|it| shard.contains(cell, *it)).collect();
+        let expected = all.first().zip(all.last()).map(|(a, b)| ([*a, *b], all.len() as u32));
+        prop_assert_eq!(shard.select(cell, numbers), expected);
+    }
+
     #[test]
     fn merging_is_associative_commutative_and_idempotent(runs in prop::array::uniform3("[vui-]{4}")) {
         let [a, b, c] = [0, 1, 2].map(|at| {

@@ -91,6 +91,29 @@ impl VerdictDocument {
         }
     }
 
+    /// Returns the summary of the first anomaly of each kind in the failed checks, by kind. A failed
+    /// check without anomalies is listed under its name. Empty unless the run is invalid.
+    #[must_use]
+    pub fn anomalies_by_kind(&self) -> std::collections::BTreeMap<&str, &str> {
+        let is_failed =
+            |check: &&CheckResult| [check.verdict, self.verdict] == [Verdict::Invalid; 2];
+        let mut by_kind = std::collections::BTreeMap::new();
+        for check in self.checks.iter().filter(is_failed) {
+            let all = check
+                .anomalies
+                .iter()
+                .map(|it| (it.kind.as_str(), &*it.summary));
+            let whole = check
+                .anomalies
+                .is_empty()
+                .then_some((&*check.name, &*check.summary));
+            for (kind, summary) in all.chain(whole) {
+                by_kind.entry(kind).or_insert(summary);
+            }
+        }
+        by_kind
+    }
+
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/verdict/1";
 

@@ -15,7 +15,8 @@ mod terminal;
 pub use export::junit::{grade_to_junit, report_to_junit, run_to_junit};
 pub use export::{ReportCase, TestReport, escape_workflow_commands, grade_to_gradescope};
 pub use html::{
-    LinkBase, campaign_page, class_page, grade_page, history_page, run_page, store_page,
+    Dashboard, DashboardQuery, LinkBase, Navigation, campaign_page, class_page, history_page,
+    notice_page, run_page, staff_grade_page, student_grade_page,
 };
 pub use json::to_json;
 pub use quick_junit::SerializeError;

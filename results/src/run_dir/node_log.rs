@@ -20,6 +20,10 @@ pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, Str
             .and_then(|file| file.take(max_bytes).read_to_end(&mut bytes));
         bytes
     };
+    // `open_regular_file` checks only the last component of the path.
+    if path.parent().is_some_and(Path::is_symlink) {
+        return Vec::new();
+    }
     let (log, times) = (
         read(path, max_bytes),
         read(&path.with_extension("times"), MAX_TOTAL_LOG_BYTES),

@@ -1,33 +1,40 @@
-//! A SQLite index of all runs.
+//! A SQLite index of all runs, campaigns, classes and grades in a store.
 //!
-//! The index is refreshed before each query by comparing the modification times and sizes of files.
-//! It is rebuilt from scratch after any error.
+//! A refresh compares the modification times and sizes of files, and reads only those that changed.
+//! The index is rebuilt from scratch after any error.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use checker::Verdict;
 use rusqlite::{Connection, Result, TransactionBehavior, params};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::campaign::{CampaignDir, RECORDS_FILE, RUNS_DIR};
-use crate::document::VerdictDocument;
-use crate::run_dir::{PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_json};
+use super::scan::{IndexedBatch, Scan, Source};
 
 const INDEX_FILE: &str = "index.sqlite";
+/// Creating `runs_by_time` fails for an index from an older version, which is then rebuilt.
 const SCHEMA: &str = "
     PRAGMA synchronous = OFF;
     CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, stamp INTEGER) WITHOUT ROWID;
-    CREATE TABLE IF NOT EXISTS runs (source TEXT, path TEXT, time_s INTEGER, workload TEXT,
-        program TEXT, seed TEXT, verdict TEXT, cause TEXT, summary TEXT);
-    CREATE INDEX IF NOT EXISTS runs_by_source ON runs (source);";
-const FILTER_SQL: &str = "FROM runs WHERE time_s >= ?1 AND coalesce(workload = ?2, 1)
-    AND coalesce(instr(program, ?3), 1) AND coalesce(verdict = ?4, 1)
-    AND coalesce(cause = ?5, 1) AND coalesce(seed = ?6, 1)";
-/// Maximum directory depth to search. The deepest runs are those of nested suites under
-/// `grade --all`.
-const MAX_DEPTH: usize = 12;
+    CREATE TABLE IF NOT EXISTS batches (source TEXT PRIMARY KEY, json TEXT);
+    CREATE TABLE IF NOT EXISTS runs (source TEXT, path TEXT, time_ms INTEGER, workload TEXT,
+        program TEXT, seed TEXT, verdict INTEGER, cause TEXT, anomalies TEXT, summary TEXT);
+    CREATE INDEX IF NOT EXISTS runs_by_source ON runs (source);
+    CREATE INDEX IF NOT EXISTS runs_by_time ON runs (time_ms);
+    CREATE INDEX IF NOT EXISTS runs_by_kind ON runs (workload, anomalies);";
+/// The conditions of a `RunFilter`, except the verdict.
+const FILTER_SQL: &str = "FROM runs WHERE +time_ms >= ?1 AND (?2 IS NULL OR workload = ?2)
+    AND (?3 IS NULL OR instr(program, ?3)) AND (?4 IS NULL OR seed = ?4)
+    AND (?5 IS NULL OR cause = ?5 OR instr(' ' || anomalies || ' ', ' ' || ?5 || ' '))
+    AND (?6 IS NULL OR instr(path, ?6 || '/') = 1)
+    AND (?7 IS NULL OR instr(lower(workload || ' ' || program || ' ' || anomalies || ' ' || summary
+        || ' ' || path), lower(?7)) OR seed = ?8)";
+/// Number of changed directories per transaction. Queries can run between two transactions.
+const SOURCES_PER_TRANSACTION: usize = 500;
+const VERDICTS: [Verdict; 3] = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
 
 /// Criteria for listing runs. A field that is `None` matches every run.
 #[derive(Debug, Clone, Default)]
@@ -40,199 +47,309 @@ pub struct RunFilter {
     pub program: Option<String>,
     /// The verdict: `valid`, `invalid` or `unknown`.
     pub verdict: Option<String>,
-    /// The anomaly or check that failed.
+    /// Any anomaly of the run, or the check that failed.
     pub cause: Option<String>,
     /// The seed, in the hexadecimal form that documents use.
     pub seed: Option<String>,
+    /// The directory that contains the run, relative to the root of the store.
+    pub within: Option<String>,
+    /// A seed, or a substring of the workload, program, anomalies, summary or path. Ignores the case
+    /// of ASCII letters.
+    pub text: Option<String>,
+    /// The column to sort by. Ties are broken by time, newest first.
+    pub sort: SortKey,
+    /// Whether to sort in ascending order.
+    pub is_ascending: bool,
+    /// Number of matching runs to skip.
+    pub offset: u32,
     /// Maximum number of runs to return.
     pub limit: u32,
 }
 
+/// A column by which runs can be sorted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, strum::IntoStaticStr)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
+pub enum SortKey {
+    /// The finish time.
+    #[default]
+    Time,
+    /// The workload name.
+    Workload,
+    /// The program.
+    Program,
+    /// The verdict, from valid to invalid.
+    Verdict,
+    /// The most serious anomaly.
+    Anomalies,
+}
+
 /// The indexed information about one run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct IndexedRun {
     /// The run directory, relative to the root of the store.
     pub path: String,
+    /// The finish time, in milliseconds since the Unix epoch.
+    pub time_ms: i64,
     /// The workload name.
     pub workload: String,
     /// The program's command, or its name in a campaign.
     pub program: String,
-    /// The seed.
+    /// The seed. Empty if the run has no readable verdict.
     pub seed: String,
-    /// The verdict: `valid`, `invalid` or `unknown`.
-    pub verdict: String,
+    /// The verdict.
+    pub verdict: Verdict,
     /// The anomaly or check that failed.
     pub cause: String,
+    /// All kinds of anomalies in the run, separated by spaces, with safety violations first.
+    pub anomalies: String,
     /// A short explanation of the verdict.
     pub summary: String,
 }
 
+/// One page of the runs that match a filter.
+#[derive(Debug, Clone, Default)]
+pub struct RunPage {
+    /// The runs on this page, in the requested order.
+    pub runs: Vec<IndexedRun>,
+    /// The number of valid, unknown and invalid runs that match, ignoring the filter's verdict.
+    pub counts: [u64; 3],
+    /// The number of runs that match the whole filter.
+    pub total: u64,
+}
+
 /// Returns the newest `filter.limit` matching runs, oldest first, and the total number of matches.
-///
-/// Refreshes the index first. This costs a few `stat` calls per run or campaign, and reads only the
-/// files that have changed.
+/// Refreshes the index first.
 ///
 /// # Errors
 ///
 /// Fails only if SQLite also fails with an in-memory database, which is the last fallback.
-pub fn list_runs(root: &Path, filter: &RunFilter) -> Result<(Vec<IndexedRun>, u32)> {
-    let (file, run_query) = (root.join(INDEX_FILE), |db| query(db, root, filter));
-    let rebuild = |_| {
-        // If the file cannot be removed, the store is read-only and the in-memory fallback is used.
-        let _ = fs::remove_file(&file);
-        run_query(Connection::open(&file)?)
-    };
-    Connection::open(&file)
-        .and_then(run_query)
-        .or_else(rebuild)
-        .or_else(|_| run_query(Connection::open_in_memory()?))
+pub fn list_runs(root: &Path, filter: &RunFilter) -> Result<(Vec<IndexedRun>, u64)> {
+    let index = Index::open(root)?;
+    index.refresh()?;
+    let mut page = index
+        .runs(filter)
+        .or_else(|_| index.rebuild().and_then(|()| index.runs(filter)))?;
+    page.runs.reverse();
+    Ok((page.runs, page.total))
 }
 
-fn query(mut db: Connection, root: &Path, filter: &RunFilter) -> Result<(Vec<IndexedRun>, u32)> {
-    db.execute_batch(SCHEMA)?;
-    let update = db.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let known = update
-        .prepare("SELECT path, stamp FROM sources")?
-        .query_map([], |row| row.try_into())?
-        .collect::<Result<Vec<(String, i64)>>>()?;
-    let mut indexer = Indexer {
-        db: &update,
-        root,
-        unseen: known.into_iter().collect(),
-    };
-    indexer.visit("", 0)?;
-    for deleted in indexer.unseen.keys() {
-        indexer.remove_source(deleted)?;
+/// The index of one store. Queries do not touch the result files, and can run during a refresh.
+///
+/// All methods fail only if SQLite does.
+#[derive(Debug)]
+pub struct Index {
+    root: PathBuf,
+    db: Mutex<Connection>,
+}
+
+fn initialize(db: Connection) -> Result<Connection> {
+    db.execute_batch(SCHEMA).map(|()| db)
+}
+
+/// Opens the index file. If `is_fresh` is set or it is not a regular file, deletes it first.
+fn open_file(root: &Path, is_fresh: bool) -> Result<Connection> {
+    let file = root.join(INDEX_FILE);
+    let is_special = file.symlink_metadata().is_ok_and(|it| !it.is_file());
+    if (is_fresh || is_special) && fs::remove_file(&file).is_err() && is_special {
+        return Err(rusqlite::Error::InvalidPath(file));
     }
-    update.commit()?;
-    let RunFilter {
-        since_s,
-        workload,
-        program,
-        verdict,
-        cause,
-        seed,
-        limit,
-    } = filter;
-    let values = params![since_s, workload, program, verdict, cause, seed];
-    let count = db.query_row(&format!("SELECT count(*) {FILTER_SQL}"), values, |row| {
-        row.get(0)
-    })?;
-    let mut newest = db.prepare(&format!(
-        "SELECT path, workload, program, seed, verdict, cause, summary {FILTER_SQL}
-         ORDER BY time_s DESC, path DESC LIMIT {limit}"
-    ))?;
-    let rows = newest.query_map(values, |row| {
-        let (path, workload, program, seed, verdict, cause, summary) = row.try_into()?;
-        Ok(IndexedRun {
+    Connection::open(file).and_then(initialize)
+}
+
+impl Index {
+    /// Opens the index of the store at `root`, without refreshing it. A damaged index is replaced.
+    /// The index of a read-only store is kept in memory.
+    pub fn open(root: &Path) -> Result<Self> {
+        let db = open_file(root, false).or_else(|_| open_file(root, true));
+        Ok(Self {
+            root: root.to_owned(),
+            db: Mutex::new(db.or_else(|_| initialize(Connection::open_in_memory()?))?),
+        })
+    }
+
+    fn db(&self) -> MutexGuard<'_, Connection> {
+        self.db.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Updates the index. This costs a few `stat` calls per run or batch, plus reading the files that
+    /// changed.
+    pub fn refresh(&self) -> Result<()> {
+        self.scan().or_else(|_| self.rebuild())
+    }
+
+    /// Discards the index and reads the whole store.
+    pub fn rebuild(&self) -> Result<()> {
+        let scan_into = |db: Connection| {
+            *self.db() = db;
+            self.scan()
+        };
+        let on_disk = open_file(&self.root, true).and_then(scan_into);
+        on_disk.or_else(|_| scan_into(initialize(Connection::open_in_memory()?)?))
+    }
+
+    fn scan(&self) -> Result<()> {
+        let known = (self.db().prepare("SELECT path, stamp FROM sources")?)
+            .query_map([], |row| row.try_into())?
+            .collect::<Result<Vec<(String, i64)>>>()?;
+        let mut changed = Vec::new();
+        let mut scan = Scan {
+            root: &self.root,
+            unseen: known.into_iter().collect(),
+            on_change: &mut |source: Source| {
+                let is_batch = source.batch.is_some();
+                changed.push(source);
+                match is_batch || changed.len() == SOURCES_PER_TRANSACTION {
+                    true => self.replace(&std::mem::take(&mut changed), &[]),
+                    false => Ok(()),
+                }
+            },
+        };
+        scan.visit("", 0, false)?;
+        let deleted: Vec<String> = scan.unseen.into_keys().collect();
+        self.replace(&changed, &deleted)
+    }
+
+    /// Replaces the rows of the `changed` directories and removes those of the `deleted` ones.
+    fn replace(&self, changed: &[Source], deleted: &[String]) -> Result<()> {
+        let mut db = self.db();
+        let db = db.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        for path in changed.iter().map(|source| &source.path).chain(deleted) {
+            db.prepare_cached("DELETE FROM runs WHERE source = ?1")?
+                .execute([path])?;
+            db.prepare_cached("DELETE FROM batches WHERE source = ?1")?
+                .execute([path])?;
+            db.prepare_cached("DELETE FROM sources WHERE path = ?1")?
+                .execute([path])?;
+        }
+        for Source {
             path,
+            stamp,
+            batch,
+            runs,
+        } in changed
+        {
+            db.prepare_cached("INSERT INTO sources VALUES (?1, ?2)")?
+                .execute(params![path, stamp])?;
+            if let Some(json) = batch.as_ref().and_then(|it| serde_json::to_string(it).ok()) {
+                db.execute("INSERT INTO batches VALUES (?1, ?2)", [path, &json])?;
+            }
+            let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?)")?;
+            for run in runs {
+                let IndexedRun {
+                    workload,
+                    program,
+                    seed,
+                    cause,
+                    anomalies,
+                    summary,
+                    ..
+                } = run;
+                let (time_ms, verdict) = (run.time_ms, run.verdict as u8);
+                insert.execute(params![
+                    path, run.path, time_ms, workload, program, seed, verdict, cause, anomalies,
+                    summary
+                ])?;
+            }
+        }
+        db.commit()
+    }
+
+    /// Returns one page of the runs that match `filter`. Takes time linear in the number of runs.
+    pub fn runs(&self, filter: &RunFilter) -> Result<RunPage> {
+        let RunFilter {
             workload,
             program,
-            seed,
-            verdict,
             cause,
-            summary,
+            seed,
+            within,
+            text,
+            offset,
+            limit,
+            ..
+        } = filter;
+        let as_seed = text.as_ref().map(|text| match text.parse::<u64>() {
+            Ok(number) => format!("{number:#x}"),
+            Err(_) => text.clone(),
+        });
+        let since_ms = filter.since_s.saturating_mul(1000);
+        let values = params![
+            since_ms, workload, program, seed, cause, within, text, as_seed
+        ];
+        let db = self.db();
+        let sums = "SELECT total(verdict = 0), total(verdict = 1), total(verdict = 2)";
+        let counts: (f64, f64, f64) =
+            db.query_row(&format!("{sums} {FILTER_SQL}"), values, |row| {
+                row.try_into()
+            })?;
+        let counts = <[f64; 3]>::from(counts).map(|count| count as u64);
+        let verdict = VERDICTS
+            .iter()
+            .position(|it| filter.verdict.as_deref() == Some(it.as_str()));
+        let condition = verdict.map_or(String::new(), |verdict| format!("AND verdict = {verdict}"));
+        let column = match filter.sort {
+            SortKey::Time => "time_ms",
+            other => other.into(),
+        };
+        let direction = if filter.is_ascending { "ASC" } else { "DESC" };
+        let ties = if filter.sort == SortKey::Time {
+            ""
+        } else {
+            "time_ms DESC,"
+        };
+        let mut select = db.prepare(&format!(
+            "SELECT path, time_ms, workload, program, seed, verdict, cause, anomalies, summary
+             {FILTER_SQL} {condition} ORDER BY {column} {direction}, {ties} rowid {direction}
+             LIMIT {limit} OFFSET {offset}"
+        ))?;
+        let rows = select.query_map(values, |row| {
+            Ok(IndexedRun {
+                path: row.get(0)?,
+                time_ms: row.get(1)?,
+                workload: row.get(2)?,
+                program: row.get(3)?,
+                seed: row.get(4)?,
+                verdict: VERDICTS[usize::from(row.get::<_, u8>(5)?) % VERDICTS.len()],
+                cause: row.get(6)?,
+                anomalies: row.get(7)?,
+                summary: row.get(8)?,
+            })
+        });
+        Ok(RunPage {
+            runs: rows?.collect::<Result<_>>()?,
+            total: verdict.map_or(counts.iter().sum(), |verdict| counts[verdict]),
+            counts,
         })
-    });
-    let mut rows = rows?.collect::<Result<Vec<_>>>()?;
-    rows.reverse();
-    Ok((rows, count))
-}
-
-/// Walks the store and updates the index.
-struct Indexer<'a> {
-    db: &'a Connection,
-    root: &'a Path,
-    /// The indexed directories that have not been visited yet. Each maps to a fingerprint of the
-    /// modification time and size of its verdict, records or plan file.
-    unseen: BTreeMap<String, i64>,
-}
-
-impl Indexer<'_> {
-    fn visit(&mut self, path: &str, depth: usize) -> Result<()> {
-        let dir = self.root.join(path);
-        let mut files = [VERDICT_FILE, RECORDS_FILE, PLAN_FILE].into_iter();
-        if let Some((name, file)) =
-            files.find_map(|name| Some((name, fs::metadata(dir.join(name)).ok()?)))
-        {
-            let stamp = (file.mtime() << 30 | file.mtime_nsec()).wrapping_add_unsigned(file.len());
-            if self.unseen.remove(path) != Some(stamp) {
-                self.remove_source(path)?;
-                self.db
-                    .prepare_cached("INSERT INTO sources VALUES (?1, ?2)")?
-                    .execute(params![path, stamp])?;
-                self.index_source(path, name, file.mtime())?;
-            }
-            return Ok(());
-        }
-        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-            let name = entry.file_name();
-            if depth < MAX_DEPTH
-                && name != PROGRAMS_DIR
-                && entry.file_type().is_ok_and(|kind| kind.is_dir())
-            {
-                self.visit(&Path::new(path).join(name).to_string_lossy(), depth + 1)?;
-            }
-        }
-        Ok(())
     }
 
-    fn remove_source(&self, source: &str) -> Result<usize> {
-        self.db
-            .prepare_cached("DELETE FROM runs WHERE source = ?1")?
-            .execute([source])?;
-        self.db
-            .prepare_cached("DELETE FROM sources WHERE path = ?1")?
-            .execute([source])
+    /// Returns all campaigns, classes and grades, newest first.
+    pub fn batches(&self) -> Result<Vec<IndexedBatch>> {
+        let texts = (self.db().prepare("SELECT json FROM batches")?)
+            .query_map([], |row| row.get(0))?
+            .collect::<Result<Vec<String>>>()?;
+        let mut all: Vec<IndexedBatch> = texts
+            .iter()
+            .flat_map(|text| serde_json::from_str(text))
+            .collect();
+        all.sort_by(|a, b| (b.time_ms, &b.path).cmp(&(a.time_ms, &a.path)));
+        Ok(all)
     }
 
-    fn index_source(&self, source: &str, file: &str, time_s: i64) -> Result<()> {
-        let mut insert = self
-            .db
-            .prepare_cached("INSERT INTO runs VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
-        let mut add =
-            |path: &str, [workload, program, seed, verdict, cause, summary]: [&str; 6]| {
-                insert
-                    .execute(params![
-                        source, path, time_s, workload, program, seed, verdict, cause, summary
-                    ])
-                    .map(drop)
-            };
-        let dir = self.root.join(source);
-        if file == RECORDS_FILE
-            && let Ok(records) = CampaignDir(&dir).read()
-        {
-            return records.non_control_runs().try_for_each(|(cell, run)| {
-                let path = format!("{source}/{RUNS_DIR}/{}", run.id);
-                add(
-                    path.trim_start_matches('/'),
-                    [
-                        &cell.workload,
-                        &cell.program,
-                        &run.seed,
-                        run.verdict.as_str(),
-                        &run.cause,
-                        &run.summary,
-                    ],
-                )
-            });
-        }
-        match read_json::<VerdictDocument>(&dir.join(VERDICT_FILE)) {
-            Ok(run) => add(
-                source,
-                [
-                    &run.workload,
-                    &run.bin.join(" "),
-                    &run.seed,
-                    run.verdict.as_str(),
-                    run.cause(),
-                    &run.summary,
-                ],
-            ),
-            Err(_) => add(
-                source,
-                ["", "", "", "unknown", "", "the run did not finish"],
-            ),
-        }
+    /// Returns the names of all workloads, and of all kinds of anomalies.
+    pub fn names(&self) -> Result<[BTreeSet<String>; 2]> {
+        let pairs = (self
+            .db()
+            .prepare("SELECT DISTINCT workload, anomalies FROM runs")?)
+        .query_map([], |row| row.try_into())?
+        .collect::<Result<Vec<(String, String)>>>()?;
+        let workloads = pairs
+            .iter()
+            .map(|(name, _)| name)
+            .filter(|name| !name.is_empty());
+        let kinds = pairs.iter().flat_map(|(_, kinds)| kinds.split_whitespace());
+        Ok([
+            workloads.cloned().collect(),
+            kinds.map(str::to_owned).collect(),
+        ])
     }
 }

@@ -6,9 +6,12 @@
 mod bundle;
 mod index;
 mod retention;
+mod scan;
 #[cfg(test)]
 mod tests;
 
 pub use bundle::{is_bundle, pack, unpack};
-pub use index::{IndexedRun, RunFilter, list_runs};
+pub use index::{Index, IndexedRun, RunFilter, RunPage, SortKey, list_runs};
 pub use retention::{RetentionPolicy, StoreEntry, list_entries};
+pub use rusqlite::Error as IndexError;
+pub use scan::{BatchKind, IndexedBatch};

@@ -23,7 +23,9 @@ fn index_tracks_files_and_survives_corruption() {
             ..RunFilter::default()
         };
         let (runs, _) = list_runs(store.path(), &filter).expect("list runs");
-        runs.into_iter().map(|run| run.path).collect::<Vec<_>>()
+        let mut paths: Vec<_> = runs.into_iter().map(|run| run.path).collect();
+        paths.sort();
+        paths
     };
     write_json(&run.join("verdict.json"), &fixtures::invalid_verdict()).expect("write succeeds");
     CampaignDir(&campaign)

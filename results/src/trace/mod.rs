@@ -11,5 +11,6 @@ mod read;
 #[cfg(test)]
 mod tests;
 
-pub use model::{Op, Trace};
+pub(crate) use model::Sample;
+pub use model::{Op, Timings, Trace};
 pub use read::MessageLimit;

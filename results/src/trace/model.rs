@@ -32,6 +32,8 @@ pub struct Trace {
     pub(crate) logs: Vec<Vec<(u64, String)>>,
     /// Number of messages that were not loaded because the run is too long.
     pub(crate) omitted_messages: u64,
+    /// The timing of every operation, including those that `ops` omits.
+    pub timings: Timings,
     /// The operations, in order of invocation.
     pub ops: Vec<Op>,
     /// The anomalies that the checks found. They refer to an operation by its 0-based history
@@ -96,6 +98,66 @@ pub struct Op {
     /// The 1-based position in the longest partial linearization of the operations on this key. It
     /// is -1 for the operation that cannot be linearized, and 0 if the operation has no position.
     pub order: i32,
+    /// The model's state after this operation in the linearization, or an empty string.
+    pub state: String,
+}
+
+/// The start, end and outcome of each operation, for plots.
+#[derive(Debug, Default)]
+pub struct Timings {
+    /// The distinct function names.
+    pub(crate) functions: Vec<String>,
+    pub(crate) samples: Vec<Sample>,
+}
+
+/// The timing of one operation.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Sample {
+    /// An index into `Timings::functions`.
+    pub(crate) function: usize,
+    pub(crate) start_ns: u64,
+    /// The time and the type of the completion, if there is one.
+    pub(crate) end: Option<(u64, EventKind)>,
+}
+
+impl Timings {
+    /// Maximum number of distinct function names. Further ones are merged into the last.
+    const MAX_FUNCTIONS: usize = 30;
+
+    /// Adds an operation, and returns its index. Times are in nanoseconds.
+    pub fn push(&mut self, function: &str, start_ns: u64, end: Option<(u64, EventKind)>) -> usize {
+        let known = self.functions.iter().position(|name| name == function);
+        let function = known.unwrap_or_else(|| {
+            match self.functions.len() {
+                Self::MAX_FUNCTIONS => {
+                    self.functions[Self::MAX_FUNCTIONS - 1] = "others".to_owned()
+                }
+                _ => self.functions.push(function.to_owned()),
+            }
+            self.functions.len() - 1
+        });
+        self.samples.push(Sample {
+            function,
+            start_ns,
+            end,
+        });
+        self.samples.len() - 1
+    }
+}
+
+impl Trace {
+    /// Adds a fault of a standalone history. Times are in nanoseconds.
+    pub fn add_fault(&mut self, kind: &str, start_ns: u64, end_ns: Option<u64>) {
+        let kind = if kind.is_empty() { "fault" } else { kind };
+        self.faults.push(Fault {
+            kind: kind.to_owned(),
+            text: kind.to_owned(),
+            nodes: Vec::new(),
+            minority: Vec::new(),
+            begin_us: start_ns / 1000,
+            end_us: end_ns.map(|ns| ns / 1000),
+        });
+    }
 }
 
 impl Op {

@@ -139,9 +139,14 @@ impl Trace {
             .saturating_sub(trace.messages.len() as u64);
         // A cluster run has no history if the harness provided no clients.
         if let Ok(mut history) = dir.read_history() {
-            let mut pending = BTreeMap::new();
+            let (mut pending, mut timed) = (BTreeMap::new(), BTreeMap::new());
             while let Some(text) = history.next_line()? {
                 if let Ok(line) = serde_json::from_slice::<RawOpLine>(text) {
+                    if line.kind == EventKind::Invoke {
+                        timed.insert(line.process, trace.timings.push(&line.f, line.time, None));
+                    } else if let Some(at) = timed.remove(&line.process) {
+                        trace.timings.samples[at].end = Some((line.time, line.kind));
+                    }
                     trace.push_history_line(line, &mut pending, &windows);
                 }
             }

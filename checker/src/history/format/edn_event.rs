@@ -87,7 +87,11 @@ fn push_event(
         Some(Edn::Nil) => return Ok(()),
         Some(Edn::Key(name)) if name == "nemesis" => {
             if let Some(Edn::Key(function)) = field("f") {
-                builder.push_nemesis(function);
+                let time_ns = match field("time") {
+                    Some(Edn::Int(time_ns)) => u64::try_from(*time_ns).ok(),
+                    _ => None,
+                };
+                builder.push_nemesis(function, time_ns);
             }
             return Ok(());
         }

@@ -128,7 +128,7 @@ impl JsonLinesReader {
         let process = match line.process {
             FieldValue::Inline(value) => value,
             FieldValue::Json(r#""nemesis""#) => {
-                self.builder.push_nemesis(&line.f);
+                self.builder.push_nemesis(&line.f, line.time);
                 return Ok(());
             }
             FieldValue::Json("null") => return Ok(()),

@@ -108,6 +108,10 @@ impl Object for Deques {
         Ok(())
     }
 
+    fn format_state(&self, state: &VecDeque<Val>, history: &History) -> Option<String> {
+        Some(crate::models::format_values(state.iter(), history))
+    }
+
     fn describe_op(&self, op: &DequeOp, values: &ValueTable) -> String {
         let end = |side: DequeEnd| match side {
             DequeEnd::Front => "front",

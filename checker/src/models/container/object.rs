@@ -170,6 +170,10 @@ impl Object for Containers {
         Some(("counts", excess_takes::find_violation(ops)?))
     }
 
+    fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {
+        Some(crate::models::format_values(state.iter(), history))
+    }
+
     fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
         let [put, took] = self.past_tense_verbs();
         match *op {

@@ -84,6 +84,10 @@ impl Object for Counters {
         &["Every read is within the range of possible totals."]
     }
 
+    fn format_state(&self, state: &i128, _: &History) -> Option<String> {
+        Some(state.to_string())
+    }
+
     fn describe_op(&self, op: &CounterOp, _: &ValueTable) -> String {
         match op {
             CounterOp::Add(number) => format!("added {number}"),

@@ -66,6 +66,10 @@ impl Object for GrowOnlySets {
         "snapshots"
     }
 
+    fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {
+        Some(crate::models::format_values(state.iter(), history))
+    }
+
     fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
         match op {
             ModelOp::Add(value) => format!("added {}", values.display(*value)),

@@ -87,6 +87,10 @@ impl Object for CountingSemaphores {
         Ok(())
     }
 
+    fn format_state(&self, state: &u32, _: &History) -> Option<String> {
+        Some(format!("{state} free"))
+    }
+
     fn describe_op(&self, op: &SemaphoreOp, _: &ValueTable) -> String {
         match op {
             SemaphoreOp::Acquire => "acquired a permit".to_owned(),

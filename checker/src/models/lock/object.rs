@@ -122,6 +122,17 @@ impl Object for Locks {
         "zones"
     }
 
+    fn format_state(&self, state: &LockState<u32>, history: &History) -> Option<String> {
+        let holders = state
+            .holders
+            .iter()
+            .map(|process| &history.processes[*process as usize]);
+        Some(match state.holders.is_empty() {
+            true => "free".to_owned(),
+            false => format!("held by {}", crate::models::format_values(holders, history)),
+        })
+    }
+
     fn describe_op(&self, op: &ModelOp, _: &ValueTable) -> String {
         match op {
             ModelOp::Acquire { token: None, .. } => "acquired the lock".to_owned(),

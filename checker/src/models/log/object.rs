@@ -144,6 +144,10 @@ impl Object for Logs {
         "places"
     }
 
+    fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {
+        Some(crate::models::format_values(state.iter(), history))
+    }
+
     fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
         let show = |value: &Val| values.display(*value);
         match op {

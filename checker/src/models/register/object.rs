@@ -163,6 +163,10 @@ impl Object for Registers {
         &["No read returned a value that was never written or was known to have been overwritten."]
     }
 
+    fn format_state(&self, state: &Val, history: &History) -> Option<String> {
+        Some(history.values.display(*state))
+    }
+
     fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
         let show = |value| values.display(value);
         match *op {

@@ -58,6 +58,10 @@ impl Object for WholeSets {
         Some(("phases", fast_path::find_violation(ops)?))
     }
 
+    fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {
+        Some(crate::models::format_values(state.iter(), history))
+    }
+
     fn describe_op(&self, op: &WholeOp, values: &ValueTable) -> String {
         let (value, op) = match op {
             WholeOp::Read(found) => return format!("read {}", format_set(found, values)),

@@ -97,6 +97,15 @@ impl Object for LwwRegisters {
         }
     }
 
+    fn format_state(&self, state: &Option<LwwEntry<Val>>, history: &History) -> Option<String> {
+        Some(match state {
+            Some((timestamp, value)) => {
+                format!("{} at {timestamp}", history.values.display(*value))
+            }
+            None => "empty".to_owned(),
+        })
+    }
+
     fn describe_op(&self, op: &StampedOp, values: &ValueTable) -> String {
         let show = |(_, entry): &LwwEntry<TimestampedValue>| {
             let [value, timestamp] = [entry.value, entry.timestamp].map(|val| values.display(val));
@@ -170,6 +179,13 @@ impl Object for MvRegisters {
             }
             (_, all) => explain_unwritten_version(explainer, all),
         }
+    }
+
+    fn format_state(&self, state: &Vec<MultiValueEntry<Val>>, history: &History) -> Option<String> {
+        Some(crate::models::format_values(
+            state.iter().map(|(_, value)| value),
+            history,
+        ))
     }
 
     fn describe_op(&self, op: &ClockedOp, values: &ValueTable) -> String {

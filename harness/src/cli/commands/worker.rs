@@ -144,6 +144,9 @@ impl Job {
             } else {
                 escape_and_truncate_end(&run.summary, 400)
             },
+            anomalies: (run.anomalies_by_kind().into_iter())
+                .map(|(kind, summary)| (kind.to_owned(), escape_and_truncate_end(summary, 400)))
+                .collect(),
             wall_ms: (run.stats.wall_s * 1e3) as u64,
             journal_hash: if run.replayable {
                 run.journal_hash

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use checker::history::Val;
 use checker::{Budget, History, ModelKind, Settings, Verdict};
+use results::quote::escape_and_truncate_end;
 use results::run_dir::{HISTORY_FILE, open_regular_file};
 use results::trace::Trace;
 use workloads::resolve_workload;
@@ -21,6 +22,8 @@ const MAX_KEYS: usize = 8;
 const MAX_OPS: usize = 20_000;
 /// Maximum number of steps in one search.
 const MAX_STEPS: u64 = 5_000_000;
+/// Maximum length of a displayed state.
+const MAX_STATE_CHARS: usize = 200;
 /// Maximum size of the history file.
 const MAX_BYTES: u64 = 32 << 20;
 
@@ -69,21 +72,22 @@ pub(super) fn annotate(
             .collect();
         let positions = (numbers.len() <= MAX_OPS)
             .then(|| linearization_positions(&history.subhistory(numbers), model, settings));
-        for (line, position) in positions.flatten().unwrap_or_default() {
+        for (line, position, state) in positions.flatten().unwrap_or_default() {
             if let Ok(at) = trace.ops.binary_search_by_key(&line.into(), |op| op.line) {
                 trace.ops[at].order = position;
+                trace.ops[at].state = escape_and_truncate_end(&state, MAX_STATE_CHARS);
             }
         }
     }
 }
 
-/// Returns (invocation line, 1-based position) for each linearized operation. The first operation
-/// that cannot be linearized has position -1.
+/// Returns (invocation line, 1-based position, state afterwards) for each linearized operation. The
+/// first operation that cannot be linearized has position -1 and no state.
 fn linearization_positions(
     history: &History,
     model: ModelKind,
     settings: &Settings,
-) -> Option<Vec<(u32, i32)>> {
+) -> Option<Vec<(u32, i32, String)>> {
     let settings = Settings {
         with_linearizations: true,
         ..*settings
@@ -106,19 +110,25 @@ fn linearization_positions(
     let first_invalid = is_invalid(u32::MAX)
         .then(|| ends.get(ends.partition_point(|(line, _)| !is_invalid(line + 1))))
         .flatten();
-    let before = check_prefix(first_invalid.map_or(u32::MAX, |(line, _)| *line))?;
+    let end = first_invalid.map_or(u32::MAX, |(line, _)| *line);
+    let before = check_prefix(end)?;
     // A set has a separate order for each element, so there is no single order to show.
     if !before.undecided.is_empty() || before.linearizations.len() > 1 {
         return None;
     }
-    let order = before.linearizations.iter().flat_map(|(_, order)| order);
-    let lines = order.map(|op| history.ops()[*op as usize].call_line);
-    Some(
-        lines
-            .zip(1..)
-            .chain(first_invalid.map(|(_, line)| (*line, -1)))
-            .collect(),
-    )
+    let order = before
+        .linearizations
+        .first()
+        .map_or(&[][..], |(_, order)| order);
+    let mut states = model
+        .format_states(&settings, &history.prefix(end), order)
+        .into_iter();
+    let points = order.iter().zip(1..).map(|(op, position)| {
+        let line = history.ops()[*op as usize].call_line;
+        (line, position, states.next().unwrap_or_default())
+    });
+    let rejected = first_invalid.map(|(_, line)| (*line, -1, String::new()));
+    Some(points.chain(rejected).collect())
 }
 
 #[cfg(test)]
@@ -141,6 +151,8 @@ mod tests {
             ModelKind::Register,
             &Settings::default(),
         );
-        assert_eq!(positions, Some(vec![(2, 1), (1, 2), (5, 3), (7, -1)]));
+        let expected = [(2, 1, "2"), (1, 2, "1"), (5, 3, "1"), (7, -1, "")];
+        let expected = expected.map(|(line, position, state)| (line, position, state.to_owned()));
+        assert_eq!(positions, Some(expected.to_vec()));
     }
 }

@@ -9,7 +9,7 @@ use checker::report::Anomaly;
 use checker::{History, ModelKind, Settings};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument, ItemResult};
-use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument};
+use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
 use results::render::{self, LinkBase};
 use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
 use results::trace::{MessageLimit, Op, Trace};
@@ -28,21 +28,28 @@ const MAX_ANOMALIES: usize = 20;
 pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String, RunDirError> {
     Ok(match &outcome.document {
         ResultDocument::Run(run) => render::run_page(run, &load_trace(&outcome.dir, run)?),
-        ResultDocument::Grade(grade) => render::grade_page(grade, links),
+        ResultDocument::Grade(grade) => render::student_grade_page(grade, links),
         ResultDocument::Class(class) => render::class_page(class, links),
         ResultDocument::Campaign(campaign, records) => {
-            let previous = CampaignDir(&outcome.dir).previous_result(&records.manifest);
-            render::campaign_page(campaign, records, previous.as_ref(), links)
+            let changes = CampaignDir(&outcome.dir).read_changes();
+            render::campaign_page(campaign, records, changes.as_ref(), links)
         }
     })
 }
 
-/// Writes the HTML report for an outcome to its directory.
+/// Writes the HTML report for an outcome to its directory. The report of a grade omits hidden items.
+/// If there are any, a complete report for the staff is written next to it.
 ///
 /// # Errors
 ///
 /// Fails if the journal cannot be read or the report cannot be written.
 pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
+    if let ResultDocument::Grade(grade) = &outcome.document
+        && grade.has_hidden_items()
+    {
+        let page = render::staff_grade_page(grade, &LinkBase::default());
+        write_atomically(&outcome.dir.join(STAFF_REPORT_FILE), page.as_bytes())?;
+    }
     write_atomically(
         &outcome.dir.join(REPORT_FILE),
         render_html(outcome, &LinkBase::default())?.as_bytes(),
@@ -130,6 +137,17 @@ pub fn render_history_html(
         values: [op.argument, op.response].map(show),
         ..Op::default()
     }));
+    for op in history.ops() {
+        let end = (op.ret_line > 0).then_some((op.ret_ns, op.outcome));
+        trace.timings.push(
+            &history.functions[usize::from(op.function)],
+            op.call_ns,
+            end,
+        );
+    }
+    for (kind, start_ns, end_ns) in history.faults.timed_spans() {
+        trace.add_fault(kind, start_ns, end_ns);
+    }
     if let Some((model, settings)) = model {
         linearization::annotate(&mut trace, history, model, settings);
     }

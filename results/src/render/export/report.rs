@@ -2,6 +2,7 @@
 //! submission of a class or a cell of a campaign.
 
 use checker::Verdict;
+use checker::report::CheckResult;
 use serde::Serialize;
 
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
@@ -92,7 +93,12 @@ impl ReportCase {
 
     /// Attaches the evidence and replay command from `run` if this case did not pass. Uses the
     /// check with the same name as the case, or else the run's primary failure.
-    fn with_evidence(mut self, run: Option<&VerdictDocument>) -> Self {
+    fn with_evidence(self, run: Option<&VerdictDocument>) -> Self {
+        self.with_evidence_of(run, None)
+    }
+
+    /// Like `with_evidence`, but prefers the check that found an anomaly of the given kind.
+    fn with_evidence_of(mut self, run: Option<&VerdictDocument>, kind: Option<&str>) -> Self {
         let Some(run) = run.filter(|_| self.verdict != Verdict::Valid) else {
             return self;
         };
@@ -100,6 +106,13 @@ impl ReportCase {
             .failed_checks()
             .into_iter()
             .find(|check| check.name == self.name);
+        let has_kind = |check: &&CheckResult| {
+            check
+                .anomalies
+                .iter()
+                .any(|it| Some(it.kind.as_str()) == kind)
+        };
+        let same_name = same_name.or_else(|| run.checks.iter().find(has_kind));
         if let Some(check) = same_name.or(VerdictDocument::primary_failure(&run.checks)) {
             let first = check.anomalies.first();
             self.steps = first.map_or_else(Vec::new, |anomaly| explanation_steps(&anomaly.steps));
@@ -280,13 +293,14 @@ impl TestReport {
                     verdict,
                     note,
                 )
-                .with_evidence(run.as_ref())
+                .with_evidence_of(run.as_ref(), first.map(|it| &*it.cause))
             }
         };
+        let changes = dir.read_changes().map(|it| format!(" {}", it.summary()));
         Self::new(
             &campaign.name,
             campaign.verdict,
-            &campaign.summary,
+            &(campaign.summary.clone() + &changes.unwrap_or_default()),
             campaign.cells.iter().map(case),
         )
     }

@@ -8,58 +8,75 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use maud::{Markup, html};
 
-use super::layout::{LinkBase, badge, headline, page, render_code_spans, table};
-use crate::campaign::{CampaignDocument, CellResult, RUNS_DIR, Records};
+use super::layout::{LinkBase, badge, encode, headline, page, render_code_spans, tiles};
+use super::table::{Cell, table_script, titled_table};
+use crate::campaign::{
+    CampaignDocument, Category, CellResult, ChangeStatus, Changes, RUNS_DIR, Records,
+};
 
 /// The number of rows in the tables of slowest runs and flakiest cells.
 const MAX_RANKED_ROWS: usize = 5;
 
-/// Renders the HTML report of a campaign. If `previous` is given, also lists the failures that are
-/// new since then.
+/// Renders the HTML report of a campaign, with the `changes` since the previous one if there is one.
 #[must_use]
 pub fn campaign_page(
     campaign: &CampaignDocument,
     records: &Records,
-    previous: Option<&CampaignDocument>,
+    changes: Option<&Changes>,
     links: &LinkBase,
 ) -> String {
     let programs: BTreeSet<&String> = campaign.cells.iter().map(|one| &one.cell.program).collect();
-    let about = [campaign.name.clone(), pluralize(programs.len(), "program")];
-    let cells = campaign.cells.iter().map(|one| {
-        html! {
-            (cell_columns(one))
-            td { (badge(one.verdict)) }
-            td.number { (one.invalid) " / " (one.runs) }
-            td.wide {
-                (one.note())
-                @for failure in &one.failures {
-                    div.soft {
-                        a href=(links.report_url(format!("{RUNS_DIR}/{}", failure.id))) {
-                            "seed " (crate::seed::display(&failure.seed))
-                        }
-                        " " (render_code_spans(&failure.summary))
-                    }
-                }
-            }
-        }
-    });
+    let about = [
+        campaign.name.clone(),
+        records.manifest.origin.to_string(),
+        pluralize(programs.len(), "program"),
+    ];
+    let sum = |count: fn(&CellResult) -> usize| campaign.cells.iter().map(count).sum::<usize>();
+    let (failed, unknown) = (sum(|it| it.invalid), sum(|it| it.unknown));
+    let figures = [
+        (
+            (sum(|it| it.runs) - failed - unknown).to_string(),
+            "passed",
+            "valid",
+        ),
+        (
+            failed.to_string(),
+            "failed",
+            if failed > 0 { "invalid" } else { "soft" },
+        ),
+        (
+            unknown.to_string(),
+            "inconclusive",
+            if unknown > 0 { "unknown" } else { "soft" },
+        ),
+        (sum(|it| it.flaky).to_string(), "flaky", "soft"),
+    ];
     let controls = campaign.controls.iter().map(|control| {
-        html! {
-            th scope="row" { (control.program) }
-            td { (control.workload) }
-            td { @if control.must_fail { "FAIL" } @else { "PASS" } }
-            td { (control.behaves.map_or("undecided", |did| if did { "yes" } else { "no" })) }
-        }
+        vec![
+            Cell::new(&control.program),
+            Cell::new(&control.workload),
+            Cell::new(if control.must_fail { "FAIL" } else { "PASS" }),
+            Cell::new(
+                control
+                    .behaves
+                    .map_or("undecided", |did| if did { "yes" } else { "no" }),
+            ),
+        ]
     });
+    let (headline, rest) = headline(&about, campaign.verdict, &campaign.summary);
     let body = html! {
         div.text {
-            (headline(&about, campaign.verdict, &campaign.summary))
-            @if let Some(previous) = previous { (new_failures(campaign, previous, links)) }
+            (headline)
+            @if !rest.is_empty() { p.notice { (render_code_spans(rest)) } }
+            (tiles(&figures))
+            (anomaly_table(campaign, links))
+            @if let Some(changes) = changes { (changes_section(changes)) }
+            (cell_table(campaign, links))
             (fault_matrix(records))
-            (table("Programs", &["program", "workload", "result", "failed", "first failures"], cells))
             (flaky_and_slow_tables(campaign, records))
-            (table("Self-checks", &["program", "workload", "expected", "as expected"], controls))
+            (titled_table("Self-checks", &["program", "workload", "expected", "as expected"], controls))
         }
+        (table_script())
     };
     page(
         &format!("{}: {}", campaign.verdict.label(), campaign.name),
@@ -67,8 +84,90 @@ pub fn campaign_page(
     )
 }
 
-fn cell_columns(one: &CellResult) -> Markup {
-    html! { th scope="row" { (one.cell.program) } td { (one.cell.label()) } }
+/// Returns the URL that opens the run `id` at its first anomaly of the given kind.
+fn anomaly_url(links: &LinkBase, id: &str, kind: &str) -> String {
+    format!(
+        "{}#{}",
+        links.report_url(format!("{RUNS_DIR}/{id}")),
+        encode(kind)
+    )
+}
+
+fn anomaly_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
+    let rows = campaign.anomalies.iter().map(|anomaly| {
+        let (example, category) = (&anomaly.example, anomaly.category);
+        let class = if category == Category::Safety { "invalid" } else { "unknown" };
+        let description = html! {
+            a href=(anomaly_url(links, &example.id, &anomaly.kind)) {
+                (example.program) ", " (example.workload) ", seed " (crate::seed::display(&example.seed))
+            }
+            div.soft { (render_code_spans(&example.summary)) }
+        };
+        vec![
+            Cell::number(&anomaly.kind, 0),
+            Cell::number(html! { span class=(class) { (category.label()) } }, category as u8),
+            Cell::number(anomaly.runs, anomaly.runs),
+            Cell::wide(description),
+        ]
+    });
+    titled_table(
+        "Anomalies",
+        &["anomaly", "category", "runs", "example"],
+        rows,
+    )
+}
+
+fn changes_section(changes: &Changes) -> Markup {
+    let rows = changes.changes.iter().map(|change| {
+        let class = match change.status {
+            ChangeStatus::New => "invalid",
+            ChangeStatus::Fixed => "valid",
+            ChangeStatus::StillFailing | ChangeStatus::NotTested => "unknown",
+        };
+        vec![
+            Cell::number(
+                html! { span class=(class) { (change.status.label()) } },
+                change.status as u8,
+            ),
+            Cell::new(&change.kind),
+            Cell::new(&change.program),
+            Cell::new(&change.workload),
+            Cell::number(change.runs_before, change.runs_before),
+            Cell::number(change.runs_now, change.runs_now),
+        ]
+    });
+    let head = [
+        "change",
+        "anomaly",
+        "program",
+        "workload",
+        "runs before",
+        "runs now",
+    ];
+    html! { (titled_table("Changes", &head, rows)) p.soft { (changes.summary()) } }
+}
+
+fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
+    let rows = campaign.cells.iter().map(|one| {
+        let examples = html! {
+            @for it in &one.failures {
+                a href=(anomaly_url(links, &it.id, &it.cause)) { (it.runs) " " (it.cause) } " "
+            }
+            @if one.flaky > 0 || !one.not_done.is_empty() { div.soft { (one.note()) } }
+        };
+        vec![
+            Cell::new(&one.cell.program),
+            Cell::new(one.cell.label()),
+            Cell::number(badge(one.verdict), one.verdict as u8),
+            Cell::number(format!("{} / {}", one.invalid, one.runs), one.invalid),
+            Cell::wide(examples),
+        ]
+    });
+    titled_table(
+        "Programs",
+        &["program", "workload", "result", "failed", "anomalies"],
+        rows,
+    )
 }
 
 /// Renders a table of failure rates by workload and enabled fault.
@@ -95,81 +194,45 @@ fn fault_matrix(records: &Records) -> Markup {
         .map(|fault| if fault.is_empty() { "no fault" } else { fault });
     let head: Vec<&str> = ["workload"].into_iter().chain(names).collect();
     let rows = counts.iter().map(|(workload, row)| {
-        html! {
-            th scope="row" { (workload) }
-            @for fault in &faults {
-                @if let Some([failed, all]) = row.get(fault) {
-                    @let percent = (100 * failed).div_ceil(*all);
-                    td.rate style={ "--rate:" (percent) } {
-                        b { (percent) "%" } br; (failed) " of " (all)
-                    }
-                } @else { td.soft { "not run" } }
+        let rates = faults.iter().map(|fault| match row.get(fault) {
+            Some([failed, all]) => {
+                let percent = (100 * failed).div_ceil(*all);
+                let rate = html! {
+                    span.rate style={ "--rate:" (percent) } { b { (percent) "%" } " " (failed) "/" (all) }
+                };
+                Cell::new(rate)
             }
-        }
-    });
-    table("Failure rate by fault", &head, rows)
-}
-
-fn new_failures(
-    campaign: &CampaignDocument,
-    previous: &CampaignDocument,
-    links: &LinkBase,
-) -> Markup {
-    let key = |one: &CellResult, cause: &str| {
-        (one.cell.program.clone(), one.cell.label(), cause.to_owned())
-    };
-    let known: BTreeSet<_> = previous
-        .cells
-        .iter()
-        .flat_map(|one| {
-            one.failures
-                .iter()
-                .map(move |failure| key(one, &failure.cause))
-        })
-        .collect();
-    let all = campaign
-        .cells
-        .iter()
-        .flat_map(|one| one.failures.iter().map(move |failure| (one, failure)));
-    let rows = all
-        .filter(|(one, failure)| !known.contains(&key(one, &failure.cause)))
-        .map(|(one, failure)| {
-            html! {
-                (cell_columns(one))
-                td { a href=(links.report_url(format!("{RUNS_DIR}/{}", failure.id))) { (failure.cause) } }
-            }
+            None => Cell::new(html! { span.soft { "not run" } }),
         });
-    match rows.clone().next() {
-        Some(_) => table(
-            "New failures since the previous campaign",
-            &["program", "workload", "cause"],
-            rows,
-        ),
-        None => html! { p { "No new failures since the previous campaign." } },
-    }
+        [Cell::new(workload)].into_iter().chain(rates).collect()
+    });
+    titled_table("Failure rate by fault", &head, rows)
 }
 
 fn flaky_and_slow_tables(campaign: &CampaignDocument, records: &Records) -> Markup {
     let mut flaky: Vec<&CellResult> = campaign.cells.iter().filter(|one| one.flaky > 0).collect();
     flaky.sort_by_key(|one| Reverse(1000 * one.flaky / one.runs));
     let flaky = flaky.iter().take(MAX_RANKED_ROWS).map(|one| {
-        html! {
-            (cell_columns(one)) td.number { (one.flaky) " of " (one.invalid) }
-        }
+        let count = Cell::number(format!("{} of {}", one.flaky, one.invalid), one.flaky);
+        vec![
+            Cell::new(&one.cell.program),
+            Cell::new(one.cell.label()),
+            count,
+        ]
     });
     let mut slow: Vec<_> = records.non_control_runs().collect();
     slow.sort_by_key(|(_, run)| Reverse(run.wall_ms));
     let slow = slow.iter().take(MAX_RANKED_ROWS).map(|(cell, run)| {
-        html! {
-            th scope="row" { (cell.program) }
-            td { (cell.label()) }
-            td { (crate::seed::display(&run.seed)) }
-            td { (run.faults.join(", ")) }
-            td.number { (run.wall_ms) " ms" }
-        }
+        vec![
+            Cell::new(&cell.program),
+            Cell::new(cell.label()),
+            Cell::new(crate::seed::display(&run.seed)),
+            Cell::new(run.faults.join(", ")),
+            Cell::number(format!("{} ms", run.wall_ms), run.wall_ms),
+        ]
     });
     html! {
-        (table("Flaky failures", &["program", "workload", "not reproduced on retry"], flaky))
-        (table("Slowest runs", &["program", "workload", "seed", "faults", "time"], slow))
+        (titled_table("Flaky failures", &["program", "workload", "not reproduced on retry"], flaky))
+        (titled_table("Slowest runs", &["program", "workload", "seed", "faults", "time"], slow))
     }
 }

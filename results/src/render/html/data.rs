@@ -120,6 +120,7 @@ pub(super) fn encode_trace(trace: &Trace) -> String {
     out.write_dictionary("key", ops().map(|op| &op.key));
     out.write_plain("text", ops().map(Op::describe));
     out.write_plain("order", ops().map(|op| op.order));
+    out.write_dictionary("state", ops().map(|op| &op.state));
     out.0.push(b'}');
     for message in messages() {
         out.0.push(b'\n');

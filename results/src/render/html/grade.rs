@@ -1,66 +1,200 @@
-//! The HTML reports of a graded suite and of a class, with scores, failures grouped by cause, and
-//! links to the runs.
+//! The HTML report of a graded suite: the score, a row per item, and each cause of lost points with
+//! its evidence.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use checker::Verdict;
 use checker::formatting::pluralize;
+use checker::report::Anomaly;
 use maud::{Markup, html};
 
-use super::layout::{LinkBase, badge, command_block, headline, page, render_code_spans, table};
-use crate::document::{ClassDocument, GradeDocument, ItemResult};
-use crate::outcome::SUBMISSIONS_DIR;
-use crate::render::terminal::style::Style;
-use crate::render::terminal::{group_by_cause, item_details};
-
-const STYLE: Style = Style {
-    colour: false,
-    width: 100,
+use super::layout::{
+    LinkBase, badge, command_block, headline, page, render_code_spans, verdict_bar,
 };
+use super::table::{Cell, Controls, table};
+use crate::document::{GradeDocument, ItemResult, VerdictDocument};
+use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
+use crate::render::messages::explanation_steps;
+use crate::render::terminal::{evidence_rows, group_by_cause, stderr_title};
 
-/// Renders the HTML report of a graded suite.
+/// Maximum number of mismatched transcript lines shown for one cause.
+const MAX_MISMATCHES: usize = 5;
+/// Maximum number of lines of a node's stderr shown for one cause.
+const MAX_STDERR_LINES: usize = 12;
+
+/// Renders the report that a student may see. Nothing in it depends on the results of hidden items.
 #[must_use]
-pub fn grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
-    let points = format!("{} of {} points.", grade.points, grade.max_points);
-    let about = [
-        grade.suite.clone(),
-        grade.title.clone(),
-        grade.bin.join(" "),
-        format!("sandbox: {}", grade.confinement),
-    ];
-    let rows = grade.items.iter().map(|item| {
-        html! {
-            th scope="row" { (item.id) }
-            td { (badge(item.verdict)) }
-            td.number { (item.points) " / " (item.max_points) }
-            td.wide { (item.title) @if item.weak { span.soft { " (" (item.note) ")" } } }
-            td { (run_links(item, Path::new(""), links)) }
-        }
-    });
-    let body = html! {
-        div.text {
-            (headline(&about, grade.verdict, &points))
-            (command_block(&grade.replay))
-            (table("Items", &["item", "result", "points", "description", "runs"], rows))
-            @for cause in group_by_cause(grade) { (cause_section(&cause, links)) }
-        }
-    };
-    page(&format!("{}: {points}", grade.suite), &body)
+pub fn student_grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
+    let notice = grade.has_hidden_items().then_some(
+        "This score covers only the visible items. The suite also has hidden items, which are not \
+         shown.",
+    );
+    grade_page(&grade.without_hidden_items(), notice, links)
 }
 
-/// Renders the points lost by `cause`, a non-empty group of items that failed for the same reason,
-/// with the evidence of the first item.
-fn cause_section(cause: &[&ItemResult], links: &LinkBase) -> Markup {
-    let points: u64 = cause
+/// Renders the report with all items.
+#[must_use]
+pub fn staff_grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
+    let notice = "This page shows hidden items. Give students report.html instead.";
+    grade_page(grade, grade.has_hidden_items().then_some(notice), links)
+}
+
+fn grade_page(grade: &GradeDocument, notice: Option<&str>, links: &LinkBase) -> String {
+    let score = match grade.score() {
+        Some(points) => format!("{points} of {} points.", grade.max_points),
+        None if grade.items.is_empty() => "No visible items.".to_owned(),
+        None => "Not graded.".to_owned(),
+    };
+    let about = [
+        grade.bin.join(" "),
+        grade.suite.clone(),
+        grade.title.clone(),
+    ];
+    let causes = group_by_cause(grade);
+    let rows = grade.items.iter().map(|item| {
+        let cause = causes
+            .iter()
+            .position(|cause| cause.iter().any(|it| it.id == item.id));
+        let description = html! {
+            (item.title)
+            @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
+            @if let Some(at) = cause {
+                " " a href={ "#cause-" (at + 1) } { (item.failure_kind()) }
+            } @else if !item.note.is_empty() { div.soft { (render_code_spans(&item.note)) } }
+        };
+        let points = match item.verdict {
+            Verdict::Unknown => "–".to_owned(),
+            _ => item.points.to_string(),
+        };
+        vec![
+            Cell::new(&item.id),
+            Cell::new(badge(item.verdict)),
+            Cell::number(format!("{points} / {}", item.max_points), item.points),
+            Cell::wide(description),
+            Cell::new(run_links(item, Path::new(""), links)),
+        ]
+    });
+    let undecided = grade
+        .items
         .iter()
+        .filter(|item| item.verdict == Verdict::Unknown);
+    let undecided: u32 = undecided
+        .map(|item| item.max_points.saturating_sub(item.points))
+        .sum();
+    let lost = grade
+        .max_points
+        .saturating_sub(grade.points)
+        .saturating_sub(undecided);
+    let head = ["item", "result", "points", "description", "runs"];
+    let body = html! {
+        div.text {
+            (headline(&about, grade.verdict, &score).0)
+            (verdict_bar([grade.points, undecided, lost].map(u64::from)))
+            @if let Some(notice) = notice { p.notice { (notice) } }
+            (table("Items", &head, Controls::None, rows))
+            @for (number, cause) in (1..).zip(&causes) {
+                (cause_section(number, cause, grade.start.as_deref(), links))
+            }
+            @if !grade.replay.is_empty() {
+                h2 { "Run the suite again" }
+                (command_block(&grade.replay))
+            }
+            p.soft { "Sandbox: " (grade.confinement) }
+        }
+    };
+    page(&format!("{}: {score}", grade.suite), &body)
+}
+
+/// Renders the points lost to `cause`, a non-empty group of items that failed for the same reason,
+/// with the evidence of the first item. `start` is the failed startup check, if there is one.
+fn cause_section(
+    number: usize,
+    cause: &[&ItemResult],
+    start: Option<&VerdictDocument>,
+    links: &LinkBase,
+) -> Markup {
+    let item = cause[0];
+    let points: u64 = (cause.iter())
         .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
         .sum();
     let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
-    let details = item_details(cause[0], STYLE);
+    let outcome = if item.verdict == Verdict::Unknown {
+        " undecided: "
+    } else {
+        " lost: "
+    };
+    let mismatches = item.mismatches.iter().take(MAX_MISMATCHES);
     html! {
-        h2 { (pluralize(points, "point")) " lost: " (ids.join(", ")) }
-        p { (render_code_spans(&cause[0].note)) " " (run_links(cause[0], Path::new(""), links)) }
-        @if !details.is_empty() { pre.scroll tabindex="0" { (details) } }
-        @if let Some(run) = cause[0].failed_run() { (command_block(&run.replay)) }
+        section.card id={ "cause-" (number) } {
+            h2 { (pluralize(points, "point")) (outcome) (item.failure_kind()) }
+            p.soft { "Items: " (ids.join(", ")) }
+            p { (render_code_spans(&item.note)) }
+            @for mismatch in mismatches {
+                dl.diff {
+                    dt { "Expected" } dd { code { (escape_control(&mismatch.expected)) } }
+                    dt { "Actual" }
+                    dd {
+                        @if let Some(actual) = &mismatch.actual { code { (escape_control(actual)) } }
+                        @else { "no matching line" }
+                    }
+                    @if !mismatch.what.is_empty() { dt { "Difference" } dd { (mismatch.what) } }
+                }
+            }
+            (log_block(stderr_title(item), &item.stderr_tail))
+            @if let Some(run) = item.failed_run().or(start) {
+                (run_evidence(run))
+                (command_block(&run.replay))
+            }
+            p {
+                @if start.is_some() { a href=(links.report_url("start")) { "Open the run" } }
+                (run_links(item, Path::new(""), links))
+            }
+        }
+    }
+}
+
+/// Renders the first anomaly of a failed run, and the stderr that is most likely to explain it.
+fn run_evidence(run: &VerdictDocument) -> Markup {
+    let check = VerdictDocument::primary_failure(&run.checks);
+    let crashed = run.nodes.iter().find(|node| node.exit.is_some());
+    let crashed = crashed.map(|node| (&node.id, &node.stderr_tail));
+    let stderr = crashed.or(run.evidence.stderr.as_ref().map(|it| (&it.node, &it.lines)));
+    html! {
+        @if let Some(anomaly) = check.and_then(|check| check.anomalies.first()) {
+            (anomaly_evidence(anomaly, run))
+        }
+        @if let Some((node, lines)) = stderr {
+            @let lines: Vec<String> = lines.iter().filter(|it| !is_message_log(it)).cloned().collect();
+            (log_block(&format!("Stderr of {node}"), &lines[lines.len().saturating_sub(MAX_STDERR_LINES)..]))
+        }
+    }
+}
+
+fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
+    let rows = evidence_rows(anomaly, &run.evidence)
+        .into_iter()
+        .map(|row| {
+            vec![
+                Cell::number(row.format_time(), 0),
+                Cell::number(&row.op, 0),
+                Cell::number(&row.route, 0),
+                Cell::wide(html! { code { (escape_and_truncate_end(&row.message, 400)) } }),
+            ]
+        });
+    let steps = explanation_steps(&anomaly.steps);
+    html! {
+        @if !steps.is_empty() { ol { @for step in steps { li { (step) } } } }
+        (table("Messages", &["time", "op", "from → to", "message"], Controls::None, rows))
+        details { summary { "About " (anomaly.kind) } p { (render_code_spans(anomaly.kind.meaning())) } }
+    }
+}
+
+fn log_block(title: &str, lines: &[String]) -> Markup {
+    html! {
+        @if !lines.is_empty() {
+            h3 { (title) }
+            pre.log { @for line in lines { (escape_control(line)) "\n" } }
+        }
     }
 }
 
@@ -68,67 +202,18 @@ fn cause_section(cause: &[&ItemResult], links: &LinkBase) -> Markup {
 /// subdirectory named after its seed.
 fn run_links(item: &ItemResult, parent: &Path, links: &LinkBase) -> Markup {
     let dir = parent.join(&item.id);
-    let run_path = |run_dir: &str, seed: &str| -> PathBuf {
-        if run_dir.ends_with(seed) {
-            dir.join(seed)
-        } else {
-            dir.clone()
-        }
+    let run_path = |run: &VerdictDocument| match run.run_dir.ends_with(&format!("/{}", run.seed)) {
+        true => dir.join(&run.seed),
+        false => dir.clone(),
     };
     html! {
         @for inner in &item.items { (run_links(inner, &dir, links)) }
         @for run in item.runs.iter().filter(|_| item.items.is_empty()) {
-            @let url = links.report_url(run_path(&run.run_dir, &run.seed));
+            @let url = links.report_url(run_path(run));
             a class={ "badge " (run.verdict) } href=(url) title=(run.verdict.label()) {
                 "seed " (crate::seed::display(&run.seed))
             }
             " "
         }
     }
-}
-
-/// Renders the HTML report of a class, with failures grouped by cause and a row per submission.
-#[must_use]
-pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
-    let link = |name: &str| {
-        let url = links.report_url(Path::new(SUBMISSIONS_DIR).join(name));
-        html! { a href=(url) { (name) } }
-    };
-    let failure_rows = class.failure_groups().into_iter().map(|group| {
-        html! {
-            td.number { (group.names.len()) }
-            th scope="row" { (group.example.failure_kind()) }
-            td.wide {
-                (render_code_spans(&group.example.note))
-                div.names { @for name in &group.names { (link(name)) " " } }
-            }
-        }
-    });
-    let head: Vec<&str> = ["submission", "points"]
-        .into_iter()
-        .chain(class.item_ids())
-        .chain(["first failure"])
-        .collect();
-    let rows = class.submissions.iter().map(|submission| {
-        html! {
-            th scope="row" { (link(&submission.name)) }
-            td.number { b { (submission.grade.points) } " / " (submission.grade.max_points) }
-            @for item in &submission.grade.items {
-                @let label = item.verdict.label();
-                td { span class={ "badge " (item.verdict) } title=(label) { (item.points) } }
-            }
-            td.wide.soft {
-                (crate::quote::escape_and_truncate_end(&submission.first_failure(), 90))
-            }
-        }
-    });
-    let body = html! {
-        div.text {
-            p.about { span { (class.suite) } }
-            h1 { (class.summary()) }
-            (table("Failures by cause", &["submissions", "cause", "example"], failure_rows))
-            (table("Submissions", &head, rows))
-        }
-    };
-    page(&format!("{}: class results", class.suite), &body)
 }

@@ -5,6 +5,7 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::layout::{badge, headline, page, render_code_spans};
+use super::performance::render_performance;
 use super::viewer::render_viewer;
 use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
@@ -26,7 +27,7 @@ const MAX_OPS: usize = 24;
 const MAX_TITLE_CHARS: usize = 160;
 
 /// Renders the HTML report for a history, with a step-by-step explanation of the violations and, if
-/// `trace` is given, the interactive viewer. Apart from the viewer, the page is at most 200 kB
+/// `trace` is given, the interactive viewer and the plots. Apart from those, the page is at most 200 kB
 /// regardless of the size of the history or its values.
 #[must_use]
 pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
@@ -39,10 +40,18 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
         pluralize(check.operations, "operation"),
         pluralize(check.objects, "object"),
     ];
+    let (text, _) = headline_text(check);
+    let (headline, rest) = headline(&about, check.verdict, &text);
     let body = html! {
-        header.text { (headline(&about, check.verdict, &headline_text(check).0)) }
-        @if let Some(trace) = trace { (render_viewer(trace)) }
-        div.text { (full.unwrap_or_else(|| render_explanation(check, 1))) }
+        div.screen[trace.is_some()].short {
+            header.compact { (headline) }
+            @if let Some(trace) = trace { (render_viewer(trace)) }
+        }
+        div.text {
+            @if !rest.is_empty() { p { (render_code_spans(&escape_and_truncate_middle(rest, 400))) } }
+            (full.unwrap_or_else(|| render_explanation(check, 1)))
+            @if let Some(trace) = trace { (render_performance(trace)) }
+        }
     };
     page(
         &format!(

@@ -1,4 +1,4 @@
-//! The elements that all pages share: the HTML skeleton, headline, commands, tables and links.
+//! The elements that all pages share: the HTML skeleton, headline, commands, links and navigation.
 
 use std::path::{Path, PathBuf};
 
@@ -11,8 +11,10 @@ use crate::run_dir::REPORT_FILE;
 
 const STYLE: &str = include_str!("page.css");
 /// Blocks all external resources, even if program output manages to inject markup.
-const CONTENT_SECURITY_POLICY: &str =
-    "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:; form-action 'self'";
+/// Reloads the page every few seconds, unless the reader is filling in a form.
+const RELOAD_SCRIPT: &str =
+    "setInterval(() => document.activeElement.matches('input, select') || location.reload(), 3000)";
 const PATH_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'/')
     .remove(b'.')
@@ -26,9 +28,59 @@ pub struct LinkBase(pub PathBuf);
 impl LinkBase {
     /// Returns the URL of the HTML report in `subdir` of the result directory.
     pub(super) fn report_url(&self, subdir: impl AsRef<Path>) -> String {
-        let path = self.0.join(subdir).join(REPORT_FILE);
-        utf8_percent_encode(&path.to_string_lossy(), PATH_ENCODE_SET).to_string()
+        self.url(subdir.as_ref().join(REPORT_FILE))
     }
+
+    /// Returns the URL of `file` in the result directory.
+    #[must_use]
+    pub fn url(&self, file: impl AsRef<Path>) -> String {
+        encode(&self.0.join(file).to_string_lossy())
+    }
+}
+
+/// Percent-encodes a path or a query value.
+pub(super) fn encode(text: &str) -> String {
+    utf8_percent_encode(text, PATH_ENCODE_SET).to_string()
+}
+
+/// The bar that `splitbrain serve` adds to the top of a page. Saved reports have none, because they
+/// are often sent to someone on their own.
+#[derive(Debug, Clone, Default)]
+pub struct Navigation {
+    /// The label and the URL of each enclosing page, outermost first.
+    pub trail: Vec<(String, String)>,
+    /// The label and the URL of related pages.
+    pub related: Vec<(String, String)>,
+    /// Whether the result is still being written, so that the page should reload itself.
+    pub is_live: bool,
+}
+
+impl Navigation {
+    /// Inserts the bar into a page that this module's siblings rendered.
+    #[must_use]
+    pub fn add_to(&self, page: &str) -> String {
+        let link = |(label, url): &(String, String)| {
+            html! { a href=(url) { (escape_and_truncate_middle(label, 40)) } }
+        };
+        let bar = html! {
+            nav.bar aria-label="Site" data-live[self.is_live] {
+                span.trail { a href="/" { b { "Splitbrain" } } @for it in &self.trail { (link(it)) } }
+                span { @for it in &self.related { (link(it)) } }
+            }
+            @if self.is_live { script { (PreEscaped(RELOAD_SCRIPT)) } }
+        };
+        // Everything before the tag is a constant or escaped.
+        page.replacen("<main>", &format!("{}<main>", bar.0), 1)
+    }
+}
+
+/// Renders a page that explains why a result cannot be shown.
+#[must_use]
+pub fn notice_page(title: &str, text: &str) -> String {
+    page(
+        title,
+        &html! { div.text { h1 { (title) } p { (render_code_spans(text)) } } },
+    )
 }
 
 /// Wraps `body` in a complete HTML document.
@@ -51,23 +103,47 @@ pub(super) fn page(title: &str, body: &Markup) -> String {
 }
 
 /// Renders the page header: a line of metadata from `about`, such as the workload and seed, then
-/// the verdict with the first sentence of `text`. Further sentences are shown in smaller type.
-pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup {
+/// the verdict with the first sentence of `text`. Returns the header and the remaining sentences.
+pub(super) fn headline<'a>(about: &[String], verdict: Verdict, text: &'a str) -> (Markup, &'a str) {
     let (first, rest) = text.split_at(text.find(". ").map_or(text.len(), |at| at + 1));
-    // Keep a short suffix such as "(48 more anomalies)" in the heading.
-    let is_count = rest.starts_with(" (") && rest.ends_with(')') && rest.len() < 40;
-    html! {
-        p.about { @for fact in about { span { (escape_and_truncate_middle(fact, 160)) } " " } }
-        h1.long[first.len() > 110] {
+    let header = html! {
+        (about_line(about))
+        h1 title=(escape_and_truncate_end(first, 300)) {
             span class=(verdict.as_str()) { (verdict.label()) ": " }
             (render_code_spans(&escape_and_truncate_end(first, 300)))
-            @if is_count { span.soft { (rest) } }
         }
-        @if !rest.is_empty() && !is_count {
-            p.soft { (render_code_spans(&escape_and_truncate_end(rest, 400))) }
+    };
+    (header, rest.trim_start())
+}
+
+/// Renders a line of metadata. The first fact is emphasized.
+pub(super) fn about_line(about: &[String]) -> Markup {
+    let facts = about.iter().filter(|fact| !fact.is_empty());
+    html! { p.about { @for fact in facts { span { (escape_and_truncate_middle(fact, 80)) } " " } } }
+}
+
+/// Renders a row of large numbers. Each has a label and a CSS class for its colour.
+pub(super) fn tiles(figures: &[(String, &str, &str)]) -> Markup {
+    html! {
+        div.tiles { @for (figure, label, class) in figures { div { b class=(class) { (figure) } (label) } } }
+    }
+}
+
+/// Renders the shares of passed, unknown and failed results as one bar. `counts` is in that order.
+pub(super) fn verdict_bar(counts: [u64; 3]) -> Markup {
+    let [passed, unknown, failed] = counts;
+    let label = format!("{passed} passed, {failed} failed, {unknown} unknown");
+    html! {
+        span.meter role="img" aria-label=(label) title=(label) {
+            @for (count, verdict) in counts.iter().zip(VERDICTS).filter(|(count, _)| **count > 0) {
+                span class=(verdict) style={ "flex-grow:" (count) } {}
+            }
         }
     }
 }
+
+/// All verdicts, in the order of their counts in arrays.
+pub(super) const VERDICTS: [Verdict; 3] = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
 
 /// Renders a shell command that a single click selects in full.
 pub(super) fn command_block(text: &str) -> Markup {
@@ -77,27 +153,6 @@ pub(super) fn command_block(text: &str) -> Markup {
 /// Renders a verdict as a symbol and a label, so that it is recognizable without colour.
 pub(super) fn badge(verdict: Verdict) -> Markup {
     html! { span class={ "badge " (verdict.as_str()) } { (verdict.label()) } }
-}
-
-/// Renders a table with a heading, or nothing if there are no rows. The table scrolls horizontally
-/// on a narrow screen.
-pub(super) fn table<S: AsRef<str>>(
-    title: &str,
-    head: &[S],
-    rows: impl Iterator<Item = Markup>,
-) -> Markup {
-    let rows: Vec<Markup> = rows.collect();
-    html! {
-        @if !rows.is_empty() {
-            h2 { (title) }
-            div.scroll tabindex="0" role="region" aria-label=(title) {
-                table {
-                    thead { tr { @for name in head { th scope="col" { (name.as_ref()) } } } }
-                    tbody { @for row in rows { tr { (row) } } }
-                }
-            }
-        }
-    }
 }
 
 /// Renders `text`, converting spans between backticks to `<code>` elements.

@@ -1,22 +1,29 @@
 //! HTML reports. Each is a single self-contained file.
 //!
-//! - `layout`: the elements that all pages share.
-//! - `run`, `history`, `grade`, `campaign`, `store`: one module per kind of page.
+//! - `layout`, `table`, `chart`: the elements that all pages share.
+//! - `run`, `history`, `grade`, `class`, `campaign`: one module per kind of report.
+//! - `dashboard`: the pages of `splitbrain serve` that list results.
+//! - `performance`: the latency and throughput plots.
 //! - `viewer`, `data`, `script/`: the interactive viewer for messages and operations. The trace is
 //!   passed to the script as base64, so it cannot close an HTML element.
 
 mod campaign;
+mod chart;
+mod class;
+mod dashboard;
 mod data;
 mod grade;
 mod history;
 mod layout;
+mod performance;
 mod run;
-mod store;
+mod table;
 mod viewer;
 
 pub use campaign::campaign_page;
-pub use grade::{class_page, grade_page};
+pub use class::class_page;
+pub use dashboard::{Dashboard, DashboardQuery};
+pub use grade::{staff_grade_page, student_grade_page};
 pub use history::history_page;
-pub use layout::LinkBase;
+pub use layout::{LinkBase, Navigation, notice_page};
 pub use run::run_page;
-pub use store::store_page;

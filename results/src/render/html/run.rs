@@ -5,92 +5,99 @@ use std::collections::BTreeSet;
 
 use checker::formatting::pluralize;
 use checker::report::CheckResult;
-use maud::html;
+use maud::{Markup, html};
 
-use super::layout::{badge, command_block, headline, page};
+use super::layout::{badge, command_block, headline, page, render_code_spans};
+use super::performance::render_performance;
+use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_end;
-use crate::render::terminal::text::format_duration_ms;
 use crate::trace::Trace;
 
-/// Renders the HTML report of a run.
+/// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its plots.
 #[must_use]
 pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
-    let stats = &run.stats;
+    let seed = format!("seed {}", crate::seed::display(&run.seed));
     let about = [
         run.workload.clone(),
         run.bin.join(" "),
         pluralize(run.nodes.len(), "node"),
-        format!("seed {}", crate::seed::display(&run.seed)),
-        format!(
-            "{:.1} s, determinism: {}",
-            stats.virtual_s.unwrap_or(stats.wall_s),
-            run.level.as_str()
-        ),
-        format!("sandbox: {}", run.confinement),
+        seed.clone(),
+        pluralize(run.stats.ops.invoked, "operation"),
     ];
-    let messages = match &stats.links {
-        Some(links) if links.requests == 1 => ("1".to_owned(), "HTTP request"),
-        Some(links) => (links.requests.to_string(), "HTTP requests"),
-        None => (format!("{:.1}", stats.messages.per_op), "messages per op"),
-    };
-    let latency = match stats.latency_ms.p50 {
-        ..0.1 => "< 0.1 ms".to_owned(),
-        median_ms => format_duration_ms(median_ms),
-    };
-    let operations = if stats.ops.invoked == 1 {
-        "operation"
-    } else {
-        "operations"
-    };
-    let metrics = [
-        (stats.ops.invoked.to_string(), operations),
-        (stats.during_faults.to_string(), "during faults"),
-        messages,
-        (latency, "median latency"),
-    ];
-    let mut checks: Vec<&CheckResult> = run.checks.iter().collect();
-    checks.sort_by_key(|check| std::cmp::Reverse(check.verdict));
-    let body = html! {
-        header.split {
-            div { (headline(&about, run.verdict, &run.summary)) (command_block(&run.replay)) }
-            div.side {
-                table.checks aria-label="Checks" {
-                    @for check in checks {
-                        tr {
-                            th scope="row" { (check.name) }
-                            td { (badge(check.verdict)) }
-                            td.soft { (check_note(check)) }
-                        }
-                    }
+    let (headline, _) = headline(&about, run.verdict, &run.summary);
+    let (plots, has_viewer) = (render_performance(trace), !trace.events.is_empty());
+    let header = html! {
+        header.compact {
+            (headline)
+            div.actions {
+                (command_block(&run.replay))
+                nav aria-label="Sections" {
+                    @if has_viewer { a href="#viewer" { "Messages" } }
+                    @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
+                    a href="#checks" { "Checks" }
                 }
-                p.figures { @for (figure, what) in metrics { span { b { (figure) } " " (what) } } }
             }
         }
-        (render_viewer(trace))
+    };
+    let details = html! { div.text { (plots) (render_checks(run)) } };
+    let body = html! {
+        @if !has_viewer {
+            (header)
+            p.text.soft { "The messages of this run were not kept. The command above repeats it." }
+            (details)
+        } @else if trace.anomalies.is_empty() {
+            (header) (details) div.screen { (render_viewer(trace)) }
+        } @else {
+            div.screen { (header) (render_viewer(trace)) } (details)
+        }
     };
     page(
-        &format!(
-            "{}: {}, seed {}",
-            run.verdict.label(),
-            run.workload,
-            crate::seed::display(&run.seed)
-        ),
+        &format!("{}: {}, {seed}", run.verdict.label(), run.workload),
         &body,
     )
 }
 
-/// Returns the anomaly types of a check, or its summary if it has no anomalies. The headline
-/// already shows the summary of the failure.
-fn check_note(check: &CheckResult) -> String {
-    let kinds: BTreeSet<&str> = check
-        .anomalies
-        .iter()
-        .map(|anomaly| anomaly.kind.as_str())
-        .collect();
-    match kinds.is_empty() {
-        true => escape_and_truncate_end(&check.summary, 160),
-        false => Vec::from_iter(kinds).join(", "),
+/// Renders the result of each check, followed by the statistics of the run.
+fn render_checks(run: &VerdictDocument) -> Markup {
+    let stats = &run.stats;
+    let messages = match &stats.links {
+        Some(links) => pluralize(links.requests, "HTTP request"),
+        None => format!("{:.1} messages per operation", stats.messages.per_op),
+    };
+    let facts = [
+        format!("{:.1} s", stats.virtual_s.unwrap_or(stats.wall_s)),
+        format!(
+            "{} during faults",
+            pluralize(stats.during_faults, "operation")
+        ),
+        messages,
+        format!("determinism: {}", run.level.as_str()),
+        format!("sandbox: {}", run.confinement),
+    ];
+    let mut checks: Vec<&CheckResult> = run.checks.iter().collect();
+    checks.sort_by_key(|check| std::cmp::Reverse(check.verdict));
+    let rows = checks.iter().map(|check| {
+        let summary = escape_and_truncate_end(&check.summary, 1000);
+        let summary = html! { b { (anomaly_kinds(check)) } " " (render_code_spans(&summary)) };
+        vec![
+            Cell::new(&check.name),
+            Cell::new(badge(check.verdict)),
+            Cell::wide(summary),
+        ]
+    });
+    html! {
+        section #checks {
+            h2 { "Checks" }
+            (table("Checks", &["check", "result", "summary"], Controls::None, rows))
+            p.soft { (facts.join(" · ")) }
+        }
     }
+}
+
+/// Returns the distinct kinds of anomalies that a check found.
+fn anomaly_kinds(check: &CheckResult) -> String {
+    let kinds = check.anomalies.iter().map(|anomaly| anomaly.kind.as_str());
+    Vec::from_iter(kinds.collect::<BTreeSet<_>>()).join(", ")
 }

@@ -98,12 +98,12 @@ fn render_title(check: &CheckResult, anomaly: &Anomaly, style: Style) -> String 
 
 /// One row of an anomaly's table: a request, a response or another message.
 #[derive(Clone)]
-struct Row {
+pub(in crate::render) struct Row {
     /// The time in nanoseconds since the start of the run.
     time: u64,
-    op: String,
-    route: String,
-    message: String,
+    pub(in crate::render) op: String,
+    pub(in crate::render) route: String,
+    pub(in crate::render) message: String,
     tone: Tone,
     /// Whether the row can be omitted because the other row of the same operation implies it.
     /// Examples are a request without arguments and a response that only acknowledges.
@@ -114,12 +114,19 @@ struct Row {
 const GAP: &str = "...";
 
 impl Row {
-    fn format_time(&self) -> String {
+    pub(in crate::render) fn format_time(&self) -> String {
         match self.op.as_str() {
             GAP => GAP.to_owned(),
             _ => format_seconds(self.time),
         }
     }
+}
+
+/// Returns the rows of an anomaly's table in the HTML report of a grade.
+pub(in crate::render) fn evidence_rows(anomaly: &Anomaly, evidence: &Evidence) -> Vec<Row> {
+    let mut rows = anomaly_rows(anomaly, evidence);
+    omit_middle(&mut rows, 2 * MAX_SHORT_ROWS);
+    rows
 }
 
 fn anomaly_rows(anomaly: &Anomaly, evidence: &Evidence) -> Vec<Row> {

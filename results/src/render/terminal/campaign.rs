@@ -1,22 +1,29 @@
 //! The terminal report of a campaign.
 
-use std::collections::BTreeMap;
+use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
 use super::run::join_sections;
 use super::style::{Style, Tone};
 use super::text::{footer_line, wrap_to_terminal};
-use crate::campaign::{CampaignDir, CampaignDocument};
-use crate::quote::escape_and_truncate_end;
+use crate::campaign::{AnomalyCount, CampaignDir, CampaignDocument, Changes, Origin};
+use crate::quote::{escape_and_truncate_end, escape_control, shell_quote};
 
-/// The maximum number of failures that are described above the table.
-const MAX_DETAILED_FAILURES: usize = 3;
-
-/// Renders a campaign: the first failures with their replay commands, a row per cell, and the
-/// verdict.
+/// Renders a campaign: each kind of anomaly with an example, the changes since the previous campaign,
+/// a row per cell, and the verdict. Reads the changes from `dir`.
 #[must_use]
-pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style: Style) -> String {
-    let mut causes = BTreeMap::new();
+pub fn campaign_report(
+    campaign: &CampaignDocument,
+    origin: &Origin,
+    dir: CampaignDir<'_>,
+    style: Style,
+) -> String {
+    let anomalies = campaign.anomalies.iter();
+    let mut parts: Vec<String> = anomalies.map(|it| render_anomaly(it, dir, style)).collect();
+    parts.extend(
+        dir.read_changes()
+            .map(|changes| render_changes(&changes, style)),
+    );
     let mut grid = Grid::new(&["program", "workload", "result", "failed", "note"]).align_right(3);
     for result in &campaign.cells {
         grid.push(vec![
@@ -26,44 +33,60 @@ pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style:
             format!("{} / {}", result.invalid, result.runs).into(),
             result.note().into(),
         ]);
-        if let Some(first) = result
-            .failures
-            .first()
-            .filter(|_| causes.len() < MAX_DETAILED_FAILURES)
-        {
-            let text = wrap_to_terminal(
-                &format!(
-                    "{}, seed {}: {}",
-                    result.cell.program,
-                    crate::seed::display(&first.seed),
-                    escape_and_truncate_end(&first.summary, 300)
-                ),
-                style,
-            );
-            let replay = format!("splitbrain replay {}", dir.run_path(&first.id).display());
-            let description = text + &footer_line("Replay:", &replay, style);
-            causes
-                .entry((&result.cell.program, &first.cause))
-                .or_insert(description);
-        }
     }
-    let passed = campaign
-        .controls
-        .iter()
-        .filter(|control| control.behaves == Some(true))
-        .count();
     let mut verdict = format!("{}: {}", campaign.verdict.label(), campaign.summary);
     if !campaign.controls.is_empty() {
+        let passed = campaign
+            .controls
+            .iter()
+            .filter(|it| it.behaves == Some(true))
+            .count();
         verdict += &format!(
             " {passed} of {} self-checks passed.",
             campaign.controls.len()
         );
     }
-    let verdict = wrap_to_terminal(&verdict, style);
-    join_sections(
-        causes
-            .into_values()
-            .chain([grid.render(style, 0), verdict])
-            .collect(),
-    )
+    let started = footer_line("Started:", &origin.to_string(), style);
+    parts.extend([
+        grid.render(style, 0),
+        wrap_to_terminal(&verdict, style) + &started,
+    ]);
+    join_sections(parts)
+}
+
+fn render_anomaly(anomaly: &AnomalyCount, dir: CampaignDir<'_>, style: Style) -> String {
+    let (kind, example) = (escape_control(&anomaly.kind), &anomaly.example);
+    let title = format!(
+        "{kind}: {} ({})",
+        pluralize(anomaly.runs, "run"),
+        anomaly.category.label()
+    );
+    let description = format!(
+        "{}, seed {}: {}",
+        example.program,
+        crate::seed::display(&example.seed),
+        escape_and_truncate_end(&example.summary, 300)
+    );
+    let path = dir.run_path(&example.id);
+    let replay = format!("splitbrain replay {}", shell_quote(&path.to_string_lossy()));
+    style.paint(Tone::Strong, &title)
+        + "\n"
+        + &wrap_to_terminal(&description, style)
+        + &footer_line("Replay:", &replay, style)
+}
+
+fn render_changes(changes: &Changes, style: Style) -> String {
+    let head = ["change", "anomaly", "program", "workload", "before", "now"];
+    let mut grid = Grid::new(&head).align_right(4).align_right(5);
+    for change in &changes.changes {
+        grid.push(vec![
+            change.status.label().into(),
+            change.kind.as_str().into(),
+            change.program.as_str().into(),
+            change.workload.as_str().into(),
+            change.runs_before.to_string().into(),
+            change.runs_now.to_string().into(),
+        ]);
+    }
+    wrap_to_terminal(&changes.summary(), style) + &grid.render(style, 0)
 }

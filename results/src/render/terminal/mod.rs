@@ -17,12 +17,12 @@ pub(crate) mod text;
 mod timeline;
 mod wrap;
 
-pub(super) use anomaly::render_evidence;
+pub(super) use anomaly::{evidence_rows, render_evidence};
 pub use campaign::campaign_report;
 pub use check::history_report;
 pub use class::class_report;
 pub use grade::{full_grade_report, grade_report};
-pub(super) use grade::{group_by_cause, item_details};
+pub(super) use grade::{group_by_cause, item_details, stderr_title};
 pub use list::render_list;
 pub(super) use run::failure_report;
 pub use run::{full_run_report, run_report};

@@ -5,19 +5,18 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use checker::Verdict;
 use clap::Args;
 use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::run_dir::{DirLock, NODES_DIR, remove_tree};
-use results::{Exit, render};
+use results::{Exit, render, store};
 use workloads::random::Seed;
 
 use crate::cli::CliError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::Output;
-use crate::cli::store::create_result_dir;
+use crate::cli::store::{DEFAULT_STORE_DIR, create_result_dir};
 
 /// Arguments for `splitbrain merge`.
 #[derive(Debug, Args)]
@@ -30,6 +29,11 @@ pub(crate) struct MergeArgs {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 
+    /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
+    /// next to the output directory]
+    #[arg(long, value_name = "DIR")]
+    previous: Option<PathBuf>,
+
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -38,8 +42,7 @@ pub(crate) struct MergeArgs {
     reports: ReportFlags,
 }
 
-/// Runs `splitbrain merge`. Only the runs that did not pass have their files linked into the output
-/// directory.
+/// Runs `splitbrain merge`. The files of all runs are linked into the output directory.
 pub(crate) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, CliError> {
     let manifest = Manifest {
         shard: Shard::WHOLE,
@@ -49,16 +52,10 @@ pub(crate) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, CliError>
         manifest: manifest.clone(),
         runs: BTreeMap::new(),
     };
-    let mut failures = Vec::new();
+    let mut runs = Vec::new();
     for path in &args.shards {
         let shard = CampaignDir(path).read()?;
-        failures.extend(
-            shard
-                .runs
-                .values()
-                .filter(|run| run.verdict != Verdict::Valid)
-                .map(|run| (path, run.clone())),
-        );
+        runs.extend(shard.runs.values().map(|run| (path, run.clone())));
         merged = merged
             .merge(shard)
             .ok_or_else(|| plan_mismatch_error(path, &args.shards[0].display().to_string()))?;
@@ -70,7 +67,7 @@ pub(crate) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, CliError>
     let (dir, _lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
     let existing = load_existing_records(dir, &manifest)?;
     dir.write(&existing)?;
-    for (shard, run) in failures {
+    for (shard, run) in runs {
         let (key, shrunk) = ((run.cell, run.number), format!("{}-shrunk", run.id));
         if merged.runs.get(&key) == Some(&run) && existing.runs.get(&key) < Some(&run) {
             [&run.id, &shrunk].iter().try_for_each(|id| {
@@ -81,7 +78,15 @@ pub(crate) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, CliError>
     let merged = merged
         .merge(existing)
         .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
-    finish_campaign(dir, merged, &args.reports, args.format, output)
+    let previous = choose_previous(dir, &merged.manifest, args.previous.as_deref())?;
+    finish_campaign(
+        dir,
+        merged,
+        previous.as_deref(),
+        &args.reports,
+        args.format,
+        output,
+    )
 }
 
 fn plan_mismatch_error(dir: &Path, other: &str) -> CliError {
@@ -152,18 +157,42 @@ pub(super) fn load_existing_records(
     }
 }
 
+/// Returns the directory of the campaign to compare with: `given`, or else the latest comparable one.
+///
+/// # Errors
+///
+/// Fails if `given` is not a campaign.
+pub(super) fn choose_previous(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+    given: Option<&Path>,
+) -> Result<Option<PathBuf>, CliError> {
+    if let Some(given) = given {
+        CampaignDir(given).read_manifest()?;
+        return Ok(Some(given.to_owned()));
+    }
+    let stored = store::list_entries(Path::new(DEFAULT_STORE_DIR)).into_iter();
+    Ok(dir.find_previous(manifest, stored.map(|entry| entry.path).collect()))
+}
+
 /// Saves the records, prints the campaign's results and writes the requested reports. Returns the
 /// exit code for the verdict.
 pub(super) fn finish_campaign(
     dir: CampaignDir<'_>,
     records: Records,
+    previous: Option<&Path>,
     reports: &ReportFlags,
     format: Format,
     output: &Output,
 ) -> Result<Exit, CliError> {
     let document = dir.write(&records)?;
+    if let Some(Err(error)) = previous.map(|previous| dir.write_changes(&document, previous)) {
+        output.info(&format!(
+            "Cannot compare with the previous campaign: {error}"
+        ));
+    }
     let (table, exit) = (
-        render::campaign_report(&document, dir, output.style()),
+        render::campaign_report(&document, &records.manifest.origin, dir, output.style()),
         Exit::from_verdict(document.verdict),
     );
     let outcome = CommandOutcome {

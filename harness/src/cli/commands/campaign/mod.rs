@@ -10,9 +10,10 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use clap::Args;
 use results::campaign::{
-    CampaignDir, MANIFEST_FILE, Manifest, RUNS_DIR, Records, RunRecord, Shard,
+    CAMPAIGN_FILE, CampaignDir, CampaignDocument, MANIFEST_FILE, Manifest, RUNS_DIR, Records,
+    RunRecord, Shard,
 };
-use results::run_dir::DirLock;
+use results::run_dir::{DirLock, read_json};
 use results::{Exit, store};
 use workloads::campaign::CampaignScheduler;
 use workloads::random::Seed;
@@ -28,7 +29,7 @@ use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::BatchProgress;
 pub(crate) use merge::{MergeArgs, merge};
-use merge::{finish_campaign, load_existing_records};
+use merge::{choose_previous, finish_campaign, load_existing_records};
 use plan::CampaignPlan;
 
 /// Arguments for `splitbrain campaign`.
@@ -67,6 +68,11 @@ pub(crate) struct CampaignArgs {
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
     time: ClockChoice,
 
+    /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
+    /// next to the output directory]
+    #[arg(long, value_name = "DIR")]
+    previous: Option<PathBuf>,
+
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -83,21 +89,7 @@ pub(crate) struct CampaignArgs {
 
 /// Runs `splitbrain campaign`, resuming an unfinished campaign with the same plan if there is one.
 pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError> {
-    let shard = match args.shard.as_deref() {
-        None => Shard::WHOLE,
-        Some("auto") => {
-            let found =
-                detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
-            let (shard, source) = found.map_err(|error| {
-                CliError::usage(format!(
-                    "--shard auto: {error}. Specify the shard, such as --shard 2/8"
-                ))
-            })?;
-            output.info(&source);
-            shard
-        }
-        Some(text) => text.parse().map_err(CliError::usage)?,
-    };
+    let shard = resolve_shard(args.shard.as_deref(), output)?;
     let mut plan = CampaignPlan::load(
         &args.file,
         args.seed,
@@ -132,10 +124,12 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
             pluralize(records.runs.len(), "run")
         ));
     }
+    let previous = choose_previous(dir, &records.manifest, args.previous.as_deref())?;
     dir.write(&records)?;
+    let schedule = build_schedule(&plan, previous.as_deref(), &records);
     let signal_exit = crate::cli::build_runtime()?.block_on(run_remaining(
         args,
-        &plan,
+        (&plan, schedule),
         dir,
         &mut records,
         output,
@@ -144,11 +138,37 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
         .manifest
         .ended
         .extend(signal_exit.is_none().then_some(shard));
-    let exit = finish_campaign(dir, records, &args.reports, args.format, output)?;
+    let exit = finish_campaign(
+        dir,
+        records,
+        previous.as_deref(),
+        &args.reports,
+        args.format,
+        output,
+    )?;
     Ok(signal_exit.unwrap_or(exit))
 }
 
-/// Finds the directory of an unfinished campaign with the same manifest that no other process has
+/// Parses the value of `--shard`.
+fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, CliError> {
+    match flag {
+        None => Ok(Shard::WHOLE),
+        Some("auto") => {
+            let found =
+                detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
+            let (shard, source) = found.map_err(|error| {
+                CliError::usage(format!(
+                    "--shard auto: {error}. Specify the shard, such as --shard 2/8"
+                ))
+            })?;
+            output.info(&source);
+            Ok(shard)
+        }
+        Some(text) => text.parse().map_err(CliError::usage),
+    }
+}
+
+/// Finds the directory of an unfinished campaign with the same plan that no other process has
 /// locked.
 fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
     let all = store::list_entries(Path::new(crate::cli::store::DEFAULT_STORE_DIR))
@@ -157,9 +177,10 @@ fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
     let mut campaigns =
         all.filter(|dir| dir.join(MANIFEST_FILE).exists() && !DirLock::is_locked(dir));
     campaigns.find(|dir| {
-        CampaignDir(dir)
-            .read_manifest()
-            .is_ok_and(|found| found == *manifest)
+        CampaignDir(dir).read_manifest().is_ok_and(|found| {
+            (&found.plan_hash, found.shard) == (&manifest.plan_hash, manifest.shard)
+                && found.ended.is_empty()
+        })
     })
 }
 
@@ -167,14 +188,12 @@ fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
 /// a failing run in the previous campaign get priority.
 fn build_schedule(
     plan: &CampaignPlan,
-    dir: CampaignDir<'_>,
+    previous: Option<&Path>,
     records: &Records,
 ) -> CampaignScheduler {
     let manifest = &records.manifest;
-    let mut failed = dir
-        .previous_result(manifest)
-        .map(|last| last.cells)
-        .unwrap_or_default();
+    let previous = previous.and_then(|dir| read_json(&dir.join(CAMPAIGN_FILE)).ok());
+    let mut failed = previous.map_or_else(Vec::new, |it: CampaignDocument| it.cells);
     failed.retain(|result| result.invalid > 0);
     let is_due = |cell, number| {
         manifest.shard.contains(cell, number) && !records.runs.contains_key(&(cell, number))
@@ -190,13 +209,12 @@ fn build_schedule(
 /// corresponding exit code.
 async fn run_remaining(
     args: &CampaignArgs,
-    plan: &CampaignPlan,
+    (plan, mut schedule): (&CampaignPlan, CampaignScheduler),
     dir: CampaignDir<'_>,
     records: &mut Records,
     output: &Output,
 ) -> Result<Option<Exit>, CliError> {
     let manifest = &records.manifest.clone();
-    let mut schedule = build_schedule(plan, dir, records);
     let mut pool: WorkerPool<(RunRecord, Duration), RunRecord> =
         WorkerPool::new(&dir.0.join(RUNS_DIR), args.jobs)?;
     let mut interrupts = InterruptListener::install(args.limits.to_run_limits())?;

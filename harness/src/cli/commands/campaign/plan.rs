@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use results::campaign::{CampaignDir, Cell, Manifest, RunRecord, Shard};
+use results::campaign::{CampaignDir, Cell, Manifest, Origin, RunRecord, Shard};
 use results::{Exit, render};
 use serde_json::{Value, json};
 use workloads::campaign::{Campaign, ProgramSpec};
@@ -157,6 +157,7 @@ impl CampaignPlan {
             cells: cells.collect(),
             shard,
             ended: [].into(),
+            origin: current_origin(&self.base_dir),
         }
     }
 
@@ -260,5 +261,26 @@ impl CampaignPlan {
         };
         output.info(&format!("{} planned{more}", pluralize(lines.len(), "run")));
         Ok(lines.concat())
+    }
+}
+
+/// Returns the current time and the git commit that is checked out in `dir`. CI systems that check
+/// out without git name the commit in a variable.
+fn current_origin(dir: &Path) -> Origin {
+    let mut git = std::process::Command::new("git");
+    let output = git
+        .args(["rev-parse", "--verify", "HEAD"])
+        .current_dir(dir)
+        .output();
+    let head = output.ok().filter(|output| output.status.success());
+    let head = head.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned());
+    let from_ci = || {
+        ["GITHUB_SHA", "CI_COMMIT_SHA"]
+            .iter()
+            .find_map(|it| std::env::var(it).ok())
+    };
+    Origin {
+        date: format!("{:.3}", crate::cli::now().timestamp()),
+        commit: head.or_else(from_ci),
     }
 }

@@ -46,7 +46,7 @@ const LIMITS: FlagGroup = FlagGroup {
 };
 const OUTPUT: FlagGroup = FlagGroup {
     heading: "Output",
-    flags: "out format order log-stderr log-net-send log-net-recv",
+    flags: "out previous format order log-stderr log-net-send log-net-recv",
 };
 const REPORTS: FlagGroup = FlagGroup {
     heading: "Reports",

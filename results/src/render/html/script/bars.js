@@ -1,9 +1,12 @@
-// Draws the operations on one key as bars from invocation to completion, with the linearization points of
-// the longest order that the checker found. The x-axis is event order, not time, so every overlap is visible.
+// Draws the operations on one key as bars from invocation to completion, with one row per process. The
+// linearization points of the longest order that the checker found show the model's state after each
+// operation. The x-axis is event order, not time, so every overlap is visible.
 
-const [NEIGHBOURS, LANE_PX, EVENT_PX] = [14, 66, 26];
+const [NEIGHBOURS, LANE_PX, BAR_PX, EVENT_PX, NAMES_PX] = [14, 50, 22, 20, 78];
 
 const opsOfKey = (run, op) => [...run.line.keys()].filter((other) => run.key(other) === run.key(op));
+const barText = (run, op) => `${opName(run, op)}: ${run.text[op]}`;
+const processOf = (run, op) => run.process(op).replace(/^(\d+) on .*/, "$1");
 const hasEnd = (run, op) => ["ok", "fail"].includes(run.outcome[op]);
 
 /** Maps history line numbers to x coordinates, leaving each bar enough width for its label. */
@@ -13,33 +16,42 @@ function placesOf(run, ops) {
   let x = 0;
   for (const line of [...ops.map((op) => run.line[op]), ...ends.keys()].sort((a, b) => a - b)) {
     const op = ends.get(line);
-    const least = op === undefined ? 0 : places.get(run.line[op]) + clamp(run.text[op].length * CHAR_PX + 16, 110, 240);
+    const least = op === undefined ? 0 : places.get(run.line[op]) + clamp(barText(run, op).length * CHAR_PX + 16, 120, 260);
     places.set(line, (x = Math.max(x + EVENT_PX, least)));
   }
-  return { places, width: x + 240 };
+  return { places, width: x + 280 };
 }
 
-/** Assigns each bar to the first free lane. Indeterminate operations extend to the right edge. */
+/** Assigns each bar to the row of its process. An indeterminate operation extends to that process's next one. */
 function barsOf(run, ops) {
   const { places, width } = placesOf(run, ops);
-  const lanes = [];
+  const processes = [...new Set(ops.map((op) => processOf(run, op)))].sort(new Intl.Collator("en", { numeric: true }).compare);
   const bars = ops.map((op) => {
-    const [left, right] = [places.get(run.line[op]), hasEnd(run, op) ? places.get(run.endLine[op]) : width];
-    const lane = [...lanes, 0].findIndex((end) => end < left);
-    lanes[lane] = right;
-    return { op, left, right, y: 22 + lane * LANE_PX };
+    const next = ops.find((other) => other > op && processOf(run, other) === processOf(run, op));
+    const right = hasEnd(run, op) ? places.get(run.endLine[op]) : next === undefined ? width : places.get(run.line[next]) - 4;
+    return { op, left: places.get(run.line[op]), right, y: 6 + processes.indexOf(processOf(run, op)) * LANE_PX };
   });
-  return { bars, width, height: 22 + lanes.length * LANE_PX };
+  return { bars, processes, width, height: processes.length * LANE_PX + 1 };
 }
 
-/** Draws a point in each linearized operation's bar, as far left as the preceding points allow. */
+/** Draws a point below each linearized operation, as far left as the preceding points allow, with the state after it. */
 function linearization(run, bars) {
   let x = 0;
   const ordered = bars.filter(({ op }) => run.order[op] > 0).sort((a, b) => run.order[a.op] - run.order[b.op]);
-  const points = ordered.map(({ op, left, right, y }) => [(x = clamp(x + 16, left + 14, right)), y + 32, run.order[op]]);
+  const points = ordered.map(({ op, left, right, y }) => ({ op, x: (x = clamp(x + 8, left + 12, right)), y: y + BAR_PX + 9 }));
+  const room = (point) => Math.min(260, ...points.filter(({ x, y }) => y === point.y && x > point.x).map(({ x }) => x - point.x - 24));
   return points.length > 0 && svg("g", { class: "client", "aria-hidden": true, "pointer-events": "none" },
-    path(`M${points.map(([x, y]) => `${x} ${y}`).join("L")}`, ""),
-    points.map(([cx, cy, place]) => [svg("circle", { cx, cy, r: 10 }), label(cx, cy + 3.5, `${place}`, "point", "middle")]));
+    svg("g", { opacity: 0.45 }, path(`M${points.map(({ x, y }) => `${x} ${y}`).join("L")}`, "")),
+    points.map((point) => [
+      svg("circle", { cx: point.x, cy: point.y, r: 9 }),
+      label(point.x, point.y + 3.5, `${run.order[point.op]}`, "point", "middle"),
+      run.state(point.op) && label(point.x + 13, point.y + 4, fitted(`state ${run.state(point.op)}`, room(point)), "halo state")]));
+}
+
+/** Returns the model's state before a linearized operation, or the last valid state for one that cannot be linearized. */
+function stateBefore(run, op) {
+  const earlier = opsOfKey(run, op).filter((other) => run.order[other] > 0 && (run.order[op] < 0 || run.order[other] < run.order[op]));
+  return earlier.length > 0 ? run.state(earlier.reduce((a, b) => (run.order[a] > run.order[b] ? a : b))) : "";
 }
 
 function placeInOrder(run, op) {
@@ -50,25 +62,28 @@ function drawBars(run, state, choose) {
   const all = opsOfKey(run, state.op);
   const [at, evidence] = [all.indexOf(state.op), new Set(positions(run.line, state.finding?.lines ?? []))];
   const ops = all.filter((op, other) => Math.abs(other - at) <= NEIGHBOURS || evidence.has(op));
-  const { bars, width, height } = barsOf(run, ops);
+  const { bars, processes, width, height } = barsOf(run, ops);
   const drawn = bars.map(({ op, left, right, y }) => {
     const tone = evidence.has(op) || run.order[op] < 0 ? "evidence" : "soft";
     const attributes = {
       id: `op-${op}`, role: "option", "aria-selected": op === state.op, onclick: () => choose(op),
-      "aria-label": [`${opName(run, op)}: ${run.text[op]}`, placeInOrder(run, op)].filter(Boolean).join(", "),
+      "aria-label": [barText(run, op), placeInOrder(run, op)].filter(Boolean).join(", "),
     };
     return svg("g", attributes,
-      label(left, y - 5, fitted(opName(run, op), right - left + EVENT_PX), "soft"),
-      rect(left, y, right - left, 26, run.outcome[op] === "ok" ? tone : `${tone} dashed`),
-      label(left + 7, y + 17, fitted(run.text[op], right - left - 10), ""),
-      run.order[op] < 0 && label(left, y + 41, "✕ cannot be linearized", "evidence"));
+      rect(left, y, right - left, BAR_PX, run.outcome[op] === "ok" ? tone : `${tone} dashed`),
+      label(left + 7, y + 15, fitted(barText(run, op), right - left - 10), ""),
+      run.order[op] < 0 && label(left, y + BAR_PX + 14, "✕ cannot be linearized", "evidence"));
   });
   const [box, points] = [$("bars"), linearization(run, bars)];
-  box.replaceChildren(svg("svg", { width, height, role: "none" }, drawn, points));
+  const rules = path(processes.map((_, row) => `M0 ${(row + 1) * LANE_PX + 0.5}H${width}`).join(""), "faint");
+  const names = processes.map((name, row) => label(6, row * LANE_PX + 21, fitted(`process ${name}`, NAMES_PX + 6), "soft"));
+  box.replaceChildren(html("div", { role: "none" },
+    svg("svg", { class: "processes", width: NAMES_PX, height, "aria-hidden": true }, names),
+    svg("svg", { width, height, role: "none" }, rules, drawn, points)));
   box.setAttribute("aria-activedescendant", `op-${state.op}`);
   const chosen = bars.find(({ op }) => op === state.op);
-  box.scrollTo(chosen.left + 240 - box.clientWidth * 0.9, chosen.y - box.clientHeight / 2);
+  box.scrollTo(Math.min(chosen.left - 8, chosen.left + NAMES_PX + 280 - box.clientWidth), chosen.y - box.clientHeight / 2);
   $("count").textContent = `${ops.length} of ${counted(all.length, "operation")}`;
-  $("legend").textContent = "Each bar spans an operation from invocation to completion. Dashed bars are failed or indeterminate operations." +
-    (points ? " The numbered points show the longest valid linearization that the checker found." : "");
+  $("legend").textContent = "Bars span from invocation to completion. Dashed bars failed or are indeterminate." +
+    (points ? " Numbered points show the longest valid linearization and the state after each step." : "");
 }

@@ -121,7 +121,7 @@ class Diagram {
     if (message < 0) return [time, across(described(run, step), run.event[step] === FAULT ? "halo nemesis" : "halo soft")];
     const [from, to] = this.span(message);
     const beside = (x, sign, text, style) =>
-      label(x + 7 * sign, y, fitted(text, Math.min(380, sign > 0 ? this.width - x : x - MARGIN_PX) - 10), `halo ${style}`, sign > 0 ? "start" : "end");
+      label(x + 7 * sign, y, fitted(text, Math.min(520, sign > 0 ? this.width - x : x - MARGIN_PX) - 10), `halo ${style}`, sign > 0 ? "start" : "end");
     if (run.event[step] !== SEND) return [time, step === run.again[message] && beside(to, Math.sign(to - from) || 1, "duplicate", "nemesis")];
     const [text, tone] = [gist(run, message), this.tone(message).replace("soft", "")];
     if (!isOfClient(run, message)) return [time, beside(from, Math.sign(to - from) || 1, text, tone)];

@@ -79,6 +79,9 @@ function move(by) {
 
 function onKey(event) {
   if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input, select, pre, #strip")) return;
+  // The arrow keys scroll the page while the viewer is out of sight.
+  const { top, bottom } = $("viewer").getBoundingClientRect();
+  if (!event.target.closest("#viewer") && (top > innerHeight / 2 || bottom < innerHeight / 2)) return;
   const steps = { ArrowDown: 1, ArrowUp: -1, ...(state.view === "ops" && { ArrowRight: 1, ArrowLeft: -1 }) };
   const jumps = event.target.closest("[role=listbox]") && { PageDown: 15, PageUp: -15, End: Infinity, Home: -Infinity };
   const press = (id) => $(id).offsetParent && $(id).click();
@@ -95,8 +98,10 @@ function onKey(event) {
   action();
 }
 
-/** Jumps to the message in the URL fragment. For example, `#396` selects message 396. */
+/** Jumps to the URL fragment. For example, `#396` selects message 396, and `#stale-read` the first such anomaly. */
 function followAddress() {
+  const finding = run.findings.findIndex(({ kind }) => `#${kind}` === location.hash);
+  if (finding >= 0) return actions.finding(finding);
   const [message] = positions(run.id, [parseInt(location.hash.slice(1), 10)]);
   if (message !== undefined) actions.around(run.sent[message]);
 }

@@ -12,7 +12,7 @@ async function unpack(base64) {
     const column = run[name];
     for (let at = 1; at < column.length; at++) column[at] += column[at - 1];
   }
-  for (const name of ["kind", "why", "process", "key"]) {
+  for (const name of ["kind", "why", "process", "key", "state"]) {
     const [texts, numbers] = run[name];
     run[name] = Object.assign((at) => texts[numbers[at]], { texts });
   }
@@ -56,7 +56,7 @@ const positions = (column, values) => values.map((value) => rank(column, value))
 /** Splits a body into JSON tokens. Avoids JSON.parse, because bodies may be truncated and numbers must keep all digits. */
 const tokens = (body) => body.match(/"(?:[^"\\]|\\.)*"?|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
 
-/** Summarizes a message as its type followed by the values of its other fields. */
+/** Summarizes a message as its type followed by its other fields, such as `cas key=1 from=2 to=3`. */
 function gist(run, message) {
   const fields = new Map();
   let [depth, name] = [0, null];
@@ -72,7 +72,7 @@ function gist(run, message) {
     return parts.filter(Boolean).join(" ");
   }
   for (const head of ["type", "msg_id", "in_reply_to"]) fields.delete(head);
-  return [run.kind(message), ...fields.values()].join(" ");
+  return [run.kind(message), ...[...fields].map((field) => field.join("="))].join(" ");
 }
 
 /** Describes the delivery or drop of a message at a step. */

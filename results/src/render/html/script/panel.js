@@ -67,8 +67,11 @@ function log(run, node, time) {
 
 function drawOp(run, op, actions) {
   const [request] = positions(run.id, [run.request[op]]);
+  const before = run.order[op] !== 0 && stateBefore(run, op);
   const facts = [`process ${run.process(op)}`, run.latency[op] > 0 && `took ${duration(run.latency[op])}`, placeInOrder(run, op)];
   section("detail", html("h2", {}, `Op ${run.line[op]}: ${run.text[op]}`), html("p", { class: "soft" }, facts.filter(Boolean).join(", ")),
+    before && html("p", {}, run.order[op] < 0 ? "Last valid state: " : "State before: ", html("code", {}, before)),
+    run.state(op) && html("p", {}, "State after: ", html("code", {}, run.state(op))),
     request !== undefined && html("button", { onclick: () => actions.around(run.sent[request]) }, "Show messages"));
   section("nearby");
   section("log");

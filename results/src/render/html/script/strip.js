@@ -1,6 +1,6 @@
-// The timeline: faults as bands, latency as dots, message counts as bars, and evidence as red markers.
+// The timeline: faults as bands, message counts as bars, and evidence as red markers.
 
-const [BAND_PX, CHART_PX, BIN_PX, EDGE_PX] = [15, 52, 4, 14];
+const [BAND_PX, CHART_PX, BIN_PX, EDGE_PX] = [15, 38, 4, 14];
 
 class Strip {
   constructor(run, state, goTo) {
@@ -46,12 +46,11 @@ class Strip {
   draw() {
     this.width = this.box.clientWidth;
     this.marks = svg("g", {});
-    const [dots, slowest] = this.latencies();
-    const legend = [["client", "client"], ["soft", "inter-node"], ["nemesis", "dropped"], ["", dots && `▪ latency (max ${duration(slowest)})`]];
+    const legend = [["client", "client"], ["soft", "inter-node"], ["nemesis", "dropped"]];
     const words = legend.map(([style, text]) => svg("tspan", { class: style, dx: 8 }, text));
     this.box.replaceChildren(svg("svg", { width: this.width, height: this.floor + 20, "aria-hidden": true },
-      this.bands(), this.traffic(), dots, this.ticks(), this.marks,
-      label(EDGE_PX, this.floor - CHART_PX + 10, [this.width > 500 && "messages:", words], "halo soft")));
+      this.bands(), this.traffic(), this.ticks(), this.marks,
+      label(EDGE_PX, this.floor - CHART_PX + 10, ["messages:", words], "halo soft")));
     this.mark();
   }
 
@@ -77,18 +76,6 @@ class Strip {
       const bars = bins.map((bin, at) => `M${(at + 0.5) * BIN_PX} ${this.floor - sum(bin.slice(0, layer)) * scale}v${-bin[layer] * scale}`);
       return svg("g", { opacity: layer === 1 ? 0.45 : 0.85 }, path(bars.join(""), style, BIN_PX - 1));
     });
-  }
-
-  /** Plots the maximum latency of successful operations in each bin. Draws nothing if all are below 1 ms. */
-  latencies() {
-    const bins = new Map();
-    this.run.begin.forEach((time, op) => {
-      const x = Math.round(this.x(time) / BIN_PX) * BIN_PX;
-      if (this.run.outcome[op] === "ok" && x >= 0 && x <= this.width) bins.set(x, Math.max(bins.get(x) ?? 0, this.run.latency[op]));
-    });
-    const slowest = Math.max(...bins.values());
-    const dots = [...bins].map(([x, latency]) => `M${x} ${this.floor - (latency / slowest) * (CHART_PX - 16)}h2`);
-    return [slowest >= 1000 && path(dots.join(""), "", 2), slowest];
   }
 
   ticks() {

@@ -1,0 +1,279 @@
+//! Counts the runs of a campaign by kind of anomaly, and compares two campaigns.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use checker::Verdict;
+use checker::report::{AnomalyCategory, AnomalyKind};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::document::{CampaignDocument, CellResult};
+use super::records::{Origin, RunRecord};
+
+/// The seriousness of a failure. More serious categories come first.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum Category {
+    /// A wrong result or a broken invariant.
+    #[default]
+    Safety,
+    /// A crash, a failure to start or a violation of the message protocol.
+    NodeError,
+    /// A missing or slow response.
+    Liveness,
+    /// A run that neither passed nor failed.
+    Inconclusive,
+}
+
+impl Category {
+    /// Classifies the anomaly `kind` of a run that has the given verdict.
+    pub(crate) fn new(verdict: Verdict, kind: &str) -> Self {
+        match AnomalyKind::from_id(kind).map(AnomalyKind::category) {
+            _ if verdict == Verdict::Unknown => Self::Inconclusive,
+            Some(AnomalyCategory::Safety) | None => Self::Safety,
+            Some(AnomalyCategory::NodeError) => Self::NodeError,
+            Some(AnomalyCategory::Liveness) => Self::Liveness,
+        }
+    }
+
+    /// Returns the name used in reports.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Safety => "safety violation",
+            Self::NodeError => "node error",
+            Self::Liveness => "liveness violation",
+            Self::Inconclusive => "inconclusive",
+        }
+    }
+}
+
+/// The runs of a cell that had one kind of anomaly, with the first of them as an example.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CellFailure {
+    /// The anomaly id, or the name of the check that did not pass.
+    pub cause: String,
+    /// The seriousness of the anomaly.
+    #[serde(default)]
+    pub category: Category,
+    /// The number of runs that had this anomaly.
+    #[serde(default)]
+    pub runs: usize,
+    /// The 1-based number of the first run within its cell.
+    pub after_seeds: u32,
+    /// The seed of the first run.
+    pub seed: String,
+    /// The id of the first run, which is stored in `runs/ID` in the campaign directory.
+    pub id: String,
+    /// A short description of the anomaly in the first run.
+    pub summary: String,
+}
+
+impl CellFailure {
+    /// Groups the runs of a cell by kind of anomaly. A run counts once for each of its kinds.
+    pub(super) fn from_runs<'a>(runs: impl Iterator<Item = &'a RunRecord>) -> Vec<Self> {
+        let mut by_kind = BTreeMap::new();
+        for run in runs {
+            for (kind, summary) in run.findings() {
+                let category = Category::new(run.verdict, kind);
+                let first = || Self {
+                    cause: kind.clone(),
+                    category,
+                    runs: 0,
+                    after_seeds: run.number + 1,
+                    seed: run.seed.clone(),
+                    id: run.id.clone(),
+                    summary: summary.clone(),
+                };
+                by_kind.entry((category, kind)).or_insert_with(first).runs += 1;
+            }
+        }
+        let mut all: Vec<Self> = by_kind.into_values().collect();
+        all.sort_by_key(|it| (it.category, Reverse(it.runs)));
+        all
+    }
+}
+
+/// One kind of anomaly in a whole campaign.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct AnomalyCount {
+    /// The anomaly id, or the name of the check that did not pass.
+    pub kind: String,
+    /// The seriousness of the anomaly.
+    pub category: Category,
+    /// The number of runs that had this anomaly.
+    pub runs: usize,
+    /// One run that had it.
+    pub example: ExampleRun,
+}
+
+/// A run that shows an anomaly.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ExampleRun {
+    /// The name of the program.
+    pub program: String,
+    /// The workload, followed by the options that distinguish the run's cell.
+    pub workload: String,
+    /// The seed of the run.
+    pub seed: String,
+    /// The run id. The run is stored in `runs/ID` in the campaign directory.
+    pub id: String,
+    /// A short description of the anomaly in this run.
+    pub summary: String,
+}
+
+impl AnomalyCount {
+    /// Sums the failures of all cells. Sorts them by category, then by frequency.
+    pub(super) fn from_cells(cells: &[CellResult]) -> Vec<Self> {
+        let mut by_kind = BTreeMap::new();
+        for CellResult { cell, failures, .. } in cells {
+            for failure in failures {
+                let first = || Self {
+                    kind: failure.cause.clone(),
+                    category: failure.category,
+                    runs: 0,
+                    example: ExampleRun {
+                        program: cell.program.clone(),
+                        workload: cell.label(),
+                        seed: failure.seed.clone(),
+                        id: failure.id.clone(),
+                        summary: failure.summary.clone(),
+                    },
+                };
+                let key = (failure.category, &failure.cause);
+                by_kind.entry(key).or_insert_with(first).runs += failure.runs;
+            }
+        }
+        let mut all: Vec<Self> = by_kind.into_values().collect();
+        all.sort_by_key(|it| (it.category, Reverse(it.runs)));
+        all
+    }
+}
+
+/// The differences from the previous campaign of the same name, as stored in `changes.json`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Changes {
+    /// The time and the commit of the previous campaign.
+    pub previous: Origin,
+    /// New anomalies, then remaining ones, then fixed ones.
+    pub changes: Vec<Change>,
+}
+
+/// The status of one kind of anomaly in one cell.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Change {
+    /// Whether the anomaly is new, remains or is fixed.
+    pub status: ChangeStatus,
+    /// The anomaly id.
+    pub kind: String,
+    /// The name of the program.
+    pub program: String,
+    /// The workload, followed by the options that distinguish the cell.
+    pub workload: String,
+    /// The number of runs that had the anomaly in the previous campaign.
+    pub runs_before: usize,
+    /// The number of runs that have it now.
+    pub runs_now: usize,
+}
+
+/// The way in which an anomaly changed between two campaigns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ChangeStatus {
+    /// Only this campaign found it.
+    New,
+    /// Both campaigns found it.
+    StillFailing,
+    /// Only the previous campaign found it, and this campaign tested the same cell.
+    Fixed,
+    /// The previous campaign found it, and this campaign did not test the cell conclusively.
+    NotTested,
+}
+
+impl ChangeStatus {
+    /// Returns the name used in reports.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::StillFailing => "still failing",
+            Self::Fixed => "fixed",
+            Self::NotTested => "not tested",
+        }
+    }
+}
+
+impl Changes {
+    /// Compares `now` with the campaign `before`, which started at `previous`.
+    #[must_use]
+    pub fn new(previous: Origin, before: &CampaignDocument, now: &CampaignDocument) -> Self {
+        let mut counts: BTreeMap<_, [usize; 2]> = BTreeMap::new();
+        for (side, campaign) in [before, now].into_iter().enumerate() {
+            for CellResult { cell, failures, .. } in &campaign.cells {
+                for it in failures
+                    .iter()
+                    .filter(|it| it.category != Category::Inconclusive)
+                {
+                    let key = (it.category, &it.cause, (&cell.program, cell.label()));
+                    counts.entry(key).or_default()[side] += it.runs.max(1);
+                }
+            }
+        }
+        // A program that no longer starts has not fixed its stale reads.
+        let is_tested = |result: &&CellResult| {
+            let is_blocked = |it: &CellFailure| it.category == Category::NodeError;
+            let mut blocked = result.failures.iter().filter(|it| is_blocked(it));
+            !now.void
+                && result.verdict != Verdict::Unknown
+                && blocked.all(|it| it.runs < result.runs)
+        };
+        let tested = now.cells.iter().filter(is_tested);
+        let tested: std::collections::BTreeSet<_> = tested
+            .map(|result| (&result.cell.program, result.cell.label()))
+            .collect();
+        let changes = counts
+            .into_iter()
+            .map(|((_, kind, cell), [runs_before, runs_now])| Change {
+                status: match (runs_before, runs_now) {
+                    (0, _) => ChangeStatus::New,
+                    (_, 1..) => ChangeStatus::StillFailing,
+                    _ if tested.contains(&cell) => ChangeStatus::Fixed,
+                    _ => ChangeStatus::NotTested,
+                },
+                kind: kind.clone(),
+                program: cell.0.clone(),
+                workload: cell.1,
+                runs_before,
+                runs_now,
+            });
+        let mut changes: Vec<Change> = changes.collect();
+        changes.sort_by_key(|change| change.status);
+        Self { previous, changes }
+    }
+
+    /// Returns one sentence with the number of new, remaining and fixed anomalies.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let counts = [
+            ChangeStatus::New,
+            ChangeStatus::StillFailing,
+            ChangeStatus::Fixed,
+        ]
+        .map(|it| {
+            let count = self
+                .changes
+                .iter()
+                .filter(|change| change.status == it)
+                .count();
+            format!("{count} {}", it.label())
+        });
+        format!(
+            "Since the previous campaign ({}): {}.",
+            self.previous,
+            counts.join(", ")
+        )
+    }
+}

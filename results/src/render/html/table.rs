@@ -1,0 +1,116 @@
+//! Tables that can be sorted and searched. On a narrow screen each row becomes a card, so that no
+//! column is cut off.
+
+use std::fmt::Display;
+
+use maud::{Markup, PreEscaped, Render, html};
+
+/// Renders the script that makes the tables above it sortable and searchable.
+pub(super) fn table_script() -> Markup {
+    html! { script { (PreEscaped(include_str!("script/tables.js"))) } }
+}
+
+/// The contents of one table cell.
+pub(super) struct Cell {
+    content: Markup,
+    class: &'static str,
+    sort_key: Option<String>,
+}
+
+impl Cell {
+    /// Creates a cell for a name or another short text.
+    pub(super) fn new(content: impl Render) -> Self {
+        Self {
+            content: content.render(),
+            class: "",
+            sort_key: None,
+        }
+    }
+
+    /// Creates a cell that never wraps and sorts by `key`.
+    pub(super) fn number(content: impl Render, key: impl Display) -> Self {
+        Self {
+            class: "number",
+            sort_key: Some(key.to_string()),
+            ..Self::new(content)
+        }
+    }
+
+    /// Creates a cell for sentences, which gets a line of its own on a narrow screen.
+    pub(super) fn wide(content: impl Render) -> Self {
+        Self {
+            class: "wide",
+            ..Self::new(content)
+        }
+    }
+}
+
+/// The controls of a table.
+#[derive(Clone, Copy)]
+pub(super) enum Controls<'a> {
+    None,
+    /// Sorting in the browser.
+    Sort,
+    /// Sorting and a search box in the browser.
+    SortAndSearch,
+    /// Sorting on the server. Holds the URL and the `aria-sort` value for each sortable column.
+    Links(&'a [Option<(String, &'static str)>]),
+}
+
+/// Renders a table, or nothing if there are no rows. The first cell of a row is its header.
+pub(super) fn table(
+    label: &str,
+    head: &[&str],
+    controls: Controls<'_>,
+    rows: impl Iterator<Item = Vec<Cell>>,
+) -> Markup {
+    let rows: Vec<Vec<Cell>> = rows.collect();
+    let is_sortable = matches!(controls, Controls::Sort | Controls::SortAndSearch);
+    let link = |column: usize| match controls {
+        Controls::Links(links) => links.get(column)?.as_ref(),
+        _ => None,
+    };
+    html! {
+        @if !rows.is_empty() {
+            @if matches!(controls, Controls::SortAndSearch) {
+                input.search type="search" placeholder="Search" aria-label={ "Search " (label) };
+            }
+            table.cards.sortable[is_sortable] aria-label=(label) {
+                thead { tr { @for (column, name) in head.iter().enumerate() {
+                    th scope="col" aria-sort=[link(column).map(|(_, order)| order)] {
+                        @if let Some((url, _)) = link(column) { a href=(url) { (name) } }
+                        @else if is_sortable { button { (name) } }
+                        @else { span { (name) } }
+                    }
+                } } }
+                tbody { @for row in &rows { tr {
+                    @for (column, (cell, name)) in row.iter().zip(head).enumerate() {
+                        @if column == 0 {
+                            th scope="row" class=(cell.class) data-sort=[&cell.sort_key] { (cell.content) }
+                        } @else {
+                            td class=(cell.class) data-label=(name) data-sort=[&cell.sort_key] { (cell.content) }
+                        }
+                    }
+                } } }
+            }
+        }
+    }
+}
+
+/// Renders a sortable table below a heading, or nothing if there are no rows. A long table can also
+/// be searched.
+pub(super) fn titled_table(
+    title: &str,
+    head: &[&str],
+    rows: impl Iterator<Item = Vec<Cell>>,
+) -> Markup {
+    const MAX_ROWS_WITHOUT_SEARCH: usize = 15;
+    let rows: Vec<Vec<Cell>> = rows.collect();
+    let controls = match rows.len() {
+        0 => return html! {},
+        1 => Controls::None,
+        2..=MAX_ROWS_WITHOUT_SEARCH => Controls::Sort,
+        _ => Controls::SortAndSearch,
+    };
+    html! { h2 { (title) } (table(title, head, controls, rows.into_iter())) }
+}
