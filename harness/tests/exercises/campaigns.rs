@@ -11,7 +11,7 @@ use crate::support::test_env::TestEnv;
 
 /// Returns a campaign file with a correct and a buggy counter. `settings` is inserted into
 /// `[campaign]`.
-fn counter_campaign(settings: &str) -> String {
+pub(crate) fn counter_campaign(settings: &str) -> String {
     format!(
         "[campaign]\nname = 'c'\n{settings}\n\
          [[program]]\nname = 'right'\nbin = 'splitbrain'\nargs = ['node', 'g-counter']\n\
@@ -113,6 +113,78 @@ fn killed_parallel_campaign_resumes_with_same_results() {
         }
         assert_eq!(env.run_json(&args), serial);
         assert_eq!(records(&env, &dir), records(&env, "alone"));
+    }
+}
+
+/// In most runs the node drops one request. In some it also loses writes.
+#[test]
+fn timeouts_do_not_hide_safety_violations() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
+        "c.toml",
+        "campaign = { name = 'c', seeds = 12 }
+        program = [{ name = 'mixed', bin = './two-faults.py', args = ['mixed'] }]
+        run = [{ workload = 'lin-kv', node_count = 1, rate = 30, time_limit = 2, timeout = 200 }]",
+    );
+    let run = "cp $ROOT/harness/tests/verdicts/programs/two-faults.py .
+        splitbrain campaign c.toml --seed 2 --out c";
+    env.assert_prints(
+        run,
+        "stale-read: ... replay c/runs/ ... no-answer: ... replay c/runs/",
+    );
+    let anomalies = env.run_json("report c")["anomalies"].take();
+    let anomalies = anomalies.as_array().expect("anomalies");
+    assert!(anomalies[0]["category"] == "safety" && anomalies.len() >= 2);
+    for anomaly in anomalies {
+        let cell_runs = "grep '\"cell\":0,' c/results.jsonl | cut -d'\"' -f8";
+        let (kind, id) = (
+            &anomaly["kind"],
+            anomaly["example"]["id"].as_str().expect("an id"),
+        );
+        let with_kind = env.stdout(&format!(
+            "for id in $({cell_runs}); do grep -l '\"type\": {kind}' c/runs/$id/verdict.json; done"
+        ));
+        assert_eq!(anomaly["runs"], with_kind.lines().count(), "{kind}");
+        assert!(with_kind.contains(id), "{kind}");
+    }
+    env.assert_prints("cat c/report.html", "stale-read ... no-answer");
+}
+
+#[test]
+fn campaign_is_compared_with_the_previous_one() {
+    let Some(env) = TestEnv::with_tools(&["git"]) else {
+        return;
+    };
+    env.write(
+        "c.toml",
+        "campaign = { name = 'nightly', seeds = 2 }
+        program = [{ name = 'mine', bin = './echo.py' }]
+        run = [{ workload = 'echo', node_count = 1, time_limit = 1 }]",
+    );
+    let git = "git init -q; git -c user.name=a -c user.email=a@b commit -q --allow-empty -m a";
+    env.assert_prints(git, "");
+    // The directory names sort in the opposite order of the dates.
+    for (dir, is_broken, expected) in [
+        ("d", false, Value::Null),
+        ("c", true, "new".into()),
+        ("b", true, "still-failing".into()),
+        ("a", false, "fixed".into()),
+    ] {
+        let echo = if is_broken { "0" } else { "b.get(\"echo\")" };
+        env.write(
+            "echo.py",
+            &crate::class_cases::ECHO.replace("b.get(\"echo\")", echo),
+        );
+        let printed = env.stdout(&format!("splitbrain campaign c.toml --out nights/{dir}"));
+        let changes = env.stdout(&format!("cat nights/{dir}/changes.json"));
+        let changes: Value = serde_json::from_str(&changes).unwrap_or_default();
+        assert_eq!(changes["changes"][0]["status"], expected);
+        let page = env.stdout(&format!("cat nights/{dir}/report.html"));
+        let commit = env.stdout("git rev-parse HEAD");
+        for report in [printed, page] {
+            assert_eq!(report.contains("previous campaign"), !expected.is_null());
+            assert!(report.contains(&commit[..10]));
+        }
     }
 }
 

@@ -77,6 +77,12 @@ fn only_the_students_own_failures_score_zero() {
     env.write("class/ambiguous/two.py", ECHO);
     env.write("class/compile/main.c", "int main() { return x; }");
     env.write("class/damaged.zip", "PK\x03\x04 and nothing else");
+    env.write("class/guess/main.py", "import sys; sys.stdin");
+    env.write("class/guess/real.py", ECHO);
+    env.write(
+        "class/library/main.c",
+        "#include <no/such.h>\nint main() {}",
+    );
     env.write("class/tool/main", "#!/usr/bin/env no-such-interpreter\n");
     env.assert_prints("cp -r class/a\\;* $(printf 'class/m\\374ller')", "");
     let expected = [
@@ -84,6 +90,8 @@ fn only_the_students_own_failures_score_zero() {
         "ambiguous,,unknown",
         "compile,0,invalid",
         "damaged.zip,,unknown",
+        "guess,,unknown",
+        "library,,unknown",
         "müller,10,valid",
         "tool,,unknown",
     ];

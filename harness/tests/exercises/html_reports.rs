@@ -1,21 +1,102 @@
 //! Tests HTML reports, both in a real browser and through `splitbrain serve`.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 
 use crate::support::test_env::TestEnv;
+
+/// Returns the targets of the links in a page, without fragments.
+fn links(page: &str) -> impl Iterator<Item = String> {
+    let targets = page
+        .split(" href=\"")
+        .skip(1)
+        .filter_map(|rest| rest.split(['"', '#']).next());
+    let targets = targets.filter(|target| !target.is_empty() && !target.starts_with("data:"));
+    targets.map(|target| target.replace("&amp;", "&"))
+}
 
 /// Follows the links of an HTML file recursively and asserts that every target exists.
 pub(crate) fn assert_links_resolve(page: &Path) {
     let text = std::fs::read_to_string(page).unwrap_or_else(|_| panic!("no {}", page.display()));
-    for (link, _) in text
-        .split("<a href=\"")
-        .skip(1)
-        .filter_map(|rest| rest.split_once('"'))
-    {
-        assert_links_resolve(&page.with_file_name(link));
+    links(&text).for_each(|link| assert_links_resolve(&page.with_file_name(link)));
+}
+
+/// A running `splitbrain serve`, which is killed when this is dropped.
+struct Server {
+    process: Child,
+    url: String,
+}
+
+impl Server {
+    fn start(env: &TestEnv, dir: &str) -> Self {
+        let mut command = env.command(&format!("exec splitbrain serve {dir} --port 0"));
+        let mut process = command
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("failed to spawn");
+        let mut url = String::new();
+        let mut stdout = BufReader::new(process.stdout.take().expect("a pipe"));
+        stdout
+            .read_line(&mut url)
+            .expect("failed to read the server's address");
+        let server = Self { process, url };
+        // Each request waits for the index for a while.
+        while server.get("/").contains("Reading the results") {}
+        server
+    }
+
+    /// Returns the whole response, including the status line.
+    fn request(&self, path: &str, host: &str) -> String {
+        let address = self.url.split('/').nth(2).expect("a host");
+        let (mut stream, mut response) = (
+            TcpStream::connect(address).expect("connected"),
+            String::new(),
+        );
+        write!(stream, "GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n")
+            .and_then(|()| stream.read_to_string(&mut response))
+            .expect("the HTTP request failed");
+        response
+    }
+
+    fn get(&self, path: &str) -> String {
+        self.request(path, "localhost")
+    }
+
+    /// Fetches every page that can be reached from the front page, and asserts that none fails.
+    fn crawl(&self) -> BTreeMap<String, String> {
+        let (mut pages, mut pending) = (BTreeMap::new(), vec!["/".to_owned()]);
+        while let Some(path) = pending.pop() {
+            if pages.contains_key(&path) {
+                continue;
+            }
+            let page = self.get(&path);
+            assert!(page.starts_with("HTTP/1.0 200"), "{path}: {page:.100}");
+            let dir = &path[..=path
+                .split('?')
+                .next()
+                .and_then(|it| it.rfind('/'))
+                .expect("a path")];
+            // Sorted and filtered lists link to the same results.
+            let targets = links(&page).filter(|link| path == "/" || !link.contains("sort="));
+            pending.extend(targets.map(|it| {
+                if it.starts_with('/') {
+                    it
+                } else {
+                    format!("{dir}{it}")
+                }
+            }));
+            pages.insert(path, page);
+        }
+        pages
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ = self.process.kill().and_then(|()| self.process.wait());
     }
 }
 
@@ -25,13 +106,20 @@ fn reports_work_in_browser() {
         return;
     };
     env.run_shell("sh $ROOT/harness/tests/exercises/browser/results.sh");
-    for result in ["campaign", "grade"] {
+    for result in ["campaign", "grade", "class"] {
         assert_links_resolve(&env.file_path(result).join("report.html"));
     }
-    env.assert_prints(
-        "timeout 300 node $ROOT/harness/tests/exercises/browser/pages.mjs",
-        "",
+    let server = Server::start(&env, ".");
+    let pages = server.crawl();
+    let submission = &pages["/class/submissions/wrong/a/report.html"];
+    let trail = ["/class/report.html", "/class/submissions/wrong/staff.html"];
+    assert!(
+        trail
+            .iter()
+            .all(|parent| links(submission).any(|link| link == *parent))
     );
+    let script = "$ROOT/harness/tests/exercises/browser/pages.mjs";
+    env.assert_prints(&format!("timeout 300 node {script} {}", server.url), "");
 }
 
 #[test]
@@ -44,41 +132,52 @@ fn server_exposes_only_reports() {
             "test -w echo --time-limit 1 {out} --bin splitbrain -- node echo"
         ));
     }
-    let mut server = env
-        .command("exec splitbrain serve --port 0")
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("failed to spawn the server");
-    let mut address = String::new();
-    BufReader::new(server.stdout.take().expect("a pipe"))
-        .read_line(&mut address)
-        .expect("failed to read the server's address");
-    let get = |path: &str, host: &str| {
-        let mut stream =
-            TcpStream::connect(address.split('/').nth(2).expect("a host")).expect("connected");
-        let mut response = String::new();
-        write!(stream, "GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n")
-            .and_then(|()| stream.read_to_string(&mut response))
-            .expect("the HTTP request failed");
-        response
-    };
-    let _in_progress =
-        results::run_dir::DirLock::acquire(&env.file_path("runs/grade-echo/20260101T000000-0x1"))
-            .expect("failed to lock the run directory");
-    let responses = [
-        (get("/", "localhost"), "href=\"echo/"),
-        (get("/", "localhost"), "refresh: 2"),
-        (get("/latest/report.html", "localhost"), "checks passed"),
-        (get("/latest/plan.json", "localhost"), "404 Not Found"),
-        (
-            get("/%2e%2e/elsewhere/report.html", "localhost"),
-            "404 Not Found",
-        ),
-        (get("/", "example.org"), "403 Forbidden"),
-    ];
-    server.kill().expect("failed to kill the server");
-    server.wait().expect("failed to wait for the server");
-    for (response, expected) in responses {
-        assert!(response.contains(expected), "{expected}: {response}");
+    let server = Server::start(&env, "runs");
+    let before = server.get("/latest/report.html");
+    assert!(before.contains("checks passed"), "{before:.100}");
+    let linked = "cd runs/latest; mv nodes ../../../secret; ln -s ../../../secret nodes";
+    env.assert_prints(linked, "");
+    let without_logs = server.get("/latest/report.html");
+    env.write("secret/n0.stderr.log", "a secret\n");
+    assert_eq!(server.get("/latest/report.html").len(), without_logs.len());
+    for path in [
+        "/latest/plan.json",
+        "/%2e%2e/elsewhere/report.html",
+        "/x/../../elsewhere/report.html",
+    ] {
+        assert!(server.get(path).contains("404 Not Found"), "{path}");
     }
+    assert!(server.request("/", "example.org").contains("403 Forbidden"));
+    assert!(!server.get("/").contains("data-live"));
+    let running = env.file_path("runs/grade-echo/20260101T000000-0x1");
+    let _lock = results::run_dir::DirLock::acquire(&running).expect("failed to lock");
+    assert!((0..50).any(|_| server.get("/").contains("data-live")));
+}
+
+#[test]
+fn merged_and_damaged_campaigns_leave_no_dead_links() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write("c.toml", &crate::campaigns::counter_campaign("seeds = 2"));
+    env.run_shell(
+        "splitbrain campaign c.toml --out shard; splitbrain merge shard --out store/merged
+        cp -r shard store/pruned; rm -r store/pruned/runs; cp -r shard store/huge
+        sed -i 's/\"planned\": 2/\"planned\": 4294967295/' store/huge/manifest.json
+        echo garbage > store/index.sqlite",
+    );
+    for command in ["report store/huge", "merge store/huge"] {
+        let output = env.run_shell(&format!("timeout 60 splitbrain {command}"));
+        assert_eq!(output.status.code(), Some(65), "{command}");
+    }
+    let server = Server::start(&env, "store");
+    let pages = server.crawl();
+    let runs = |dir: &'static str| pages.iter().filter(move |(path, _)| path.starts_with(dir));
+    assert_eq!(
+        runs("/merged/runs/")
+            .filter(|(_, page)| page.contains("id=\"checks\""))
+            .count(),
+        4
+    );
+    assert_eq!(runs("/pruned/runs/").count(), 4);
+    assert!(pages["/"].contains("damaged") && pages["/"].contains("2 of 4 runs failed"));
+    assert!(server.get("/huge/report.html").contains("422"));
 }

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::grade::{GradeDocument, ItemResult};
 
+/// The length at which directory names are shortened. File systems allow 255 bytes.
+const MAX_DIR_NAME_BYTES: usize = 200;
+
 /// The grades of all submissions, as printed by `grade --all --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ClassDocument {
@@ -138,7 +141,15 @@ impl Submission {
             true => format!("%{:02X}", u32::from(c)),
             false => c.to_string(),
         };
-        self.name.char_indices().map(encode).collect()
+        let name: String = self.name.char_indices().map(encode).collect();
+        if name.len() <= MAX_DIR_NAME_BYTES {
+            return name;
+        }
+        let hash = blake3::hash(name.as_bytes()).to_hex();
+        format!(
+            "{}-{hash:.8}",
+            &name[..name.floor_char_boundary(MAX_DIR_NAME_BYTES)]
+        )
     }
 
     /// Returns whether grading has ended for this submission, with or without a score.

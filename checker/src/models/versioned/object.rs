@@ -97,10 +97,16 @@ impl Object for LwwRegisters {
         }
     }
 
-    fn format_state(&self, state: &Option<LwwEntry<Val>>, history: &History) -> Option<String> {
+    fn format_state(
+        &self,
+        state: &Option<LwwEntry<TimestampedValue>>,
+        history: &History,
+    ) -> Option<String> {
         Some(match state {
-            Some((timestamp, value)) => {
-                format!("{} at {timestamp}", history.values.display(*value))
+            Some((_, entry)) => {
+                let [value, time] =
+                    [entry.value, entry.timestamp].map(|it| history.values.display(it));
+                format!("{value} at {time}")
             }
             None => "empty".to_owned(),
         })

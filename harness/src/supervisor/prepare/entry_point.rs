@@ -4,17 +4,20 @@
 //! unlikely to be the program, and if several plausible ones remain, the teacher decides.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use checker::formatting::format_truncated_list;
 use glob::{MatchOptions, Pattern};
 
 use super::error::{PrepareError, PrepareErrorKind};
 use super::language::Language;
-use super::project::{Project, SourceFile};
+use super::project::{Project, SourceFile, python_top_level_imports};
 use super::upload::walk;
 
 /// File stems that mark an entry point by convention, in lowercase and without punctuation.
 const CONVENTIONAL_STEMS: [&str; 2] = ["main", "index"];
+/// Number of imported names that are looked up in `requirements.txt`.
+const MAX_CHECKED_IMPORTS: usize = 200;
 /// Number of candidates that an error lists.
 const MAX_LISTED: usize = 5;
 
@@ -23,74 +26,136 @@ pub(super) fn find<'a>(
     project: &'a Project,
     exercise: &str,
 ) -> Result<&'a SourceFile, PrepareError> {
-    let mut candidates: Vec<_> = match &project.declared[..] {
-        [] => project
-            .files
-            .iter()
-            .filter(|file| file.has_main())
-            .collect(),
-        declared => declared.iter().collect(),
-    };
-    if candidates.is_empty() {
-        // Let the compiler explain what is missing.
-        candidates.extend(
-            project
-                .files
-                .iter()
-                .find(|file| file.language.is_compiled()),
-        );
-    }
-    let is_conventional = |file: &SourceFile| {
-        CONVENTIONAL_STEMS.contains(&&*simplify(file.stem())) || is_named(file.stem(), exercise)
-    };
-    let importers = project.files.iter().filter(|file| !file.is_auxiliary());
-    let imported: BTreeSet<&str> = importers.flat_map(|file| project.imports(file)).collect();
-    let is_module = |file: &SourceFile| {
-        let is_index = file.stem() == "index" && imported.iter().any(|it| file.dir().ends_with(it));
-        // A benchmark or a demo may import the real program, which then has a guard.
-        let is_guarded = is_conventional(file) && file.text.contains("__main__");
-        (imported.contains(file.stem()) || is_index) && !is_guarded
-    };
-    let may_be_node = |file: &SourceFile| {
-        !file.language.is_script() || file.mentions_stdin() || !project.imports(file).is_empty()
-    };
+    let mut candidates = plausible_files(project, exercise);
     let has_manifest = |file: &SourceFile| match file.language {
         Language::Go => project.find_manifest(&file.path, "go.mod").is_some(),
         Language::Rust => project.find_manifest(&file.path, "Cargo.toml").is_some(),
         _ => false,
     };
-    let is_in_exercise_dir = |file: &SourceFile| {
-        (file.dir().iter()).any(|dir| is_named(&dir.to_string_lossy(), exercise))
+    let has_exercise_in_path = |file: &SourceFile| {
+        let path = file.path.with_extension("");
+        path.iter()
+            .any(|name| is_named(&name.to_string_lossy(), exercise))
     };
-    let rules: [&dyn Fn(&SourceFile) -> bool; 8] = [
-        &|file| !file.is_auxiliary(),
-        &may_be_node,
-        &|file| file.is_launcher(),
-        // Sources come before compiled files, which may be stale or built for another machine.
-        &|file| file.language.is_script() || file.language.is_compiled(),
-        &|file| file.language != Language::Shell,
-        &|file| !is_module(file),
-        &is_in_exercise_dir,
-        &has_manifest,
-    ];
-    for rule in rules {
-        narrow(&mut candidates, rule);
-    }
-    if narrow(&mut candidates, &is_conventional) {
+    narrow(&mut candidates, &has_exercise_in_path);
+    narrow(&mut candidates, &|file| is_declared(project, file));
+    narrow(&mut candidates, &SourceFile::is_launcher);
+    narrow(&mut candidates, &has_manifest);
+    // `v1/main.py` loses to `main.py`, but `v1/echo.py` and `v2/echo.py` remain ambiguous.
+    if narrow(&mut candidates, &|file| is_conventional(file, exercise)) {
         let depth = |file: &SourceFile| file.path.components().count();
         let shallowest = candidates.iter().map(|file| depth(file)).min();
         narrow(&mut candidates, &|file| Some(depth(file)) == shallowest);
-    }
-    // Next to Haskell sources, for example, a lone script is probably a tool.
-    let is_tool = |file: &SourceFile| file.language == Language::Shell || !may_be_node(file);
-    if project.unsupported.is_some() && project.declared.is_empty() {
-        candidates.retain(|file| !is_tool(file));
     }
     match candidates[..] {
         [only] => Ok(only),
         [] => Err(no_program_error(project)),
         _ => Err(ambiguous_error(&candidates)),
     }
+}
+
+/// Returns a reason why `entry` might fail although the submission is correct: another file may be
+/// the real program, or it needs a Python package.
+pub(super) fn doubt(project: &Project, entry: &Path, exercise: &str) -> Option<String> {
+    let plausible = plausible_files(project, exercise);
+    let chosen = plausible.iter().find(|file| file.path == entry)?;
+    let others = plausible
+        .iter()
+        .map(|file| &file.path)
+        .filter(|path| *path != entry);
+    let mut others = others
+        .chain(&project.unsupported)
+        .filter(|_| !chosen.is_launcher());
+    if let Some(other) = others.next() {
+        return Some(format!("{} may be the real program", other.display()));
+    }
+    let dir = project.find_manifest(entry, "requirements.txt")?;
+    let required = project
+        .read(&dir.join("requirements.txt"))
+        .to_lowercase()
+        .replace('-', "_");
+    let is_required = |name: &&str| {
+        let mut lines = required.lines();
+        lines.any(|line| {
+            line.split(|c: char| !c.is_alphanumeric() && c != '_')
+                .next()
+                == Some(name)
+        })
+    };
+    let imports = project.files.iter().filter(|file| !file.is_auxiliary());
+    let imports: BTreeSet<&str> = imports
+        .flat_map(|it| python_top_level_imports(&it.text))
+        .collect();
+    let package = imports
+        .into_iter()
+        .take(MAX_CHECKED_IMPORTS)
+        .find(is_required)?;
+    Some(format!(
+        "it needs the Python package {package}, which may not be installed"
+    ))
+}
+
+/// Returns the files that could be a node, judging by their contents and their roles.
+fn plausible_files<'a>(project: &'a Project, exercise: &str) -> Vec<&'a SourceFile> {
+    let others = project
+        .files
+        .iter()
+        .filter(|file| !is_declared(project, file));
+    let startable = others.filter(|file| file.has_main());
+    let mut candidates: Vec<_> = project.declared.iter().chain(startable).collect();
+    if candidates.is_empty() {
+        // Let the compiler explain what is missing.
+        candidates.extend(
+            project
+                .files
+                .iter()
+                .filter(|file| file.language.is_compiled()),
+        );
+    }
+    let importers = project.files.iter().filter(|file| !file.is_auxiliary());
+    let imported: BTreeSet<&str> = importers.flat_map(|file| project.imports(file)).collect();
+    let is_module = |file: &SourceFile| {
+        let dir = file.dir().file_name().and_then(|name| name.to_str());
+        let is_index = file.stem() == "index" && dir.is_some_and(|dir| imported.contains(dir));
+        // A benchmark or a demo may import the real program, which then has a guard.
+        let is_guarded = is_conventional(file, exercise) && file.text.contains("__main__");
+        (imported.contains(file.stem()) || is_index) && !is_guarded && !is_declared(project, file)
+    };
+    let may_be_node = |file: &SourceFile| {
+        !file.language.is_script()
+            || file.mentions_stdin()
+            || is_declared(project, file)
+            || !project.imports(file).is_empty()
+    };
+    let is_source = |file: &SourceFile| file.language.is_script() || file.language.is_compiled();
+    narrow(&mut candidates, &|file| !file.is_auxiliary());
+    narrow(&mut candidates, &may_be_node);
+    // Sources come before compiled files, which may be stale or built for another machine.
+    narrow(&mut candidates, &|file| {
+        is_source(file) || file.is_launcher()
+    });
+    narrow(&mut candidates, &|file| {
+        file.language != Language::Shell || file.is_launcher()
+    });
+    narrow(&mut candidates, &|file| !is_module(file));
+    // Next to Haskell sources, for example, a lone script is probably a tool.
+    let is_tool = |file: &SourceFile| {
+        file.language == Language::Shell || file.is_auxiliary() || !may_be_node(file)
+    };
+    candidates.retain(|file| project.unsupported.is_none() || !is_tool(file));
+    candidates
+}
+
+fn is_declared(project: &Project, file: &SourceFile) -> bool {
+    project
+        .declared
+        .iter()
+        .any(|declared| declared.path == file.path)
+}
+
+fn is_conventional(file: &SourceFile, exercise: &str) -> bool {
+    let stem = words(file.stem());
+    CONVENTIONAL_STEMS.iter().any(|it| stem == [*it]) || is_named(file.stem(), exercise)
 }
 
 /// Returns the only file that matches `pattern`, a glob relative to the project's root.
@@ -100,8 +165,8 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
         require_literal_separator: true,
         ..MatchOptions::new()
     };
-    let matching = |paths: Vec<std::path::PathBuf>| {
-        let load = |path: &std::path::PathBuf| {
+    let matching = |paths: Vec<PathBuf>| {
+        let load = |path: &PathBuf| {
             let relative = path.strip_prefix(&project.root).ok()?;
             let is_match = glob.matches_path_with(relative, options)
                 && path.is_file()
@@ -140,17 +205,20 @@ fn narrow(candidates: &mut Vec<&SourceFile>, rule: &dyn Fn(&SourceFile) -> bool)
     is_useful
 }
 
-/// Returns whether `name` is that of the exercise or of its last word, as `counter` is for
-/// `g-counter`. A `maelstrom-` prefix is ignored.
+/// Returns whether `name` contains the last word of the exercise, as `4_Counter` does for `g-counter`,
+/// or all its words written together.
 fn is_named(name: &str, exercise: &str) -> bool {
-    let name = simplify(name.trim_start_matches("maelstrom"));
-    let last_word = exercise.rsplit('-').next().unwrap_or_default();
-    !name.is_empty() && [exercise, last_word].map(simplify).contains(&name)
+    let exercise = words(exercise);
+    (words(name).iter()).any(|word| Some(word) == exercise.last() || *word == exercise.concat())
 }
 
-fn simplify(name: &str) -> String {
-    let letters = name.chars().filter(|c| c.is_alphanumeric());
-    letters.flat_map(char::to_lowercase).collect()
+/// Splits a name into lowercase words at everything but letters.
+fn words(name: &str) -> Vec<String> {
+    let parts = name.split(|c: char| !c.is_alphabetic());
+    parts
+        .filter(|part| !part.is_empty())
+        .map(str::to_lowercase)
+        .collect()
 }
 
 fn no_program_error(project: &Project) -> PrepareError {

@@ -8,7 +8,7 @@
 //! - `upload`, `archive`, `stage`: list the files, and copy or unpack them within limits.
 //! - `language`, `project`, `entry_point`: classify the source files and choose the one to run.
 //! - `recipe`: the build command and the command line for each language.
-//! - `workspace`: a staged copy, and the builds that run in it.
+//! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
 //! - `cache`: keeps the workspaces of `--bin` programs between commands.
 //!
 //! File names and contents are untrusted. The sandbox exposes every absolute path on a command
@@ -18,6 +18,7 @@ mod archive;
 mod cache;
 mod entry_point;
 mod error;
+mod failure;
 mod language;
 mod project;
 mod recipe;

@@ -15,6 +15,8 @@ use super::upload::walk;
 
 /// Number of bytes of each file that are searched for imports and `main` functions.
 const MAX_TEXT_BYTES: u64 = 256 << 10;
+/// Number of bytes of all files together that are searched. It bounds the time that detection takes.
+const MAX_TOTAL_TEXT_BYTES: usize = 16 << 20;
 /// Maximum number of source files that are considered.
 const MAX_FILES: usize = 2000;
 /// Directories of third-party code.
@@ -42,6 +44,12 @@ pub(super) struct Project {
     pub(super) declared: Vec<SourceFile>,
     /// A source file in a language that is not built automatically, if there is one.
     pub(super) unsupported: Option<PathBuf>,
+    /// The directories that contain C or C++ headers.
+    pub(super) header_dirs: BTreeSet<PathBuf>,
+    /// The stems of all files.
+    stems: BTreeSet<String>,
+    /// The names of the directories that contain them.
+    dir_names: BTreeSet<String>,
 }
 
 /// A file that is a program or a module.
@@ -62,13 +70,23 @@ impl Project {
             files: Vec::new(),
             declared: Vec::new(),
             unsupported: None,
+            header_dirs: BTreeSet::new(),
+            stems: BTreeSet::new(),
+            dir_names: BTreeSet::new(),
         };
-        let root = &project.root.clone();
+        let (root, mut total_bytes) = (&project.root.clone(), 0);
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
             let mut names = path.iter().map(|name| name.to_string_lossy());
             let is_skipped = names.any(|it| it.starts_with('.') || DEPENDENCY_DIRS.contains(&&*it));
-            if is_skipped || !entry.file_type().is_file() || project.files.len() == MAX_FILES {
+            if path.extension().is_some_and(|it| it == "h" || it == "hpp") {
+                project
+                    .header_dirs
+                    .extend(path.parent().map(Path::to_owned));
+            }
+            let is_full = project.files.len() + project.declared.len() >= MAX_FILES
+                || total_bytes > MAX_TOTAL_TEXT_BYTES;
+            if is_skipped || !entry.file_type().is_file() || is_full {
                 continue;
             }
             if path.ends_with("package.json") {
@@ -79,7 +97,19 @@ impl Project {
             {
                 project.unsupported.get_or_insert(path.to_owned());
             } else if let Some(language) = Language::detect_file(entry.path()) {
-                project.files.push(project.load(path, language));
+                let file = project.load(path, language);
+                total_bytes += if language.is_script() || language.is_compiled() {
+                    file.text.len()
+                } else {
+                    0
+                };
+                project.stems.insert(file.stem().to_owned());
+                let dirs = file
+                    .dir()
+                    .iter()
+                    .map(|name| name.to_string_lossy().into_owned());
+                project.dir_names.extend(dirs);
+                project.files.push(file);
             }
         }
         project
@@ -157,7 +187,7 @@ impl Project {
             Language::Java => quoted(regex!(r"\bnew (\w+)\(")),
             _ => BTreeSet::new(),
         };
-        names.retain(|name| *name != file.stem() && self.has_module(file.language, name));
+        names.retain(|name| *name != file.stem() && self.has_module(name));
         names
     }
 
@@ -170,18 +200,19 @@ impl Project {
             names.extend(words(from));
             // After `from MODULE`, the names are functions and classes. After a package, they may
             // be modules.
-            let module = words(from).next_back();
-            if !self.files.iter().any(|file| Some(file.stem()) == module) {
+            if !words(from)
+                .next_back()
+                .is_some_and(|module| self.stems.contains(module))
+            {
                 names.extend(words(imported));
             }
         }
         names
     }
 
-    /// Returns whether a file of the language, or its directory, has this name.
-    fn has_module(&self, language: Language, name: &str) -> bool {
-        let mut files = self.files.iter().filter(|file| file.language == language);
-        files.any(|file| file.stem() == name || file.dir().ends_with(name))
+    /// Returns whether a source file, or a directory that contains one, has this name.
+    fn has_module(&self, name: &str) -> bool {
+        self.stems.contains(name) || self.dir_names.contains(name)
     }
 }
 
@@ -199,7 +230,7 @@ impl SourceFile {
     pub(super) fn has_main(&self) -> bool {
         let main = match self.language {
             Language::Go => regex!(r"(?m)^func main\s*\("),
-            Language::Rust => regex!(r"(?m)^(pub )?(async )?fn main\s*\("),
+            Language::Rust => regex!(r"(?m)^(pub\S* )?(async )?fn main\s*\("),
             Language::Java => regex!(r"(?m)^[^/*\n]*\bvoid\s+main\s*\("),
             Language::C | Language::Cpp => regex!(r"(?m)^\s*((int|void|auto)\s+)?main\s*\("),
             _ => return self.stem() != "__init__",
@@ -211,9 +242,9 @@ impl SourceFile {
     pub(super) fn is_auxiliary(&self) -> bool {
         let path = self.path.with_extension("");
         let auxiliary = regex!(
-            r"(?x)(^|/)(__tests__|backup|benches|examples?|old|spec|tests?)/
+            r"(?x)(^|/)(__tests__|archived?|backup|benches|examples?|old|spec|tests?|xtask)/
             | (^|/)(build|conftest|gradlew|mvnw|setup|tests?|test_[^/]*|Test[A-Z][^/]*)$
-            | ([._-](config|spec|tests?)|Tests?)$"
+            | ([._-](backup|bak|config|old|spec|tests?|wrapper)|Tests?)$"
         );
         // `com/example/` is a common Java package.
         auxiliary.is_match(&path.to_string_lossy().replace("/example/", "/"))
@@ -235,6 +266,12 @@ impl SourceFile {
             && regex!(r"\.(py|[cm]?js|rb)\b").is_match(&self.text)
             && !tools.is_match(&self.text)
     }
+}
+
+/// Returns the first name of each absolute import in Python source, such as `a` for `import a.b`.
+pub(super) fn python_top_level_imports(text: &str) -> impl Iterator<Item = &str> {
+    let statements = regex!(r"(?m)^[ \t]*(?:from|import) +(\w+)").captures_iter(text);
+    statements.filter_map(|found| Some(found.get(1)?.as_str()))
 }
 
 /// Returns the package that a Java source file declares.

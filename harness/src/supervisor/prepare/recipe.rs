@@ -1,16 +1,22 @@
 //! The build command and the command line for each language.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use super::error::{PrepareError, PrepareErrorKind};
 use super::language::{Language, Shebang};
-use super::project::{Project, SourceFile, java_main_class, java_package};
+use super::project::{
+    Project, SourceFile, java_main_class, java_package, python_top_level_imports,
+};
 use crate::supervisor::{Program, StartError, find_in_path, program_argv};
 
 /// The directory for build output, below the project's root. Scripts get its path as `$OUT`.
 pub(super) const OUTPUT_DIR: &str = ".built";
+
+/// Maximum number of directories that a C compiler searches for headers.
+const MAX_HEADER_DIRS: usize = 50;
 
 /// Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
 const GO_SCRIPT: &str = r#"test -f go.mod || go mod init node 2>&-
@@ -22,20 +28,22 @@ mv "$OUT/target/release/$NAME" "$OUT/node" && rm -r "$OUT/target""#;
 const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O --crate-name node -o "$OUT/node" "$1""#;
 /// The first attempt compiles only what the entry point needs, so unrelated files may be broken.
 const JAVA_SCRIPT: &str = r#"if test -n "$MAVEN"; then
-mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$OUT/lib" || exit
+mvn -B -q -Dmaven.repo.local="$HOME/m2" \
+dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$OUT/lib" || exit
 fi
 mkdir -p "$OUT/lib" && find . -name '*.jar' ! -path '*/.built/*' ! -path '*/target/*' -exec cp {} "$OUT/lib" \;
 compile() { javac -proc:none -encoding "$ENCODING" -cp "$OUT/lib/*:$CLASSPATH" -d "$OUT" "$@"; }
 compile -sourcepath "$SOURCES" "$1" >"$OUT/first.log" 2>&1 || compile "$@" || exit
 if test -d src/main/resources; then cp -R src/main/resources/. "$OUT"; fi"#;
 /// The second attempt is for an entry point that includes the other source files.
-const C_SCRIPT: &str = r#"compile() { $CC -O2 -I. -Iinclude -Isrc -o "$OUT/node" "$@" -lm -pthread; }
+const C_SCRIPT: &str = r#"compile() { $CC -O2 -I. -o "$OUT/node" "$@" -lm -pthread; }
 compile "$@" || { test $# -gt 1 && compile "$1"; }"#;
 const NPM_SCRIPT: &str = r#"test -d node_modules || npm install --no-audit --no-fund --loglevel=error $OMIT || exit
 test -f "$1" || npm run --silent build"#;
 /// Runs the module `argv[2]` of the packages in `argv[1]`, as `python3 -m` does in that directory.
-const RUN_PYTHON_MODULE: &str = "import runpy, sys; sys.path[0] = sys.argv.pop(1); \
-    runpy.run_module(sys.argv.pop(1), None, '__main__', True)";
+const RUN_PYTHON_MODULE: &str = "import os, runpy, sys; base, name = sys.argv[1:3]; \
+    del sys.argv[1:3]; sys.path[:1] = [base, os.path.join(base, *name.split('.')[:-1])]; \
+    runpy.run_module(name, None, '__main__', True)";
 
 /// Instructions for building and starting one program.
 #[derive(Debug, Clone)]
@@ -182,33 +190,36 @@ fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
     Program::new(bin, &all)
 }
 
-/// Returns the arguments that run `entry` as a module, if it imports the package that contains it.
+/// Returns the arguments that run `entry` as a module, if it has a relative import or imports from a
+/// directory above its own.
 fn python_module(project: &Project, entry: &SourceFile) -> Option<[String; 4]> {
-    let is_package = |dir: &&Path| project.root.join(dir).join("__init__.py").is_file();
-    let dirs = entry.dir().ancestors();
-    let package = dirs.take_while(is_package).last().unwrap_or(entry.dir());
-    let (parent, name) = (package.parent()?, package.file_name()?.to_str()?);
-    let imports = [
-        "from .".to_owned(),
-        format!("from {name}."),
-        format!("import {name}."),
-    ];
-    let is_package_import = |line: &str| {
-        imports.iter().any(|import| line.starts_with(import))
-            || line.starts_with(&format!("from {name} import"))
-                && !project
-                    .root
-                    .join(entry.dir())
-                    .join(format!("{name}.py"))
-                    .exists()
+    let has = |dir: &Path, name: &str| {
+        let path = project.root.join(dir).join(name);
+        path.is_dir() || path.with_extension("py").is_file()
     };
-    let module = entry.path.strip_prefix(parent).ok()?.with_extension("");
-    let module = module.to_str()?.replace('/', ".");
+    let imports: BTreeSet<&str> = python_top_level_imports(&entry.text).collect();
+    let distant: Vec<_> = imports
+        .iter()
+        .take(100)
+        .filter(|name| !has(entry.dir(), name))
+        .collect();
+    let mut above = entry.dir().ancestors().skip(1);
+    let is_relative = entry.text.lines().any(|line| line.starts_with("from ."));
+    let base = above
+        .clone()
+        .find(|dir| distant.iter().any(|name| has(dir, name)));
+    let is_outside_packages = |dir: &&Path| !project.root.join(dir).join("__init__.py").exists();
+    let base = base.or_else(|| above.find(is_outside_packages).filter(|_| is_relative))?;
+    let module = entry.path.strip_prefix(base).ok()?.with_extension("");
+    let module = module
+        .to_str()
+        .filter(|it| !it.contains('.'))?
+        .replace('/', ".");
     let is_identifier = module
         .chars()
-        .all(|c| c.is_alphanumeric() || "._-".contains(c));
-    let search_path = project.root.join(parent).display().to_string();
-    (is_identifier && entry.text.lines().any(is_package_import)).then(|| {
+        .all(|c| c.is_alphanumeric() || "._- ".contains(c));
+    let search_path = project.root.join(base).display().to_string();
+    is_identifier.then(|| {
         [
             "-c".to_owned(),
             RUN_PYTHON_MODULE.to_owned(),
@@ -286,12 +297,24 @@ fn c_step(project: &Project, entry: &SourceFile) -> BuildStep {
     let files = with_modules(project, entry, |file| {
         [entry.language, Language::C].contains(&file.language)
     });
+    // Both `#include "a.h"` and `#include "lib/a.h"` must work. Deeper directories are not searched
+    // directly, because a library's own `string.h` would shadow the system's.
+    let dirs = project.header_dirs.iter().flat_map(|dir| dir.ancestors());
+    let dirs = dirs.filter(|dir| {
+        dir.components().count() == 1 || dir.ends_with("include") || dir.ends_with("src")
+    });
+    let dirs: BTreeSet<&Path> = dirs.collect();
+    let headers: Vec<_> = dirs
+        .iter()
+        .take(MAX_HEADER_DIRS)
+        .filter_map(|dir| dir.to_str())
+        .collect();
     let (tool, command) = match entry.language {
         Language::C => ("cc", "cc"),
         _ => ("c++", "c++ -std=gnu++20"),
     };
     BuildStep {
-        env: vec![("CC", command.to_owned())],
+        env: vec![("CC", command.to_owned()), ("CPATH", headers.join(":"))],
         ..BuildStep::new(tool, C_SCRIPT, project.root.clone(), files)
     }
 }

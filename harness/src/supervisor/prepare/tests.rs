@@ -85,6 +85,16 @@ fn first_file_is_the_entry_point() {
             ("src/test/Main.java", JAVA),
             ("pom.xml", ""),
         ],
+        &[("challenge-4-Counter/a.py", READS), ("main.py", READS)],
+        &[
+            ("counter.js", READS),
+            ("index.js", READS),
+            ("package.json", r#"{"main": "index.js"}"#),
+        ],
+        &[
+            ("src/bin/counter.rs", "pub(crate) fn main() {}"),
+            ("src/main.rs", "fn main() {}"),
+        ],
         &[("broken.go", "package main")],
     ];
     for files in projects {
@@ -110,10 +120,6 @@ fn nested_folders_are_skipped_but_packages_are_not() {
 fn doubtful_projects_are_left_to_the_teacher() {
     let projects: &[(Files<'_>, _)] = &[
         (&[("a.py", READS), ("b.py", READS)], AmbiguousProgram),
-        (
-            &[("main.py", READS), ("counter.py", READS)],
-            AmbiguousProgram,
-        ),
         (&[("a/main.go", GO), ("b/main.go", GO)], AmbiguousProgram),
         (&[("Main.hs", ""), ("make.sh", "ghc Main.hs")], NoProgram),
         (&[("report.pdf", "")], NoProgram),

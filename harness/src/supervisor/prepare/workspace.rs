@@ -5,13 +5,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::report::display_text;
 use clap::Args;
 use glob::Pattern;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use serde::{Deserialize, Serialize};
 
 use super::error::{PrepareError, PrepareErrorKind};
+use super::failure::{classify_failure, machine_error};
 use super::language::Language;
 use super::project::{Project, java_public_class};
 use super::recipe::{OUTPUT_DIR, Recipe};
@@ -19,38 +19,16 @@ use super::stage::{MAX_BYTES, MAX_ENTRIES, Stager};
 use super::upload::Upload;
 use super::{entry_point, is_archive};
 use crate::supervisor::sandbox_policy::SUBMISSION_MARKER_EXTENSION;
-use crate::supervisor::{
-    CommandError, CommandFailure, GoCacheAccess, Program, ResourceLimit, StopReason,
-    run_to_completion,
-};
+use crate::supervisor::{GoCacheAccess, Program, StopReason, run_to_completion};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
 const DEFAULT_BUILD_LIMIT_S: u32 = 600;
+/// Maximum number of folders that are stepped into.
+const MAX_NESTED_FOLDERS: usize = 8;
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
-/// Number of lines of compiler output that an error keeps.
-const MAX_OUTPUT_LINES: usize = 20;
 /// Variables that let package managers verify TLS certificates behind a proxy.
 const CERTIFICATE_VARS: [&str; 3] = ["NODE_EXTRA_CA_CERTS", "SSL_CERT_DIR", "SSL_CERT_FILE"];
-/// Messages with which build tools report a network failure or a toolchain that is too old.
-const MACHINE_ERRORS: [&str; 16] = [
-    "Could not resolve host",
-    "Could not transfer artifact",
-    "EAI_AGAIN",
-    "ECONNREFUSED",
-    "ENOTFOUND",
-    "ETIMEDOUT",
-    "GOPROXY=off",
-    "No space left on device",
-    "certificate",
-    "dial tcp",
-    "download of config.json failed",
-    "failed to download",
-    "module requires Go",
-    "requires go >=",
-    "requires rustc",
-    "toolchain not available",
-];
 
 /// Options for finding and building a program.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
@@ -185,6 +163,18 @@ impl Workspace {
         Recipe::new(&project, entry_point::find(&project, exercise)?)
     }
 
+    /// Returns a reason why the detected program might fail although the submission is correct.
+    #[must_use]
+    pub fn doubt(&self, exercise: &str, options: &BuildOptions) -> Option<String> {
+        let project = options.is_automatic().then(|| Project::scan(&self.root))?;
+        let entry = &entry_point::find(&project, exercise).ok()?.path;
+        let reason = entry_point::doubt(&project, entry, exercise)?;
+        Some(format!(
+            "{} earned no points, but {reason}",
+            entry.display()
+        ))
+    }
+
     /// Runs the `--build` command, if there is one.
     ///
     /// # Errors
@@ -194,8 +184,7 @@ impl Workspace {
         let Some(command) = &options.build else {
             return Ok(());
         };
-        self.run_build(self.shell(command, &self.root), options)
-            .await
+        self.run_build(self.shell(command), options).await
     }
 
     /// Finds the program and compiles it if necessary.
@@ -211,12 +200,19 @@ impl Workspace {
         let recipe = self.detect(exercise, options)?;
         recipe.check_tools()?;
         if let Some(step) = &recipe.build {
-            let mut shell = self.shell(&format!("mkdir -p \"$OUT\"\n{}", step.script), &step.dir);
+            let mut shell = self.shell(&format!(
+                "mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}",
+                step.script
+            ));
             shell
                 .args
                 .extend(step.files.iter().map(|file| file.display().to_string()));
             let out = ("OUT", self.root.join(OUTPUT_DIR).display().to_string());
-            let env = step.env.iter().cloned().chain([out]);
+            let env = step
+                .env
+                .iter()
+                .cloned()
+                .chain([out, ("DIR", step.dir.display().to_string())]);
             shell
                 .env
                 .extend(env.map(|(name, value)| (name.to_owned(), value)));
@@ -228,12 +224,12 @@ impl Workspace {
         recipe.into_program()
     }
 
-    fn shell(&self, script: &str, dir: &Path) -> Program {
+    fn shell(&self, script: &str) -> Program {
         let certificates = CERTIFICATE_VARS
             .iter()
             .filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?)));
         Program {
-            dir: Some(dir.to_owned()),
+            dir: Some(self.root.clone()),
             folder: Some(self.dir.join(PROGRAMS_DIR)),
             env: certificates.collect(),
             ..Program::new("sh", &["-c", script, "sh"].map(String::from))
@@ -254,53 +250,6 @@ impl Workspace {
             &output.replace(&format!("{}/", self.root.display()), ""),
             options.build_limit,
         ))
-    }
-}
-
-fn machine_error(failure: &StopReason) -> PrepareError {
-    PrepareError::new(PrepareErrorKind::MachineFailed, failure.to_string())
-}
-
-/// Decides whose fault a failed build is, and describes it.
-fn classify_failure(error: &CommandError, output: &str, limit_s: u32) -> PrepareError {
-    use PrepareErrorKind::{BuildFailed, BuildLimit, MachineFailed};
-    let lines = output.lines().filter(|line| !line.trim().is_empty());
-    let lines = lines.filter(|line| !line.starts_with('#') && !line.starts_with("go: downloading"));
-    let find = |is_match: &dyn Fn(&str) -> bool| lines.clone().find(|line| is_match(line));
-    let machine = find(&|line| MACHINE_ERRORS.iter().any(|known| line.contains(known)));
-    let first_error = find(&|line| line.contains("error:") || line.starts_with("error"));
-    let reason = display_text(&error.reason);
-    let (kind, message) = match (&error.failure, machine) {
-        (CommandFailure::Host(failure), _) => return machine_error(failure),
-        (CommandFailure::Limit(ResourceLimit::Cpu(_)), _) => (
-            BuildLimit,
-            format!("the build used more than {limit_s} s of CPU time (--build-limit)"),
-        ),
-        (CommandFailure::Limit(limit), _) => (BuildLimit, format!("the build ended with {limit}")),
-        (CommandFailure::Stalled, _) => (
-            BuildLimit,
-            format!("the build made no progress for {limit_s} s (--build-limit)"),
-        ),
-        (CommandFailure::Failed, Some(line)) => (
-            MachineFailed,
-            format!("this machine could not build the program: {}", line.trim()),
-        ),
-        (CommandFailure::Failed, None) => {
-            let line = first_error.or(lines.clone().next()).unwrap_or(&reason);
-            (BuildFailed, format!("the build failed: {}", line.trim()))
-        }
-    };
-    let truncate = |line| results::quote::escape_and_truncate_end(line, 300);
-    let lines = lines
-        .take(MAX_OUTPUT_LINES)
-        .map(|line| line.replace('\t', "    "));
-    PrepareError {
-        output: lines
-            .collect::<Vec<_>>()
-            .iter()
-            .map(|line| truncate(line))
-            .collect(),
-        ..PrepareError::new(kind, message)
     }
 }
 
@@ -327,7 +276,10 @@ fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
 /// Descends from `dir` while it contains nothing but one folder. Stops at Java and Python packages,
 /// whose names matter.
 fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
-    while let Some(inner) = only_subdirectory(&dir) {
+    for _ in 0..MAX_NESTED_FOLDERS {
+        let Some(inner) = only_subdirectory(&dir) else {
+            break;
+        };
         let is_expected = expected_dirs.iter().any(|name| inner.ends_with(name));
         if is_expected || is_package(&inner) {
             break;

@@ -34,11 +34,16 @@ for (const domain of ["Page", "Runtime", "Log"]) await call(`${domain}.enable`);
 export const value = async (expression) =>
   (await call("Runtime.evaluate", { expression, returnByValue: true, awaitPromise: true })).result.value;
 
-/** Opens a file, and waits until its script has rendered the page or an error occurs. */
-export async function open(file, { width = 1280, scheme = "light" } = {}) {
-  await call("Emulation.setDeviceMetricsOverride", { width, height: 900, deviceScaleFactor: 1, mobile: false });
+/** Opens a file or a URL, and waits until its script has rendered the page or an error occurs. */
+export async function open(file, { width = 1280, height = 900, scheme = "light" } = {}) {
+  await call("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: false });
   await call("Emulation.setEmulatedMedia", { features: [{ name: "prefers-color-scheme", value: scheme }] });
-  await Promise.all([once(heard, "Page.loadEventFired"), call("Page.navigate", { url: pathToFileURL(file) })]);
+  await load(() => call("Page.navigate", { url: /^\w+:/.test(file) ? file : pathToFileURL(file) }));
+}
+
+/** Performs an action that loads a page, and waits as `open` does. */
+export async function load(action) {
+  await Promise.all([once(heard, "Page.loadEventFired"), action()]);
   while (errors.length === 0 && (await value("document.scripts.length > 0 && !document.body.dataset.readyMs"))) {
     await value("new Promise(requestAnimationFrame)");
   }

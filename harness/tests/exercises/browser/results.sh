@@ -20,3 +20,16 @@ splitbrain check stale/history.jsonl --model kv --html history/report.html
 echo 'campaign = { name = "c", seeds = 2, zoo = true }
 run = [{ workload = "echo", time_limit = 2 }]' >campaign.toml
 splitbrain campaign campaign.toml --out campaign
+splitbrain campaign campaign.toml --out second-campaign
+
+mkdir -p students/right students/wrong students/undecided
+cp "$ROOT/harness/tests/exercises/class/node.py" students/right
+sed 's/count += 1/count = 1/' students/right/node.py >students/wrong/node.py
+{
+    echo 'suite = { name = "ids", title = "Unique IDs" }'
+    for id in a b c; do
+        printf '[[item]]\nid = "%s"\nkind = "run"\nworkload = "unique-ids"\n' "$id"
+        printf 'node_count = 1\nrate = 20\ntime_limit = 0.5\n'
+    done
+} >ids.toml
+splitbrain grade ids.toml --all students --out class

@@ -96,7 +96,7 @@ SOLUTIONS = [
     {"main.go": crlf(GO), "go.mod": crlf("module ids\n\ngo 1.18\n"), "main_test.go": "package main\nbroken"},
     {"hw.zip": zipped({"hw/cmd/ids/main.go": GO, "hw/go.mod": "module example.org/hw\n\ngo 1.18.3\n", **JUNK})},
     {"hw.tar": tarred({"hw/unique-ids/main.go": GO, "hw/echo/main.go": "package main\nfunc main() {}", "hw/go.mod": "module hw\ngo 1.18"}, "w")},
-    {"main.go": GO.replace("func main", "func serve") + "func main() { start() }\n", "start.go": "package main\nfunc start() { serve() }\n"},
+    {"hw.zip": zipped({"Makefile": "", "2-unique-ids/go.mod": "module ids", "2-unique-ids/main.go": "package main\nfunc main() { serve() }", "2-unique-ids/net.go": GO.replace("func main", "func serve")})},
     {"hw.zip": zipped({"main.go": GO, "node": b"\xcf\xfa\xed\xfe", "run.sh": "maelstrom test --bin ./node"})},
     {"Node.java": JAVA, "Json.java": JSON},
     {"hw.zip": zipped({f"{MAVEN}/Node.java": packaged(JAVA), f"{MAVEN}/Json.java": packaged(JSON), "hw/src/test/java/NodeTest.java": "import org.junit.Test;", "hw/pom.xml": "<dependency><scope>test</scope></dependency>"})},
@@ -107,7 +107,7 @@ SOLUTIONS = [
     {"ids.rb": RUBY},
     {"ids.rb": "require_relative 'net'", "net.rb": crlf(RUBY)},
     {"hw.zip": zipped({"a/b/c/ids.rb": RUBY, "README.md": ""})},
-    {"main.py": PY, "main_old.py": "import sys\nsys.stdin.read()"},
+    {"hw.zip": zipped({"parts/ids.py": "from lib import net\nnet.serve()", "lib/net.py": LIBRARY, "parts/ids_old.py": PY})},
 ]
 
 export = {"index.html": "", "submission_metadata.yml": ""}

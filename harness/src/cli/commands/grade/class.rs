@@ -238,7 +238,10 @@ impl ClassGrader<'_> {
         let mut pending = VecDeque::new();
         for (index, entry) in self.roster.iter().enumerate() {
             let files = hash_uploads(&entry.uploads);
-            let inputs_hash = hash(&format!("{settings} {:?} {files}", entry.options));
+            let inputs_hash = hash(&format!(
+                "{settings} {:?} {files}",
+                (&entry.options, &entry.args)
+            ));
             let mut submission = Submission {
                 name: entry.name.clone(),
                 grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not run yet"),
@@ -327,7 +330,7 @@ impl ClassGrader<'_> {
             options: entry.options.clone(),
             layout: self.layout.clone(),
             hidden: self.hidden.iter().map(Into::into).collect(),
-            args: args.program.args.clone(),
+            args: [&entry.args[..], &args.program.args].concat(),
             verify: target.verify,
             strictness: args.strictness.clone(),
         };

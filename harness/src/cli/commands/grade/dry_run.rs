@@ -82,6 +82,7 @@ impl SubmissionPlan {
             .iter()
             .map(|word| word.replace(&root, ""))
             .collect();
+        self.command.extend(entry.args.clone());
         recipe.check_tools()
     }
 

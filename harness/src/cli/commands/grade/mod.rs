@@ -73,7 +73,7 @@ pub(crate) struct GradeArgs {
     #[arg(long, requires = "all")]
     pub(crate) dry_run: bool,
 
-    /// With --all: a TOML file that sets `program` or `build` for individual submissions.
+    /// With --all: a TOML file that sets `program`, `build` or `args` for individual submissions.
     #[arg(long, value_name = "FILE", requires = "all")]
     pub(crate) overrides: Option<PathBuf>,
 

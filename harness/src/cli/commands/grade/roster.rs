@@ -23,7 +23,7 @@ const NOT_SUBMISSIONS: [&str; 5] = [
 /// The names that Canvas, Moodle and Blackboard give to uploaded files. The first group identifies
 /// the student. The other groups, joined, are the name under which the student uploaded the file.
 const EXPORTED_NAMES: [&str; 3] = [
-    r"^([^_]+(?:_LATE|_late)?_\d{4,})_\d{4,}_(.+?)(?:-\d+)?((?:\.tar)?\.\w+)?$",
+    r"^([^_\d]+(?:_LATE|_late)?_\d{5,})_\d{4,}_(.+?)(?:-\d+)?((?:\.tar)?\.\w+)?$",
     r"^(.+_\d+)_assignsubmission_(?:file|onlinetext)_?(.*)$",
     r"^(.+_attempt_\d{4}(?:-\d\d){5})_?(.*)$",
 ];
@@ -35,6 +35,8 @@ pub(super) struct RosterEntry {
     pub(super) name: String,
     pub(super) uploads: Vec<Upload>,
     pub(super) options: BuildOptions,
+    /// Arguments for this program only.
+    pub(super) args: Vec<String>,
 }
 
 /// One table of the `--overrides` file.
@@ -43,6 +45,8 @@ pub(super) struct RosterEntry {
 struct Override {
     program: Option<String>,
     build: Option<String>,
+    #[serde(default)]
+    args: Vec<String>,
 }
 
 /// Returns the submissions in `dir`, sorted by name. Skips hidden files, and any entry that contains
@@ -91,6 +95,7 @@ pub(super) fn list(
         },
         uploads: files.into_iter().map(|(_, upload)| upload).collect(),
         options: options.clone(),
+        args: Vec::new(),
     };
     let mut roster: Vec<RosterEntry> = groups.into_iter().map(to_entry).collect();
     roster.sort_by(|a, b| a.name.cmp(&b.name));
@@ -121,7 +126,15 @@ pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result
     };
     let overrides: BTreeMap<String, Override> =
         toml::from_str(&text).map_err(|error| invalid(error.to_string()))?;
-    for (name, Override { program, build }) in overrides {
+    for (
+        name,
+        Override {
+            program,
+            build,
+            args,
+        },
+    ) in overrides
+    {
         let Some(at) = roster.iter().position(|entry| entry.name == name) else {
             let known = roster.iter().map(|entry| entry.name.as_str());
             return Err(invalid(unknown_name_message("submission", &name, known)));
@@ -129,6 +142,7 @@ pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result
         if let Some(Err(error)) = program.as_deref().map(glob::Pattern::new) {
             return Err(invalid(format!("`program` of {name}: {error}")));
         }
+        roster[at].args = args;
         let options = &mut roster[at].options;
         options.pattern = program.or(options.pattern.take());
         options.build = build.or(options.build.take());

@@ -9,7 +9,9 @@ use results::run_dir::{PROGRAMS_DIR, disk_usage, trim_to_size};
 use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
 
-use crate::batch::grade::{GradeObserver, GradeRequest, grade, unprepared_grade};
+use crate::batch::grade::{
+    GradeObserver, GradeRequest, grade, placeholder_grade, unprepared_grade,
+};
 use crate::cli::commands::worker::Job;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::suite::GradeTarget;
@@ -18,7 +20,7 @@ use crate::driver::cancellation::Cancellation;
 use crate::run::grade_command;
 use crate::run::report::save_grade_reports;
 use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, PrepareError, Upload, Workspace};
+use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Upload, Workspace};
 
 /// Maximum size of the logs, journals and reports of one submission.
 const MAX_RESULT_BYTES: u64 = 256 << 20;
@@ -98,8 +100,8 @@ impl GradeTask {
         };
         let mut document = match prepared {
             Err(error) => unprepared_grade(&suite, &error),
-            Ok(target) => {
-                let mut request = target.build_request(suite)?;
+            Ok((target, workspace)) => {
+                let mut request = target.build_request(suite.clone())?;
                 suite::apply_strictness(&self.strictness, &mut request)?;
                 request.dir.clone_from(&job.dir);
                 request.replay = grade_command(
@@ -110,7 +112,19 @@ impl GradeTask {
                     &self.items,
                     &self.strictness.to_flags(),
                 );
-                grade(&request, &mut ResultTrimmer(&job.dir), cancellation).await
+                let document = grade(&request, &mut ResultTrimmer(&job.dir), cancellation).await;
+                let is_zero = document.score() == Some(0) && request.program.is_some();
+                match is_zero
+                    .then(|| workspace.doubt(&suite.name, &self.options))
+                    .flatten()
+                {
+                    // A wrong guess must not become the student's score.
+                    Some(reason) => {
+                        let cause = PrepareErrorKind::AmbiguousProgram;
+                        placeholder_grade(&suite, cause.verdict(), cause.as_str(), &reason)
+                    }
+                    None => document,
+                }
             }
         };
         document.bin = vec![self.name.clone()];
@@ -120,7 +134,11 @@ impl GradeTask {
         Ok(document)
     }
 
-    async fn prepare(&self, job: &Job, exercise: &str) -> Result<GradeTarget, PrepareError> {
+    async fn prepare(
+        &self,
+        job: &Job,
+        exercise: &str,
+    ) -> Result<(GradeTarget, Workspace), PrepareError> {
         let workspace = Workspace::stage(&self.uploads, &job.dir, &self.layout.expected)?;
         workspace.run_custom_build(&self.options).await?;
         let mut program = None;
@@ -128,13 +146,14 @@ impl GradeTask {
             let built = program.insert(workspace.build(exercise, &self.options).await?);
             built.args.extend(self.args.clone());
         }
-        Ok(GradeTarget {
+        let target = GradeTarget {
             program,
-            dir: Some(workspace.root),
+            dir: Some(workspace.root.clone()),
             seed: job.seed,
             clock: job.clock,
             verify: self.verify,
-        })
+        };
+        Ok((target, workspace))
     }
 }
 
