@@ -59,6 +59,7 @@ nav:
       - reference/workloads.md
       - reference/anomalies.md
       - reference/protocol.md
+      - reference/programs.md
       - reference/formats.md
       - reference/workload-files.md
       - reference/patterns.md

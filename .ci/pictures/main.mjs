@@ -1,10 +1,12 @@
 // Regenerates the pictures in docs/images from real runs. Usage: node main.mjs SPLITBRAIN
 
 import assert from "node:assert";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { TIMELINES, history, partitions, timeline } from "./diagrams.mjs";
 
 const FAILING_TEST = [
@@ -35,8 +37,8 @@ function splitbrain(args, input) {
   return stdout;
 }
 
-async function screenshot(name, height) {
-  const clip = { x: 0, y: 0, width: await value("innerWidth"), height, scale: 1.5 };
+async function screenshot(name, height, scale = 1.5) {
+  const clip = { x: 0, y: 0, width: await value("innerWidth"), height, scale };
   save(name, Buffer.from((await call("Page.captureScreenshot", { clip, captureBeyondViewport: true })).data, "base64"));
 }
 
@@ -69,6 +71,23 @@ async function htmlReport(name) {
   await screenshot(name, 900);
 }
 
+/** Runs a passing test, a class and a few nightly campaigns, and takes pictures of their pages. */
+async function resultPages() {
+  const env = { ...process.env, PATH: path, ROOT: fileURLToPath(new URL("../..", import.meta.url)) };
+  spawnSync("sh", [fileURLToPath(new URL("results.sh", import.meta.url))], { env });
+  await open("runs/raft/report.html", { width: 1200 });
+  await screenshot("plots.png", 800, 1);
+  await open("runs/class/report.html", { width: 1200 });
+  await screenshot("class.png", 620, 1);
+  const server = spawn("splitbrain", ["serve", "--port", "0"], { env });
+  try {
+    await open(`${await once(server.stdout, "data")}`.trim(), { width: 1200 });
+    await screenshot("dashboard.png", 860, 1);
+  } finally {
+    server.kill();
+  }
+}
+
 try {
   save("partitions.svg", partitions());
   for (const [anomaly, [model, ...ops]] of Object.entries(TIMELINES)) {
@@ -80,6 +99,7 @@ try {
   await terminal("failure.png", output, []);
   await terminal("failure-annotated.png", output, TERMINAL_PARTS);
   await htmlReport("report-annotated.png");
+  await resultPages();
 } finally {
   await close();
   rmSync(scratch, { recursive: true, maxRetries: 5 });

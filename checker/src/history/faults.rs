@@ -88,8 +88,8 @@ impl FaultIntervals {
         spans.position(|span| *span.fault == *fault && span.end == NEVER)
     }
 
-    /// Returns the name, start time and stop time of each fault whose start has a time. Times are in
-    /// nanoseconds. The name is empty if the nemesis only logged `start` and `stop`.
+    /// Returns the name, start time and stop time of each fault whose start has a time. Times are
+    /// in nanoseconds. The name is empty if the nemesis only logged `start` and `stop`.
     pub fn timed_spans(&self) -> impl Iterator<Item = (&str, u64, Option<u64>)> {
         let spans = self.spans.iter();
         spans.filter_map(|span| Some((&*span.fault, span.times_ns[0]?, span.times_ns[1])))

@@ -10,9 +10,9 @@ use crate::history::History;
 /// Maximum number of alternative states that are followed for a nondeterministic model.
 const MAX_STATES: usize = 64;
 
-/// Returns the formatted state after each operation of `order`, a linearization of the single object
-/// in `history`. Alternatives are joined with "or". Stops early if a step is illegal, the history has
-/// several objects, or the model cannot format its states.
+/// Returns the formatted state after each operation of `order`, a linearization of the single
+/// object in `history`. Alternatives are joined with "or". Stops early if a step is illegal, the
+/// history has several objects, or the model cannot format its states.
 pub(crate) fn format_states<O: Object>(
     object: &O,
     history: &History,

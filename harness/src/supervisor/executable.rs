@@ -48,6 +48,10 @@ pub(super) fn is_executable_format(head: &[u8]) -> bool {
 pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<&'static str> {
     match file.extension()?.to_str()? {
         _ if !is_text(head) => None,
+        "py" => Some("#!/usr/bin/env python3"),
+        "js" | "mjs" | "cjs" => Some("#!/usr/bin/env node"),
+        "rb" => Some("#!/usr/bin/env ruby"),
+        "sh" => Some("#!/bin/sh"),
         "pl" => Some("#!/usr/bin/env perl"),
         "lua" => Some("#!/usr/bin/env lua"),
         _ => None,

@@ -116,21 +116,27 @@ fn killed_parallel_campaign_resumes_with_same_results() {
     }
 }
 
-/// In most runs the node drops one request. In some it also loses writes.
+/// In most runs the node drops one request. In a few it loses writes instead.
 #[test]
 fn timeouts_do_not_hide_safety_violations() {
     let Some(env) = TestEnv::new() else { return };
     env.write(
         "c.toml",
-        "campaign = { name = 'c', seeds = 12 }
+        "campaign = { name = 'c', seeds = 8 }
         program = [{ name = 'mixed', bin = './two-faults.py', args = ['mixed'] }]
-        run = [{ workload = 'lin-kv', node_count = 1, rate = 30, time_limit = 2, timeout = 200 }]",
+        [[run]]
+        workload = 'lin-kv'
+        node_count = 1
+        rate = 30
+        time_limit = 2
+        timeout = 200
+        availability = 'total'",
     );
     let run = "cp $ROOT/harness/tests/verdicts/programs/two-faults.py .
-        splitbrain campaign c.toml --seed 2 --out c";
+        splitbrain campaign c.toml --seed 12 --out c";
     env.assert_prints(
         run,
-        "stale-read: ... replay c/runs/ ... no-answer: ... replay c/runs/",
+        "stale-read: ... replay c/runs/ ... unavailable: ... replay c/runs/",
     );
     let anomalies = env.run_json("report c")["anomalies"].take();
     let anomalies = anomalies.as_array().expect("anomalies");
@@ -147,7 +153,7 @@ fn timeouts_do_not_hide_safety_violations() {
         assert_eq!(anomaly["runs"], with_kind.lines().count(), "{kind}");
         assert!(with_kind.contains(id), "{kind}");
     }
-    env.assert_prints("cat c/report.html", "stale-read ... no-answer");
+    env.assert_prints("cat c/report.html", "stale-read ... unavailable");
 }
 
 #[test]

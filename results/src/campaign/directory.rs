@@ -110,8 +110,8 @@ impl CampaignDir<'_> {
             .map_err(RunDirError::write(&path))
     }
 
-    /// Finds the most recent campaign that started before this one, has the same name and shard, and
-    /// is complete. Searches the sibling directories and `others`.
+    /// Finds the most recent campaign that started before this one, has the same name and shard,
+    /// and is complete. Searches the sibling directories and `others`.
     #[must_use]
     pub fn find_previous(self, manifest: &Manifest, others: Vec<PathBuf>) -> Option<PathBuf> {
         let siblings = fs::read_dir(self.0.canonicalize().ok()?.parent()?)

@@ -91,8 +91,8 @@ impl VerdictDocument {
         }
     }
 
-    /// Returns the summary of the first anomaly of each kind in the failed checks, by kind. A failed
-    /// check without anomalies is listed under its name. Empty unless the run is invalid.
+    /// Returns the summary of the first anomaly of each kind in the failed checks, by kind. A
+    /// failed check without anomalies is listed under its name. Empty unless the run is invalid.
     #[must_use]
     pub fn anomalies_by_kind(&self) -> std::collections::BTreeMap<&str, &str> {
         let is_failed =

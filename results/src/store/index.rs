@@ -53,8 +53,8 @@ pub struct RunFilter {
     pub seed: Option<String>,
     /// The directory that contains the run, relative to the root of the store.
     pub within: Option<String>,
-    /// A seed, or a substring of the workload, program, anomalies, summary or path. Ignores the case
-    /// of ASCII letters.
+    /// A seed, or a substring of the workload, program, anomalies, summary or path. Ignores the
+    /// case of ASCII letters.
     pub text: Option<String>,
     /// The column to sort by. Ties are broken by time, newest first.
     pub sort: SortKey,
@@ -151,8 +151,11 @@ fn initialize(db: Connection) -> Result<Connection> {
 fn open_file(root: &Path, is_fresh: bool) -> Result<Connection> {
     let file = root.join(INDEX_FILE);
     let is_special = file.symlink_metadata().is_ok_and(|it| !it.is_file());
-    if (is_fresh || is_special) && fs::remove_file(&file).is_err() && is_special {
-        return Err(rusqlite::Error::InvalidPath(file));
+    if is_fresh || is_special {
+        let is_removed = fs::remove_file(&file).is_ok();
+        if is_special && !is_removed {
+            return Err(rusqlite::Error::InvalidPath(file));
+        }
     }
     Connection::open(file).and_then(initialize)
 }
@@ -172,8 +175,8 @@ impl Index {
         self.db.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Updates the index. This costs a few `stat` calls per run or batch, plus reading the files that
-    /// changed.
+    /// Updates the index. This costs a few `stat` calls per run or batch, plus reading the files
+    /// that changed.
     pub fn refresh(&self) -> Result<()> {
         self.scan().or_else(|_| self.rebuild())
     }

@@ -130,7 +130,7 @@ impl Timings {
         let function = known.unwrap_or_else(|| {
             match self.functions.len() {
                 Self::MAX_FUNCTIONS => {
-                    self.functions[Self::MAX_FUNCTIONS - 1] = "others".to_owned()
+                    self.functions[Self::MAX_FUNCTIONS - 1] = "others".to_owned();
                 }
                 _ => self.functions.push(function.to_owned()),
             }
@@ -161,10 +161,14 @@ impl Trace {
 }
 
 impl Op {
-    /// Formats the operation on one line, such as `read "a" → 3`.
+    /// Formats the operation on one line, such as `read key="a" → 3`.
     pub(crate) fn describe(&self) -> String {
         let [argument, result] = &self.values;
-        let words = [&self.f, &self.key, argument].map(String::as_str);
+        let key = match &*self.key {
+            "" | "null" => String::new(),
+            key => format!("key={key}"),
+        };
+        let words = [&self.f, &key, argument].map(String::as_str);
         let invocation: Vec<&str> = words
             .into_iter()
             .filter(|word| !["", "null"].contains(word))

@@ -37,8 +37,8 @@ pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String,
     })
 }
 
-/// Writes the HTML report for an outcome to its directory. The report of a grade omits hidden items.
-/// If there are any, a complete report for the staff is written next to it.
+/// Writes the HTML report for an outcome to its directory. The report of a grade omits hidden
+/// items. If there are any, a complete report for the staff is written next to it.
 ///
 /// # Errors
 ///

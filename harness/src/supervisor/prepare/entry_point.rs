@@ -205,8 +205,8 @@ fn narrow(candidates: &mut Vec<&SourceFile>, rule: &dyn Fn(&SourceFile) -> bool)
     is_useful
 }
 
-/// Returns whether `name` contains the last word of the exercise, as `4_Counter` does for `g-counter`,
-/// or all its words written together.
+/// Returns whether `name` contains the last word of the exercise, as `4_Counter` does for
+/// `g-counter`, or all its words written together.
 fn is_named(name: &str, exercise: &str) -> bool {
     let exercise = words(exercise);
     (words(name).iter()).any(|word| Some(word) == exercise.last() || *word == exercise.concat())

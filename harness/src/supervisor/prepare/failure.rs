@@ -12,6 +12,7 @@ const MACHINE_ERRORS: &[&str] = &[
     // The network or the disk.
     "Could not resolve host",
     "Could not transfer artifact",
+    "No plugin found for prefix",
     "EAI_AGAIN",
     "ECONNREFUSED",
     "ENOTFOUND",

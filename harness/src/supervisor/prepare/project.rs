@@ -15,7 +15,8 @@ use super::upload::walk;
 
 /// Number of bytes of each file that are searched for imports and `main` functions.
 const MAX_TEXT_BYTES: u64 = 256 << 10;
-/// Number of bytes of all files together that are searched. It bounds the time that detection takes.
+/// Number of bytes of all files together that are searched. It bounds the time that detection
+/// takes.
 const MAX_TOTAL_TEXT_BYTES: usize = 16 << 20;
 /// Maximum number of source files that are considered.
 const MAX_FILES: usize = 2000;

@@ -190,8 +190,8 @@ fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
     Program::new(bin, &all)
 }
 
-/// Returns the arguments that run `entry` as a module, if it has a relative import or imports from a
-/// directory above its own.
+/// Returns the arguments that run `entry` as a module, if it has a relative import or imports from
+/// a directory above its own.
 fn python_module(project: &Project, entry: &SourceFile) -> Option<[String; 4]> {
     let has = |dir: &Path, name: &str| {
         let path = project.root.join(dir).join(name);

@@ -94,6 +94,7 @@ fn first_file_is_the_entry_point() {
         &[
             ("src/bin/counter.rs", "pub(crate) fn main() {}"),
             ("src/main.rs", "fn main() {}"),
+            ("Cargo.toml", ""),
         ],
         &[("broken.go", "package main")],
     ];

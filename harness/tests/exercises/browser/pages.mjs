@@ -15,6 +15,7 @@ const dashboard = process.argv[2];
 
 /** Returns the table cells and charts that extend beyond the window, or whose contents overflow them. */
 const cutOff = () => value(`[...document.querySelectorAll("td, th, .chart")]
+  .filter((it) => it.checkVisibility())
   .filter((it) => it.getBoundingClientRect().right > innerWidth || it.scrollWidth > it.clientWidth + 1)
   .map((it) => it.innerText)`);
 

@@ -113,5 +113,5 @@ SOLUTIONS = [
 export = {"index.html": "", "submission_metadata.yml": ""}
 for number, files in enumerate(SOLUTIONS):
     system = [canvas, canvas, moodle, blackboard, brightspace, gradescope, moodle][number % 7]
-    export.update(system(f"student{number:02}", files))
+    export.update(system("student" + "".join(chr(ord("a") + int(digit)) for digit in f"{number:02}"), files))
 Path("export.zip").write_bytes(zipped(export))

@@ -94,10 +94,13 @@ fn reports_crlf_shebang() {
 }
 
 #[test]
-fn non_executable_file_suggests_chmod() {
+fn script_without_execute_permission_is_started() {
     let node = Program::from_source("node.pl", SILENT_NODE);
     node.set_mode(0o644);
-    assert_start_fails(&node, &["is not executable", "chmod +x"]);
+    let run = RunBuilder::echo(&node).flag("--init-timeout", "300");
+    let parts = ["n0 did not respond to init"];
+    run.output()
+        .assert_anomaly_contains("progress", "no-init-ok", &parts);
 }
 
 #[test]

@@ -17,7 +17,8 @@ use crate::campaign::{
 /// The number of rows in the tables of slowest runs and flakiest cells.
 const MAX_RANKED_ROWS: usize = 5;
 
-/// Renders the HTML report of a campaign, with the `changes` since the previous one if there is one.
+/// Renders the HTML report of a campaign, with the `changes` since the previous one if there is
+/// one.
 #[must_use]
 pub fn campaign_page(
     campaign: &CampaignDocument,

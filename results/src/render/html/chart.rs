@@ -163,8 +163,9 @@ pub(super) fn bar_chart(
                 .iter()
                 .map(|(_, counts)| counts.iter().sum())
                 .fold(1, u64::max);
+            // Integer axes of `plotters` overflow if there are no minor grid lines.
             let x = -0.6..bars.len() as f64 - 0.4;
-            let mut chart = builder(area).build_cartesian_2d(x, 0..top + top / 10 + 1)?;
+            let mut chart = builder(area).build_cartesian_2d(x, 0.0..top as f64 * 1.1)?;
             let label = |x: &f64| match bars
                 .get(*x as usize)
                 .filter(|_| *x >= 0.0 && x.fract() == 0.0)
@@ -176,15 +177,19 @@ pub(super) fn bar_chart(
             mesh.disable_x_mesh()
                 .x_labels(MAX_LABELS.min(bars.len() + 1))
                 .x_label_formatter(&label);
-            mesh.y_labels(6).x_desc(axes[0]).y_desc(axes[1]);
+            mesh.y_labels(top.min(5) as usize + 1)
+                .y_label_formatter(&format_tick)
+                .x_desc(axes[0])
+                .y_desc(axes[1]);
             mesh.max_light_lines(0)
                 .bold_line_style(GREY.mix(0.25))
                 .axis_style(GREY)
                 .draw()?;
             for (x, (_, counts)) in (0_u32..).zip(bars) {
-                let (x, mut bottom) = (f64::from(x), 0);
+                let (x, mut bottom) = (f64::from(x), 0.0);
                 let stack = counts.iter().zip(layers).filter(|(count, _)| **count > 0);
                 chart.draw_series(stack.map(|(count, (_, colour))| {
+                    let count = *count as f64;
                     bottom += count;
                     Rectangle::new(
                         [(x - 0.4, bottom - count), (x + 0.4, bottom)],

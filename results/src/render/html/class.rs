@@ -1,5 +1,5 @@
-//! The HTML report of a class: a row per submission, the distribution of scores, and the most common
-//! mistakes.
+//! The HTML report of a class: a row per submission, the distribution of scores, and the most
+//! common mistakes.
 
 use std::path::Path;
 
@@ -49,7 +49,8 @@ fn submission_link(submission: &Submission, links: &LinkBase) -> Markup {
     };
     let url = links.url(submission_dir(Path::new(""), submission).join(file));
     html! {
-        @if submission.is_finished() { a href=(url) { (submission.name) } } @else { (submission.name) }
+        @if submission.is_finished() { a href=(url) { (submission.name) } }
+        @else { (submission.name) }
     }
 }
 
@@ -116,7 +117,8 @@ fn pass_rates(class: &ClassDocument) -> Markup {
         ol.rates {
             @for (at, id) in class.item_ids().enumerate() {
                 @let items = || graded().filter_map(|it| it.grade.items.get(at));
-                @let counts = VERDICTS.map(|it| items().filter(|item| item.verdict == it).count() as u64);
+                @let count = |verdict| items().filter(|it| it.verdict == verdict).count() as u64;
+                @let counts = VERDICTS.map(count);
                 @let percent = (100 * counts[0]).checked_div(counts.iter().sum());
                 li {
                     span { span.soft { (at + 1) } " " (id) }
@@ -137,7 +139,9 @@ fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBas
     html! {
         section.card {
             h3 { (pluralize(group.names.len(), "submission")) ": " (kind) }
-            @if let Some(kind) = AnomalyKind::from_id(kind) { p { (render_code_spans(kind.meaning())) } }
+            @if let Some(kind) = AnomalyKind::from_id(kind) {
+                p { (render_code_spans(kind.meaning())) }
+            }
             p.soft {
                 "Example from " (group.names[0]) ": "
                 (render_code_spans(&escape_and_truncate_end(&group.example.note, 300)))

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::chart::{bar_chart, verdict_colour};
 use super::layout::{LinkBase, VERDICTS, badge, encode, page, verdict_bar};
 use super::table::{Cell, Controls, table, table_script};
-use crate::outcome::STAFF_REPORT_FILE;
+use crate::outcome::{STAFF_REPORT_FILE, SUBMISSIONS_DIR};
 use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
 use crate::store::{BatchKind, IndexedBatch, IndexedRun, RunFilter, RunPage, SortKey};
 
@@ -161,7 +161,9 @@ impl Dashboard {
         html! {
             h1 { "Results" }
             (self.verdict_tiles())
-            div.charts.triple { @for name in names.iter().take(MAX_RECENT) { (campaign_card(&by_name[name])) } }
+            div.charts.triple {
+                @for name in names.iter().take(MAX_RECENT) { (campaign_card(&by_name[name])) }
+            }
             @if !self.batches.is_empty() {
                 h2 { "Campaigns, classes and grades" }
                 (batch_table(self.batches.iter().take(MAX_RECENT), Controls::Sort))
@@ -339,7 +341,8 @@ fn batch_table<'a>(
     let rows = batches.map(|batch| {
         let kind: &str = batch.kind.into();
         let name = html! {
-            @if batch.verdict.is_some() { a href=(batch_url(batch)) { (batch.name) } } @else { (batch.name) }
+            @if batch.verdict.is_some() { a href=(batch_url(batch)) { (batch.name) } }
+            @else { (batch.name) }
             " " span.tag { (kind) @if let Some(shard) = &batch.shard { " " (shard) } }
         };
         let summary = html! {
@@ -348,8 +351,14 @@ fn batch_table<'a>(
         let commit = batch.commit.as_ref().map(|commit| format!("{commit:.10}"));
         vec![
             Cell::new(name),
-            Cell::number(status(batch), batch.verdict.unwrap_or(Verdict::Unknown) as u8),
-            Cell::number(verdict_bar(batch.counts), batch.counts[Verdict::Invalid as usize]),
+            Cell::number(
+                status(batch),
+                batch.verdict.unwrap_or(Verdict::Unknown) as u8,
+            ),
+            Cell::number(
+                verdict_bar(batch.counts),
+                batch.counts[Verdict::Invalid as usize],
+            ),
             Cell::number(format_time(batch.time_ms, "%F %R"), batch.time_ms),
             Cell::new(html! { @if let Some(commit) = commit { code { (commit) } } }),
             Cell::wide(summary),
@@ -365,32 +374,37 @@ fn batch_table<'a>(
 
 fn run_row(run: &IndexedRun) -> Vec<Cell> {
     let name = html! {
-        @if run.seed.is_empty() { (escape_and_truncate_middle(&run.path, 60)) }
+        @if run.seed.is_empty() { (escape_and_truncate_middle(&run.path, 36)) }
         @else {
             a href=(LinkBase("/".into()).report_url(&run.path)) {
-                (run.workload) ", seed " (crate::seed::display(&run.seed))
+                (escape_and_truncate_middle(&run.workload, 28))
+                ", seed " (crate::seed::display(&run.seed))
             }
         }
     };
     let summary = html! {
         @if run.verdict != Verdict::Valid {
-            (run.anomalies.replace(' ', ", ")) " " span.soft { (escape_and_truncate_end(&run.summary, 110)) }
+            (run.anomalies.replace(' ', ", ")) " "
+            span.soft { (escape_and_truncate_end(&run.summary, 110)) }
         }
     };
     vec![
-        Cell::new(name),
+        Cell::number(name, 0),
         Cell::number(badge(run.verdict), 0),
-        Cell::new(html! { span.path title=(run.program) { (shorten_program(run)) } }),
+        Cell::new(html! { span.path title=(run.program) { (describe_program(run)) } }),
         Cell::number(format_time(run.time_ms, "%F %R"), 0),
         Cell::wide(summary),
     ]
 }
 
-/// Returns the name of the submission that a run belongs to, or else its abbreviated command.
-fn shorten_program(run: &IndexedRun) -> String {
-    let mut parts = run
-        .path
-        .split('/')
-        .skip_while(|it| *it != crate::outcome::SUBMISSIONS_DIR);
-    escape_and_truncate_middle(parts.nth(1).unwrap_or(&run.program), 40)
+/// Returns the submission and the item that a run belongs to, or else its command without
+/// directories.
+fn describe_program(run: &IndexedRun) -> String {
+    let in_class = run.path.rsplit_once(&format!("{SUBMISSIONS_DIR}/"));
+    let words = run
+        .program
+        .split(' ')
+        .filter_map(|word| word.rsplit('/').next());
+    let command = Vec::from_iter(words).join(" ");
+    escape_and_truncate_middle(in_class.map_or(&command, |(_, rest)| rest), 44)
 }

@@ -59,7 +59,7 @@ fn grade_page(grade: &GradeDocument, notice: Option<&str>, links: &LinkBase) -> 
             (item.title)
             @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
             @if let Some(at) = cause {
-                " " a href={ "#cause-" (at + 1) } { (item.failure_kind()) }
+                " · " a href={ "#cause-" (at + 1) } { (item.failure_kind()) }
             } @else if !item.note.is_empty() { div.soft { (render_code_spans(&item.note)) } }
         };
         let points = match item.verdict {
@@ -134,7 +134,7 @@ fn cause_section(
                     dt { "Expected" } dd { code { (escape_control(&mismatch.expected)) } }
                     dt { "Actual" }
                     dd {
-                        @if let Some(actual) = &mismatch.actual { code { (escape_control(actual)) } }
+                        @if let Some(line) = &mismatch.actual { code { (escape_control(line)) } }
                         @else { "no matching line" }
                     }
                     @if !mismatch.what.is_empty() { dt { "Difference" } dd { (mismatch.what) } }
@@ -146,6 +146,7 @@ fn cause_section(
                 (command_block(&run.replay))
             }
             p {
+                @if item.failed_run().is_some() { "Runs: " }
                 @if start.is_some() { a href=(links.report_url("start")) { "Open the run" } }
                 (run_links(item, Path::new(""), links))
             }
@@ -164,8 +165,9 @@ fn run_evidence(run: &VerdictDocument) -> Markup {
             (anomaly_evidence(anomaly, run))
         }
         @if let Some((node, lines)) = stderr {
-            @let lines: Vec<String> = lines.iter().filter(|it| !is_message_log(it)).cloned().collect();
-            (log_block(&format!("Stderr of {node}"), &lines[lines.len().saturating_sub(MAX_STDERR_LINES)..]))
+            @let lines = Vec::from_iter(lines.iter().filter(|it| !is_message_log(it)).cloned());
+            @let skipped = lines.len().saturating_sub(MAX_STDERR_LINES);
+            (log_block(&format!("Stderr of {node}"), &lines[skipped..]))
         }
     }
 }

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::layout::{badge, headline, page, render_code_spans};
 use super::performance::render_performance;
+use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
 use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
@@ -27,8 +28,8 @@ const MAX_OPS: usize = 24;
 const MAX_TITLE_CHARS: usize = 160;
 
 /// Renders the HTML report for a history, with a step-by-step explanation of the violations and, if
-/// `trace` is given, the interactive viewer and the plots. Apart from those, the page is at most 200 kB
-/// regardless of the size of the history or its values.
+/// `trace` is given, the interactive viewer and the plots. Apart from those, the page is at most
+/// 200 kB regardless of the size of the history or its values.
 #[must_use]
 pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
     // Limit the size after escaping, which can expand a string sixfold (`"` becomes `&quot;`).
@@ -42,13 +43,14 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
     ];
     let (text, _) = headline_text(check);
     let (headline, rest) = headline(&about, check.verdict, &text);
+    let rest = escape_and_truncate_middle(rest, 400);
     let body = html! {
         div.screen[trace.is_some()].short {
             header.compact { (headline) }
             @if let Some(trace) = trace { (render_viewer(trace)) }
         }
         div.text {
-            @if !rest.is_empty() { p { (render_code_spans(&escape_and_truncate_middle(rest, 400))) } }
+            @if !rest.is_empty() { p { (render_code_spans(&rest)) } }
             (full.unwrap_or_else(|| render_explanation(check, 1)))
             @if let Some(trace) = trace { (render_performance(trace)) }
         }
@@ -93,18 +95,20 @@ fn omission_note(count: usize, noun: &str) -> Markup {
 }
 
 fn render_levels(check: &CheckDocument) -> Markup {
+    let rows = level_rows(check).map(|(row, details)| {
+        vec![
+            Cell::new(&row.level),
+            Cell::new(badge(row.verdict)),
+            Cell::wide(details),
+        ]
+    });
     html! {
         section {
             h2 { "Consistency levels" }
             p { (describe_strongest_levels(check)) }
             details {
                 summary { "Show all consistency levels" }
-                table {
-                    tr { @for title in LEVEL_COLUMNS { th { (title) } } }
-                    @for (row, details_text) in level_rows(check) {
-                        tr { td { (row.level) } td { (badge(row.verdict)) } td { (details_text) } }
-                    }
-                }
+                (table("Consistency levels", &LEVEL_COLUMNS, Controls::None, rows))
                 @if let Some(stale) = &check.staleness { p { (describe_staleness(stale)) } }
             }
         }
@@ -117,24 +121,23 @@ fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
             h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
             @if show_summary { p { (escape_and_truncate_message(&violation.summary)) } }
             ol { @for step in explanation_steps(&violation.steps) { li { (step) } } }
-            div.scroll { (operations_table(violation)) }
+            (operations_table(violation))
         }
     }
 }
 
 fn operations_table(violation: &AnomalyView) -> Markup {
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
+    let rows = violation.ops[hidden..].iter().map(|op| {
+        let text = describe_operation(op);
+        vec![
+            Cell::number(format!("op {}", op.line), op.line),
+            Cell::new(&op.process),
+            Cell::wide(html! { @if op.is_told { b { (text) } } @else { (text) } }),
+        ]
+    });
     html! {
         @if hidden > 0 { (omission_note(hidden, "earlier operation")) }
-        table {
-            tr { th { "op" } th { "process" } th { "operation" } }
-            @for op in &violation.ops[hidden..] {
-                tr class=(if op.is_told { "told" } else { "" }) {
-                    td { (op.line) }
-                    td { (op.process) }
-                    td { (describe_operation(op)) }
-                }
-            }
-        }
+        (table("Operations", &["op", "process", "operation"], Controls::None, rows))
     }
 }

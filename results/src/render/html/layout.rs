@@ -125,7 +125,9 @@ pub(super) fn about_line(about: &[String]) -> Markup {
 /// Renders a row of large numbers. Each has a label and a CSS class for its colour.
 pub(super) fn tiles(figures: &[(String, &str, &str)]) -> Markup {
     html! {
-        div.tiles { @for (figure, label, class) in figures { div { b class=(class) { (figure) } (label) } } }
+        div.tiles {
+            @for (figure, label, class) in figures { div { b class=(class) { (figure) } (label) } }
+        }
     }
 }
 

@@ -43,8 +43,8 @@ struct Point {
     outcome: EventKind,
 }
 
-/// Renders the plots and a table of latencies by function. Renders nothing if no operation completed
-/// or the history has no times.
+/// Renders the plots and a table of latencies by function. Renders nothing if no operation
+/// completed or the history has no times.
 pub(super) fn render_performance(trace: &Trace) -> Markup {
     let samples = &trace.timings.samples;
     let first_ns = samples.iter().map(|it| it.start_ns).min().unwrap_or(0);
@@ -196,7 +196,8 @@ fn throughput(points: &[Point], windows: Windows) -> Vec<Series> {
     })
 }
 
-/// Returns the quantiles of all operations that start in each window. An empty window breaks the line.
+/// Returns the quantiles of all operations that start in each window. An empty window breaks the
+/// line.
 fn quantiles(points: &[Point], windows: Windows) -> Vec<Series> {
     let mut groups = windows.group(points.iter().map(|it| (it.start_s, it.latency_ms)));
     groups

@@ -15,7 +15,8 @@ use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_end;
 use crate::trace::Trace;
 
-/// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its plots.
+/// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its
+/// plots.
 #[must_use]
 pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     let seed = format!("seed {}", crate::seed::display(&run.seed));

@@ -86,9 +86,13 @@ pub(super) fn table(
                 tbody { @for row in &rows { tr {
                     @for (column, (cell, name)) in row.iter().zip(head).enumerate() {
                         @if column == 0 {
-                            th scope="row" class=(cell.class) data-sort=[&cell.sort_key] { (cell.content) }
+                            th scope="row" class=(cell.class) data-sort=[&cell.sort_key] {
+                                (cell.content)
+                            }
                         } @else {
-                            td class=(cell.class) data-label=(name) data-sort=[&cell.sort_key] { (cell.content) }
+                            td class=(cell.class) data-label=(name) data-sort=[&cell.sort_key] {
+                                (cell.content)
+                            }
                         }
                     }
                 } } }

@@ -9,8 +9,8 @@ use super::text::{footer_line, wrap_to_terminal};
 use crate::campaign::{AnomalyCount, CampaignDir, CampaignDocument, Changes, Origin};
 use crate::quote::{escape_and_truncate_end, escape_control, shell_quote};
 
-/// Renders a campaign: each kind of anomaly with an example, the changes since the previous campaign,
-/// a row per cell, and the verdict. Reads the changes from `dir`.
+/// Renders a campaign: each kind of anomaly with an example, the changes since the previous
+/// campaign, a row per cell, and the verdict. Reads the changes from `dir`.
 #[must_use]
 pub fn campaign_report(
     campaign: &CampaignDocument,

@@ -15,7 +15,8 @@ const MAX_LISTED: usize = 8;
 /// The width, in terminal columns, reserved for the table columns other than the items: submission,
 /// points and first failure.
 const RESERVED_WIDTH: usize = 50;
-/// The maximum length of a name in the table. Exported names start with the student and end with IDs.
+/// The maximum length of a name in the table. Exported names start with the student and end with
+/// IDs.
 const MAX_NAME_CHARS: usize = 32;
 
 /// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers

@@ -157,7 +157,8 @@ pub(super) fn load_existing_records(
     }
 }
 
-/// Returns the directory of the campaign to compare with: `given`, or else the latest comparable one.
+/// Returns the directory of the campaign to compare with: `given`, or else the latest comparable
+/// one.
 ///
 /// # Errors
 ///

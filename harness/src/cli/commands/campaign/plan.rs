@@ -87,9 +87,9 @@ impl CampaignPlan {
 
     /// Builds the manifest for `shard`.
     ///
-    /// The plan hash covers the files named in each program's command line, or the sources in its directory, so that
-    /// results from different versions of a program are never mixed. It includes nothing else that
-    /// is specific to this machine.
+    /// The plan hash covers the files named in each program's command line, or the sources in its
+    /// directory, so that results from different versions of a program are never mixed. It includes
+    /// nothing else that is specific to this machine.
     pub(super) fn to_manifest(&self, shard: Shard) -> Manifest {
         let Campaign {
             name,

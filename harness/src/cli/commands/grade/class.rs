@@ -270,8 +270,8 @@ impl ClassGrader<'_> {
         Ok(pending)
     }
 
-    /// Grades the `pending` submissions. One that fails because of the machine is tried once more at
-    /// the end, alone, because another submission may have used up the disk or the CPU.
+    /// Grades the `pending` submissions. One that fails because of the machine is tried once more
+    /// at the end, alone, because another submission may have used up the disk or the CPU.
     ///
     /// Returns the exit code for a signal, if one interrupted grading.
     async fn grade_all(

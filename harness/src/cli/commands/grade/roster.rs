@@ -49,8 +49,8 @@ struct Override {
     args: Vec<String>,
 }
 
-/// Returns the submissions in `dir`, sorted by name. Skips hidden files, and any entry that contains
-/// one of the `excluded` paths, such as the results directory or the CSV file.
+/// Returns the submissions in `dir`, sorted by name. Skips hidden files, and any entry that
+/// contains one of the `excluded` paths, such as the results directory or the CSV file.
 pub(super) fn list(
     dir: &Path,
     excluded: &[PathBuf],

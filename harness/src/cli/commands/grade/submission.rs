@@ -167,8 +167,8 @@ impl GradeObserver for ResultTrimmer<'_> {
     }
 }
 
-/// Returns a quarter of the disk space that would be free without `dir`, in bytes. A submission that
-/// keeps no more than this leaves room for the others.
+/// Returns a quarter of the disk space that would be free without `dir`, in bytes. A submission
+/// that keeps no more than this leaves room for the others.
 fn fair_share(dir: &Path) -> u64 {
     let disk = nix::sys::statvfs::statvfs(dir).ok();
     // Some file systems report no sizes.

@@ -64,8 +64,8 @@ impl LiveIndex {
         });
     }
 
-    /// Starts a refresh unless one is running, and waits for it briefly. Returns whether the index is
-    /// current.
+    /// Starts a refresh unless one is running, and waits for it briefly. Returns whether the index
+    /// is current.
     pub(super) fn refresh(self: &Arc<Self>) -> bool {
         self.spawn_refresh();
         let waited = self
