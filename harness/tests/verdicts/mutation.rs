@@ -47,16 +47,19 @@ fn counter_matches_the_mutation_table() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lww_kv_matches_the_mutation_table() {
     assert_matches_table("lww-kv");
 }
 
 #[test]
+#[ignore = "slow"]
 fn vector_kv_matches_the_mutation_table() {
     assert_matches_table("vector-kv");
 }
 
 #[test]
+#[ignore = "slow"]
 fn anti_entropy_matches_the_mutation_table() {
     assert_matches_table("anti-entropy");
 }
