@@ -40,6 +40,7 @@ nav:
       - how-to/grade-a-class.md
       - how-to/run-campaigns.md
       - how-to/check-a-history.md
+      - how-to/write-a-model.md
       - how-to/ci.md
       - how-to/browse-results.md
       - how-to/test-a-cluster.md

@@ -49,8 +49,8 @@ impl Exhausted {
     #[must_use]
     pub fn reason(self) -> &'static str {
         match self {
-            Self::Time => "the time limit was reached (--timeout)",
-            Self::Memory => "the memory limit was reached (--memory)",
+            Self::Time => "the time limit was reached",
+            Self::Memory => "the memory limit was reached",
             Self::Steps => "the search reached its step limit",
             Self::PendingOps => "more than 2048 operations are pending at once",
         }

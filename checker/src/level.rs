@@ -11,7 +11,7 @@ struct LevelDef {
     description: &'static str,
     definition: &'static str,
     /// The levels that this level implies, including itself. Bit `n` stands for `Level::ALL[n]`.
-    implied: u32,
+    implied: u64,
 }
 
 /// Defines [`Level`] from a table, and a constant for each group of rows. `implies` lists only the
@@ -28,12 +28,13 @@ macro_rules! levels {
     )+})+) => {
         /// A consistency level, or an isolation level for transactions.
         #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[non_exhaustive]
         pub enum Level {
             $($(#[doc = $definition] $(#[$attribute])* $level,)+)+
         }
 
         impl Level {
-            /// The consistency levels, followed by the isolation levels.
+            /// The consistency levels, the isolation levels and the invariants.
             pub const ALL: [Self; [$($($name,)+)+].len()] = [$($(Self::$level,)+)+];
 
             $(
@@ -41,7 +42,7 @@ macro_rules! levels {
                 pub const $group: [Self; [$($name),+].len()] = [$(Self::$level),+];
             )+
 
-            const fn implied_set(self) -> u32 {
+            const fn implied_set(self) -> u64 {
                 match self {
                     $($(Self::$level => (1 << self as u32) $(| Self::$weaker.implied_set())*,)+)+
                 }
@@ -64,7 +65,7 @@ levels! {
     CONSISTENCY {
         #[default]
         Linearizable = "linearizable" {
-            implies: [Sequential, Regular, Eventual],
+            implies: [Sequential, Regular, Eventual, Bounded, AtLeastOnce, Balanced, Unique],
             description: "the system behaves like a single copy, and reads return the latest \
                 state",
             definition: "Every operation appears to take effect atomically at some point between \
@@ -292,6 +293,39 @@ levels! {
             definition: "Transactions appear to run one at a time, each at some point between its \
                 invocation and its completion. This is the strongest isolation level and the \
                 transactional equivalent of linearizability.",
+        }
+    }
+    /// The levels that apply to a single data type. They are the invariants of Jepsen's checkers.
+    INVARIANTS {
+        Bounded = "bounded" {
+            adjective: "within its bounds",
+            implies: [],
+            description: "each read of a counter lies between its least and greatest possible total",
+            definition: "A read of a counter includes every add that completed before it started, \
+                and may include any add that started before it completed. Reads may disagree about \
+                adds in progress. This is Jepsen's counter checker.",
+        }
+        AtLeastOnce = "at-least-once" {
+            adjective: "consistent with at-least-once delivery",
+            implies: [],
+            description: "a queue delivers every acknowledged value, perhaps twice or out of order",
+            definition: "Every value whose enqueue was acknowledged is dequeued, and no other value \
+                is invented. Duplicates and reordering are allowed. This is Jepsen's total-queue \
+                checker.",
+        }
+        Balanced = "balanced" {
+            implies: [],
+            description: "every read of a bank has the same total and no negative balance",
+            definition: "Transfers between accounts neither create nor destroy money, and never \
+                overdraw an account. Snapshot isolation guarantees this, and read committed does \
+                not. This is Jepsen's bank checker.",
+        }
+        Unique = "unique" {
+            adjective: "free of duplicates",
+            implies: [],
+            description: "a generator never returns the same ID twice",
+            definition: "No two acknowledged operations return the same ID. This is Jepsen's \
+                unique-ids checker.",
         }
     }
 }

@@ -178,6 +178,9 @@ pub fn write(
     Ok(paths)
 }
 
+/// The starter for a custom model, in Python.
+pub const MODEL: &str = include_str!("../starters/model/model.py");
+
 /// Substitutes the placeholders in a template.
 fn render_template(
     text: &str,

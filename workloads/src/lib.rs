@@ -33,6 +33,7 @@ pub mod suite;
 pub mod syntax;
 mod workload;
 
+pub use checks::custom_model::{ModelLauncher, launch_model, set_model_launcher};
 pub use checks::maelstrom::PASS_REASON_KEY as MAELSTROM_PASSES;
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};
@@ -46,4 +47,6 @@ pub use loader::registry::{
 pub use monitor::Monitor;
 pub use options::RunOptions;
 pub use workload::variant::{UnknownVariantError, Variant, VariantTable, VariantTables};
-pub use workload::{AvailabilityRule, Bug, CheckDef, GuaranteeSpec, Requirement, Workload};
+pub use workload::{
+    AvailabilityRule, Bug, CheckDef, CustomModelSpec, GuaranteeSpec, Requirement, Workload,
+};

@@ -12,11 +12,14 @@ use crate::linearizability::explainer::capitalize;
 use crate::models::{FailedCas, Settings};
 use crate::report::{Anomaly, LevelReport, LevelResult, Step, UnsupportedOp};
 
-/// The fixed part of the step limit for levels that were not requested. Some levels are very
-/// expensive to decide and are rarely needed.
-const BASE_STEPS: u64 = 60_000_000;
-/// The steps added to `BASE_STEPS` for each operation.
-const STEPS_PER_OP: u64 = 300;
+/// The step limit for the levels that were not requested, in a small history: about a second. Some
+/// levels are very expensive to decide and are rarely needed.
+const SMALL_HISTORY_STEPS: u64 = 60_000_000;
+/// The greatest number of operations in a small history.
+const SMALL_HISTORY_OPS: usize = 5_000;
+/// The step limit for each operation of a larger history. It suffices for the session guarantees,
+/// and costs about as much as reading the operation.
+const STEPS_PER_OP: u64 = 30;
 
 /// Checks a register history at every consistency level, using a small part of the budget. The
 /// `requested` level may use the whole budget.
@@ -40,14 +43,18 @@ pub fn build_level_report(
     if settings.failed_cas == FailedCas::Mismatch && accesses.has_failed_cas {
         return Ok(LevelReport {
             unknown_reason: Some(
-                "weaker consistency levels cannot be checked with --failed-cas-found-another"
+                "weaker consistency levels cannot be checked if a failed cas counts as a read"
                     .to_owned(),
             ),
             ..LevelReport::default()
         });
     }
     let ops = &accesses.ops;
-    let steps = BASE_STEPS + STEPS_PER_OP * ops.len() as u64;
+    let steps = match settings.decides_all_levels {
+        true => u64::MAX,
+        false if ops.len() <= SMALL_HISTORY_OPS => SMALL_HISTORY_STEPS,
+        false => STEPS_PER_OP * ops.len() as u64,
+    };
     let mut report = match budget.with_step_limit(steps, |budget| check_all(initial, ops, budget)) {
         Ok(report) => report,
         Err(repeated) => {
@@ -75,6 +82,12 @@ pub fn build_level_report(
     Ok(LevelReport {
         levels: level_results(history, &accesses.op_indices, ops, &report),
         strongest: report.strongest(),
+        has_step_limited_levels: report.statuses().any(|(_, status)| {
+            matches!(
+                status,
+                LevelStatus::Unknown(UnknownReason::Exhausted(Exhausted::Steps))
+            )
+        }),
         staleness: measure_staleness(initial, ops, &times).ok().flatten(),
         unknown_reason: None,
     })
@@ -93,7 +106,7 @@ fn level_results(
                 let violation = build_violation(history, op_indices, ops, witness);
                 (Some(false), Some(violation), None)
             }
-            LevelStatus::Unknown(reason) => (None, None, Some(describe_unknown(level, *reason))),
+            LevelStatus::Unknown(reason) => (None, None, Some(describe_unknown(*reason))),
         };
         LevelResult {
             level,
@@ -150,11 +163,8 @@ fn build_violation(
     .with_object(key.unwrap_or(Val::NULL), Val::NULL, history)
 }
 
-fn describe_unknown(level: Level, reason: UnknownReason) -> String {
+fn describe_unknown(reason: UnknownReason) -> String {
     match reason {
-        UnknownReason::Exhausted(Exhausted::Steps) => {
-            format!("{} (--level {})", Exhausted::Steps.reason(), level.as_str())
-        }
         UnknownReason::Exhausted(resource) => resource.reason().to_owned(),
         UnknownReason::InsufficientReads => {
             "there are not enough reads after the last writes".to_owned()

@@ -1,16 +1,18 @@
 //! Maps each [`ModelKind`] to the checker for its data type.
 
+use super::duplicates::report_duplicate;
+use super::recheck::Recheck;
 use crate::budget::Budget;
+use crate::eventual::check_each_key;
 use crate::history::History;
-use crate::level::Level;
 use crate::linearizability::engine::check_linearizability;
 use crate::linearizability::object::Object;
 use crate::linearizability::online::OnlineChecker;
 use crate::linearizability::states::format_states;
 use crate::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
-    LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets,
-    parse_changed_flag,
+    LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets, bank,
+    parse_changed_flag, unique_ids,
 };
 use crate::report::{Report, UnsupportedOp, Verdict};
 use crate::txn;
@@ -41,7 +43,9 @@ impl ModelKind {
             Self::CountingSemaphore => {
                 visitor.visit_object(CountingSemaphores::new(settings.permits))
             }
-            Self::ListAppend | Self::RwRegister => visitor.visit_transactions(self),
+            Self::ListAppend | Self::RwRegister | Self::Bank | Self::UniqueIds => {
+                visitor.visit_whole_history(self, settings)
+            }
         }
     }
 
@@ -67,8 +71,8 @@ impl ModelKind {
         }
     }
 
-    /// Checks whether a history is linearizable with respect to this model. Transactional models
-    /// are checked for violations of strict serializability instead.
+    /// Checks whether a history is linearizable with respect to this model. A model without
+    /// that level is checked at its [default level](Self::default_level).
     ///
     /// # Errors
     ///
@@ -80,7 +84,7 @@ impl ModelKind {
         budget: &Budget<'_>,
     ) -> Result<Report, UnsupportedOp> {
         let with_linearizations = settings.with_linearizations;
-        match self {
+        let result = match self {
             Self::Set | Self::OrSet => check_set(history, budget, with_linearizations),
             Self::Log => check_linearizability(
                 &Logs::from_history(history),
@@ -92,18 +96,24 @@ impl ModelKind {
                 settings,
                 LinearizabilityCheck(history, budget, with_linearizations),
             ),
+        };
+        match self {
+            Self::GSet | Self::Set | Self::OrSet => {
+                result.or_else(|error| report_duplicate(history, error))
+            }
+            _ => result,
         }
     }
 }
 
-/// A callback that is generic over the object type. Transactional models have no object, so they
-/// use a separate method.
+/// A callback that is generic over the object type. The models that are not checked by
+/// linearizing objects use a separate method.
 trait ModelVisitor {
     type Output;
 
     fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output;
 
-    fn visit_transactions(self, model: ModelKind) -> Self::Output;
+    fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> Self::Output;
 }
 
 struct OnlineCheckerFactory;
@@ -115,8 +125,12 @@ impl ModelVisitor for OnlineCheckerFactory {
         OnlineChecker::new(object)
     }
 
-    fn visit_transactions(self, model: ModelKind) -> OnlineChecker {
-        OnlineChecker(Box::new(txn::OnlineTransactionChecker::new(model)))
+    fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> OnlineChecker {
+        OnlineChecker(Box::new(Recheck {
+            model,
+            settings: *settings,
+            checked_len: 0,
+        }))
     }
 }
 
@@ -130,7 +144,7 @@ impl ModelVisitor for StateFormatter<'_> {
         format_states(&object, self.0, self.1)
     }
 
-    fn visit_transactions(self, _: ModelKind) -> Vec<String> {
+    fn visit_whole_history(self, _: ModelKind, _: &Settings) -> Vec<String> {
         Vec::new()
     }
 }
@@ -146,8 +160,14 @@ impl ModelVisitor for LinearizabilityCheck<'_> {
         check_linearizability(&object, self.0, self.1, self.2)
     }
 
-    fn visit_transactions(self, model: ModelKind) -> Self::Output {
-        txn::check(model, Level::StrictSerializable, self.0)
+    fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> Self::Output {
+        let level = model.default_level();
+        let report = match model {
+            ModelKind::Bank => check_each_key(self.0, |part| bank::check(part, settings)),
+            ModelKind::UniqueIds => check_each_key(self.0, unique_ids::check),
+            _ => txn::check((model, level), settings, self.0, self.1),
+        };
+        Ok(Report { level, ..report? })
     }
 }
 

@@ -2,13 +2,18 @@
 //!
 //! [`Guarantee`] selects the checker for the level, and `dispatch` selects the one for the model.
 
+mod detect;
 mod dispatch;
+mod duplicates;
 #[cfg(test)]
 mod eventual_tests;
+#[cfg(test)]
+mod invariant_tests;
 #[cfg(test)]
 pub(crate) mod model_tests;
 #[cfg(test)]
 mod properties;
+mod recheck;
 
 use crate::budget::Budget;
 use crate::consistency::build_level_report;
@@ -16,8 +21,8 @@ use crate::eventual::check_each_key;
 use crate::history::{EventKind, History, Val};
 use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
-use crate::models::{ModelKind, Settings, counter, grow_set, register, set};
-use crate::report::{Report, UnsupportedOp};
+use crate::models::{ModelKind, Settings, container, counter, grow_set, register, set};
+use crate::report::{Anomaly, LevelReport, LevelResult, Report, UnsupportedOp};
 use crate::txn;
 
 /// Maximum number of steps for one convergence check. The limit is low because callers poll for
@@ -44,6 +49,30 @@ pub struct Guarantee {
     pub level: Level,
 }
 
+/// The error for a level at which a model cannot be checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnsupportedLevel {
+    model: ModelKind,
+    level: Level,
+}
+
+impl std::fmt::Display for UnsupportedLevel {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let supported = Guarantee::supported_levels(self.model).iter();
+        let supported = supported
+            .map(|level| level.as_str())
+            .collect::<Vec<_>>()
+            .join(", ");
+        let (model, level) = (self.model.as_str(), self.level.as_str());
+        write!(
+            f,
+            "the {model} model does not support {level} (supported: {supported})"
+        )
+    }
+}
+
+impl std::error::Error for UnsupportedLevel {}
+
 impl Guarantee {
     /// Returns the consistency levels at which a model can be checked.
     #[must_use]
@@ -51,8 +80,11 @@ impl Guarantee {
         match model {
             model if model.is_plain_register() => &Level::CONSISTENCY,
             model if model.is_transactional() => &TRANSACTION_LEVELS,
+            ModelKind::Counter => &[Level::Linearizable, Level::Bounded, Level::Eventual],
+            ModelKind::Queue | ModelKind::FifoQueue => &[Level::Linearizable, Level::AtLeastOnce],
+            ModelKind::Bank => &[Level::Balanced],
+            ModelKind::UniqueIds => &[Level::Unique],
             ModelKind::GSet
-            | ModelKind::Counter
             | ModelKind::Set
             | ModelKind::OrSet
             | ModelKind::MvRegister
@@ -61,25 +93,16 @@ impl Guarantee {
         }
     }
 
-    /// Validates that the model supports the consistency level.
+    /// Pairs a model with a level.
     ///
     /// # Errors
     ///
-    /// Returns a message that lists the supported levels.
-    pub fn validate(self) -> Result<(), String> {
-        let supported = Self::supported_levels(self.model);
-        if supported.contains(&self.level) {
-            return Ok(());
+    /// Fails if the model does not support the level.
+    pub fn new(model: ModelKind, level: Level) -> Result<Self, UnsupportedLevel> {
+        match Self::supported_levels(model).contains(&level) {
+            true => Ok(Self { model, level }),
+            false => Err(UnsupportedLevel { model, level }),
         }
-        let supported: Vec<String> = supported
-            .iter()
-            .map(|level| level.as_str().to_owned())
-            .collect();
-        let (model, level) = (self.model.as_str(), self.level.as_str());
-        let supported = supported.join(", ");
-        Err(format!(
-            "the {model} model does not support {level} (supported: {supported})"
-        ))
     }
 
     /// Checks a history against this guarantee. A history in which no operation succeeded is never
@@ -125,10 +148,18 @@ impl Guarantee {
                 }
             }
             (model, level) if model.is_transactional() && level.is_isolation() => {
-                txn::check(model, level, history)?
+                txn::check((model, level), settings, history, budget)?
             }
             (model, Level::Linearizable) => return model.check(settings, history, budget),
+            (model @ (ModelKind::Bank | ModelKind::UniqueIds), _) => {
+                model.check(settings, history, budget)?
+            }
+            (_, Level::Bounded) => check_each_key(history, counter::bounds::check)?,
+            (_, Level::AtLeastOnce) => check_each_key(history, container::at_least_once::check)?,
             (ModelKind::Counter, _) => check_each_key(history, counter::eventual::check)?,
+            (ModelKind::GSet, _) if settings.is_complete && !has_final_reads() => {
+                check_each_key(history, grow_set::eventual::check_stability)?
+            }
             (ModelKind::GSet, _) => check_each_key(history, grow_set::eventual::check)?,
             (ModelKind::Set, _) => check_each_key(history, |part| {
                 set::eventual::check(part, ConflictPolicy::EitherWins)
@@ -152,6 +183,36 @@ impl Guarantee {
             level: self.level,
             ..report
         })
+    }
+
+    /// Checks a history that violates this guarantee at the model's other levels. Returns `None` if
+    /// the model has only one level.
+    ///
+    /// The levels of registers get a small part of the budget, unless
+    /// [`Settings::decides_all_levels`] is set.
+    #[must_use]
+    pub fn check_other_levels(
+        self,
+        violation: &Anomaly<u32>,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Option<LevelReport> {
+        if self.model.is_plain_register() {
+            return build_level_report(history, settings, None, budget).ok();
+        }
+        let levels = Self::supported_levels(self.model);
+        let result = |&level: &Level| {
+            let report = match level == self.level {
+                true => Ok(Report {
+                    violations: vec![violation.clone()],
+                    ..Report::default()
+                }),
+                false => Self { level, ..self }.check(settings, history, budget),
+            };
+            LevelResult::from_check(level, report)
+        };
+        (levels.len() > 1).then(|| LevelReport::from_results(levels.iter().map(result).collect()))
     }
 
     /// Returns whether the replicas agree and have all updates, so that waiting longer cannot

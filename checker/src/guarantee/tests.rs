@@ -10,21 +10,21 @@ use crate::testing::TestHistory;
 fn validate_accepts_only_supported_levels() {
     for &model in ModelKind::ALL {
         for level in Level::CONSISTENCY {
-            let is_supported = Guarantee { model, level }.validate().is_ok();
+            let is_supported = Guarantee::new(model, level).is_ok();
             assert_eq!(
                 is_supported,
                 Guarantee::supported_levels(model).contains(&level)
             );
-            assert!(is_supported || level != Level::Linearizable, "{model:?}");
         }
+        assert!(Guarantee::new(model, model.default_level()).is_ok());
     }
     let unsupported = Guarantee {
         model: ModelKind::Counter,
         level: Level::Causal,
     };
     insta::assert_snapshot!(
-        unsupported.validate().expect_err("counters have two levels"),
-        @"the counter model does not support causal (supported: linearizable, eventual)"
+        Guarantee::new(unsupported.model, unsupported.level).expect_err("counters have three levels"),
+        @"the counter model does not support causal (supported: linearizable, bounded, eventual)"
     );
 }
 
@@ -38,7 +38,9 @@ fn unsupported_level_is_unknown() {
     for &model in ModelKind::ALL {
         let levels = Level::ALL.into_iter();
         let guarantees = levels.map(|level| Guarantee { model, level });
-        for guarantee in guarantees.filter(|guarantee| guarantee.validate().is_err()) {
+        for guarantee in
+            guarantees.filter(|guarantee| Guarantee::new(guarantee.model, guarantee.level).is_err())
+        {
             let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
             let verdict = report.ok().map(|report| report.verdict());
             assert_eq!(verdict, Some(Verdict::Unknown), "{guarantee:?}");

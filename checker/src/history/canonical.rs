@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use serde_json::{Number, Value};
+use serde_json::Value;
 
 /// Serializes a JSON value in canonical form. Two values produce the same string exactly when they
 /// are equal.
@@ -28,15 +28,22 @@ pub fn json_integer(value: &Value) -> Option<i128> {
         negative,
         digits,
         power,
-    } = Decimal::from_number(number);
+    } = Decimal::parse(&number.to_string());
     let zeros = usize::try_from(power).ok().filter(|zeros| *zeros <= 38)?;
     let magnitude: i128 = format!("{digits}{:0<zeros$}", "").parse().ok()?;
     Some(if negative { -magnitude } else { magnitude })
 }
 
+/// Returns the canonical form of a JSON number literal.
+pub(super) fn canonical_number(json: &str) -> String {
+    let mut text = String::new();
+    Decimal::parse(json).write(&mut text);
+    text
+}
+
 fn write_value(text: &mut String, value: &Value) {
     match value {
-        Value::Number(number) => Decimal::from_number(number).write(text),
+        Value::Number(number) => Decimal::parse(&number.to_string()).write(text),
         Value::Array(items) => write_list(text, "[]", items.iter(), write_value),
         Value::Object(fields) => {
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
@@ -85,8 +92,7 @@ struct Decimal {
 }
 
 impl Decimal {
-    fn from_number(number: &Number) -> Self {
-        let text = number.as_str();
+    fn parse(text: &str) -> Self {
         let (negative, text) = match text.strip_prefix('-') {
             Some(rest) => (true, rest),
             None => (false, text),

@@ -88,6 +88,14 @@ impl FaultIntervals {
         spans.position(|span| *span.fault == *fault && span.end == NEVER)
     }
 
+    /// Recomputes the positions of the faults from their times, after the events were reordered.
+    pub(super) fn reposition(&mut self, position_at: impl Fn(u64) -> u32) {
+        for span in &mut self.spans {
+            [span.start, span.end] = span.times_ns.map(|time| time.map_or(NEVER, &position_at));
+        }
+        self.spans.sort_by_key(|span| span.start);
+    }
+
     /// Returns the name, start time and stop time of each fault whose start has a time. Times are
     /// in nanoseconds. The name is empty if the nemesis only logged `start` and `stop`.
     pub fn timed_spans(&self) -> impl Iterator<Item = (&str, u64, Option<u64>)> {

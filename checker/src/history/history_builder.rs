@@ -23,7 +23,7 @@ pub struct Event<'a> {
     pub value: Val,
     /// The time in nanoseconds, if recorded.
     pub time_ns: Option<u64>,
-    /// The node and phase of an invocation. Ignored for completions.
+    /// The node, phase and commit timestamp. The node of a completion is ignored.
     pub origin: Origin,
 }
 
@@ -35,6 +35,8 @@ pub enum EventError {
     AlreadyPending(u32),
     /// The process completed an operation, but none was pending.
     NotPending,
+    /// The history began with a completion, so it must not have invocations.
+    UnexpectedInvocation,
     /// The completion has a different function than its invocation. Holds the line of the
     /// invocation.
     FunctionMismatch(u32),
@@ -85,15 +87,40 @@ impl HistoryBuilder {
         }
         let process = self.intern_process(event.process);
         match (event.kind, self.pending[process as usize]) {
+            (EventKind::Invoke, None) if self.history.has_only_completions => {
+                return Err(EventError::UnexpectedInvocation);
+            }
             (EventKind::Invoke, None) => self.start_op(event, process)?,
             (EventKind::Invoke, Some(pending)) => {
                 return Err(EventError::AlreadyPending(self.op(pending).call_line));
             }
+            (_, None) if self.accepts_lone_completion(event) => {
+                self.history.has_only_completions = true;
+                self.start_op(event, process)?;
+                let index = self.history.ops.len() as u32 - 1;
+                self.finish_op(event, process, index)?;
+                // `finish` places the completion after all invocations.
+                self.history.ops[index as usize].ret = NEVER;
+            }
             (_, None) => return Err(EventError::NotPending),
             (_, Some(pending)) => self.finish_op(event, process, pending)?,
         }
+        self.history.has_untimed_events |= event.time_ns.is_none();
         self.position += 1;
         Ok(())
+    }
+
+    /// Returns whether `event` belongs to a history of transactions that has no invocations, as in
+    /// Elle's examples.
+    fn accepts_lone_completion(&self, event: &Event<'_>) -> bool {
+        (self.history.ops.is_empty() || self.history.has_only_completions)
+            && self.history.values.is_transaction(event.value)
+    }
+
+    /// Returns the pending operation of a process.
+    pub(super) fn pending_op(&self, process: Val) -> Option<&Op> {
+        let pending = self.pending[*self.processes.get(&process)? as usize]?;
+        Some(self.op(pending))
     }
 
     /// Records a nemesis event at the current position.
@@ -158,6 +185,12 @@ impl HistoryBuilder {
             op.response = event.value;
             self.history.pending.record(false);
         }
+        if event.origin.is_final || event.origin.commit_ts != Val::NULL {
+            let origins = &mut self.history.origins;
+            origins.resize(origins.len().max(pending as usize + 1), Origin::default());
+            origins[pending as usize].is_final |= event.origin.is_final;
+            origins[pending as usize].commit_ts = event.origin.commit_ts;
+        }
         self.pending[process as usize] = None;
         Ok(())
     }
@@ -187,6 +220,12 @@ impl HistoryBuilder {
     #[must_use]
     pub fn finish(mut self) -> History {
         self.history.keys.finish();
+        if self.history.has_only_completions {
+            let ops = self.history.ops.iter_mut();
+            for op in ops.filter(|op| op.outcome != EventKind::Info) {
+                op.ret = op.call.saturating_add(self.position);
+            }
+        }
         self.history
     }
 }
@@ -204,6 +243,10 @@ impl std::fmt::Display for EventError {
             Self::NotPending => f.write_str(
                 "This completion has no matching invocation. Either the invocation is missing, or \
                  the operation has already completed.",
+            ),
+            Self::UnexpectedInvocation => f.write_str(
+                "The history starts with a completion that has no invocation. Record the \
+                 invocations of all transactions, or of none.",
             ),
             Self::FunctionMismatch(line) => write!(
                 f,

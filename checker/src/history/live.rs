@@ -16,6 +16,7 @@ impl HistoryBuilder {
         let origin = Origin {
             node: self.values_mut().intern_str(&op.node),
             is_final: op.is_final,
+            commit_ts: Val::NULL,
         };
         self.skip_to(op.index);
         self.push_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
@@ -30,12 +31,14 @@ impl HistoryBuilder {
         let completion = &op.completion;
         self.skip_to(completion.index);
         let value_and_time = (&completion.value, completion.time_ns);
-        self.push_live(
-            &op.invocation,
-            completion.kind,
-            value_and_time,
-            Origin::default(),
-        )
+        let origin = Origin {
+            commit_ts: completion
+                .commit_ts
+                .and_then(Val::from_integer)
+                .unwrap_or_default(),
+            ..Origin::default()
+        };
+        self.push_live(&op.invocation, completion.kind, value_and_time, origin)
     }
 
     /// Advances the position to `index`, the index of the next event in the run's full history.

@@ -17,12 +17,17 @@ mod canonical;
 mod event_kind;
 mod faults;
 mod format;
+mod handle;
 mod history_builder;
 mod intern;
 mod keys;
+mod list_arena;
 mod live;
+mod micro_op;
 mod operation;
 mod origin;
+mod surrogates;
+mod time_order;
 mod timed_op;
 mod value;
 
@@ -30,19 +35,22 @@ pub use canonical::{canonical_json, json_integer};
 pub use event_kind::EventKind;
 pub use faults::FaultIntervals;
 pub use format::diagram::read_diagram;
-pub use format::edn_reader::{EdnReader, read_edn};
+pub use format::form_reader::{FormReader, read_edn};
 pub use format::json_lines::{JsonLinesReader, read_json_lines};
-pub use format::reader::{HistoryReader, read};
+pub use format::reader::{HistoryError, HistoryReader, read, read_history};
 pub use format::tuples::NotAPairError;
+pub use handle::Val;
 pub use history_builder::{Event, EventError, HistoryBuilder};
 pub(crate) use intern::Interner;
 pub(crate) use keys::{KeyGroups, KeyIndex};
+pub(crate) use micro_op::{MicroFunction, MicroOp};
 pub use operation::{Completion, HistoryLine, Invocation, OpError, Operation};
 pub use origin::Origin;
 pub(crate) use origin::Replicas;
+pub use time_order::TimeOrder;
 pub(crate) use timed_op::sort_by_call;
 pub use timed_op::{NEVER, TimedOp, assign_positions};
-pub use value::{Val, ValueTable};
+pub use value::ValueTable;
 
 /// The maximum size of one event: a JSON line or an EDN form.
 const MAX_EVENT_BYTES: usize = 1 << 28;
@@ -65,6 +73,10 @@ pub struct History {
     /// For each operation, the node that it was sent to and whether it is a final read. Trailing
     /// entries that have the default value may be omitted, so this can be shorter than `ops`.
     pub(crate) origins: Vec<Origin>,
+    /// Whether some event has no time.
+    pub(crate) has_untimed_events: bool,
+    /// Whether the input lists only completions, so that the real-time order is unknown.
+    pub(crate) has_only_completions: bool,
 }
 
 /// The current and peak number of pending operations.
@@ -109,6 +121,12 @@ impl History {
         &self.ops
     }
 
+    /// Returns the function name of an operation.
+    #[must_use]
+    pub fn function_name(&self, op: &Op) -> &str {
+        &self.functions[usize::from(op.function)]
+    }
+
     /// Returns the prefix of the history that ends just before `line`. Operations that are pending
     /// at that point become indeterminate.
     #[must_use]
@@ -140,6 +158,8 @@ impl History {
             functions: self.functions.clone(),
             processes: self.processes.clone(),
             faults: self.faults.clone(),
+            has_untimed_events: self.has_untimed_events,
+            has_only_completions: self.has_only_completions,
             ..Self::default()
         };
         part.copy_ops_from(self, &indices);

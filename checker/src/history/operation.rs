@@ -65,6 +65,8 @@ pub struct Completion {
     pub message: Option<u64>,
     /// The error, if the outcome is not `Ok`.
     pub error: Option<OpError>,
+    /// The commit timestamp of a transaction, if the store reported one.
+    pub commit_ts: Option<i64>,
 }
 
 /// A client operation: an invocation and its completion.
@@ -146,6 +148,9 @@ pub struct HistoryLine {
     /// The reason why the operation did not complete with `ok`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<OpError>,
+    /// The commit timestamp of a transaction, if the store reported one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit_ts: Option<i64>,
 }
 
 impl From<&Invocation> for HistoryLine {
@@ -162,6 +167,7 @@ impl From<&Invocation> for HistoryLine {
             message: op.message,
             is_final: op.is_final,
             error: None,
+            commit_ts: None,
         }
     }
 }
@@ -175,6 +181,7 @@ impl From<&Operation> for HistoryLine {
             value: op.completion.value.clone(),
             message: op.completion.message,
             error: op.completion.error.clone(),
+            commit_ts: op.completion.commit_ts,
             ..Self::from(&op.invocation)
         }
     }

@@ -12,6 +12,8 @@ pub struct Origin {
     pub node: Val,
     /// Whether the operation was invoked in the final phase, after all faults were healed.
     pub is_final: bool,
+    /// The commit timestamp that the store reported for a transaction, or null.
+    pub commit_ts: Val,
 }
 
 /// The replicas of an object, and the replica that served each operation.

@@ -1,71 +1,28 @@
 //! Value interning: equal JSON values map to the same eight-byte handle.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
+use serde::de::Error as _;
+use serde_json::value::RawValue;
 use serde_json::{Error, Value};
 
-use crate::history::canonical::{canonical_json, json_integer};
-
-/// An eight-byte handle for a value in a history: either an inline 63-bit integer or an index into
-/// a [`ValueTable`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Val(u64);
-
-/// Inline integers are ordered numerically. The order of other values is arbitrary.
-impl Ord for Val {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        self.0.cast_signed().cmp(&other.0.cast_signed())
-    }
-}
-
-impl PartialOrd for Val {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Default for Val {
-    fn default() -> Self {
-        Self::NULL
-    }
-}
-
-impl Val {
-    /// JSON `null`.
-    pub const NULL: Self = Self::from_index(0);
-    /// JSON `true`.
-    pub const TRUE: Self = Self::from_index(1);
-    /// JSON `false`.
-    pub const FALSE: Self = Self::from_index(2);
-
-    const fn from_index(index: u64) -> Self {
-        Self(index << 1 | 1)
-    }
-
-    /// Creates an inline integer, or returns `None` if it does not fit in 63 bits.
-    #[must_use]
-    pub fn from_integer(integer: i64) -> Option<Self> {
-        let shifted = integer << 1;
-        (shifted >> 1 == integer).then_some(Self(shifted.cast_unsigned()))
-    }
-
-    /// Returns the value if it is an inline integer.
-    #[must_use]
-    pub fn as_integer(self) -> Option<i64> {
-        (self.0 & 1 == 0).then_some(self.0.cast_signed() >> 1)
-    }
-
-    fn index(self) -> Option<usize> {
-        (self.0 & 1 == 1).then_some((self.0 >> 1) as usize)
-    }
-}
+use super::canonical::{canonical_json, canonical_number, json_integer};
+use super::handle::{Decoded, Val};
+use super::list_arena::ListArena;
+use super::micro_op::MicroOpArena;
+use super::surrogates::canonical_string;
 
 /// The maximum nesting depth of arrays and objects, as in `serde_json`.
 pub(super) const MAX_DEPTH: u8 = 127;
+/// The error message for a deeper value, as in `serde_json`.
+pub(super) const TOO_DEEP: &str = "recursion limit exceeded";
 /// The length of the longest value that is displayed in full.
 const MAX_DISPLAY_CHARS: usize = 60;
+/// The number of steps of a transaction that are displayed.
+const MAX_DISPLAY_MICRO_OPS: usize = 16;
 /// The number of leading characters kept when a value is truncated.
 const HEAD_CHARS: usize = 24;
 /// The number of trailing characters kept when a value is truncated.
@@ -74,23 +31,19 @@ const TAIL_CHARS: usize = 8;
 /// A table of interned values. Integers of up to 63 bits are stored inline and need no entry.
 #[derive(Debug, Clone)]
 pub struct ValueTable {
-    entries: Vec<Entry>,
-    lists: FxHashMap<Arc<[Val]>, u64>,
-    json_values: FxHashMap<Arc<str>, u64>,
-}
-
-#[derive(Debug, Clone)]
-enum Entry {
-    List(Arc<[Val]>),
-    /// Any value other than a list, as canonical JSON.
-    Json(Arc<str>),
+    lists: ListArena,
+    pub(super) micro_ops: MicroOpArena,
+    /// The canonical JSON of all other values.
+    json_texts: Vec<Arc<str>>,
+    json_values: FxHashMap<Arc<str>, Val>,
 }
 
 impl Default for ValueTable {
     fn default() -> Self {
         let mut values = Self {
-            entries: Vec::new(),
-            lists: FxHashMap::default(),
+            lists: ListArena::default(),
+            micro_ops: MicroOpArena::default(),
+            json_texts: Vec::new(),
             json_values: FxHashMap::default(),
         };
         for known in [Value::Null, Value::Bool(true), Value::Bool(false)] {
@@ -125,27 +78,40 @@ impl ValueTable {
         self.intern_json_with_depth(json, MAX_DEPTH)
     }
 
-    /// Like `intern_json`, but `max_depth` limits the recursion into values that contain lone
-    /// surrogates.
-    pub(super) fn intern_json_with_depth(
-        &mut self,
-        json: &str,
-        max_depth: u8,
-    ) -> Result<Val, Error> {
-        if json.len() < 18
-            && let Some(small) = json.parse().ok().and_then(Val::from_integer)
-        {
+    /// Splits arrays and objects into their parts as text. Unlike a [`Value`], this keeps every
+    /// digit of a number, and lone surrogates in strings.
+    fn intern_json_with_depth(&mut self, json: &str, max_depth: u8) -> Result<Val, Error> {
+        if let Some(small) = json.parse().ok().and_then(Val::from_integer) {
             return Ok(small);
         }
-        match json {
-            "null" => Ok(Val::NULL),
-            // A string without escapes is already canonical.
-            _ if json.starts_with('"') && !json.contains('\\') => Ok(self.intern_canonical(json)),
-            _ => match serde_json::from_str(json) {
-                Ok(value) => Ok(self.intern(&value)),
-                Err(error) => self.intern_with_lone_surrogates(json, max_depth, error),
-            },
-        }
+        let mut intern = |item: &RawValue| match max_depth.checked_sub(1) {
+            Some(depth) => self.intern_json_with_depth(item.get(), depth),
+            None => Err(Error::custom(TOO_DEEP)),
+        };
+        Ok(match json.as_bytes().first() {
+            Some(b'"') if !json.contains('\\') => self.intern_canonical(json),
+            Some(b'"') => self.intern_canonical(&canonical_string(json)?),
+            Some(b'[') => {
+                let items = serde_json::from_str::<Vec<&RawValue>>(json)?.into_iter();
+                let items = items.map(intern).collect::<Result<Vec<_>, _>>()?;
+                self.intern_list(items)
+            }
+            Some(b'{') => {
+                let fields = serde_json::from_str::<BTreeMap<String, &RawValue>>(json)?;
+                let fields = fields
+                    .into_iter()
+                    .map(|(name, item)| Ok((name, intern(item)?)));
+                let fields = fields.collect::<Result<_, Error>>()?;
+                self.intern_object(&fields)
+            }
+            Some(b'-' | b'0'..=b'9') => {
+                let number = canonical_number(serde_json::from_str::<&RawValue>(json)?.get());
+                let small = number.parse().ok().and_then(Val::from_integer);
+                small.unwrap_or_else(|| self.intern_canonical(&number))
+            }
+            _ if json == "null" => Val::NULL,
+            _ => self.intern(&serde_json::from_str(json)?),
+        })
     }
 
     /// Interns a string.
@@ -155,33 +121,55 @@ impl ValueTable {
 
     /// Interns a list.
     pub fn intern_list(&mut self, items: impl AsRef<[Val]>) -> Val {
-        let items = items.as_ref();
-        if let Some(at) = self.lists.get(items) {
-            return Val::from_index(*at);
+        self.lists.intern(items.as_ref())
+    }
+
+    /// Interns an object.
+    pub(super) fn intern_object(&mut self, fields: &BTreeMap<String, Val>) -> Val {
+        let mut json = String::from("{");
+        for (n, (name, value)) in fields.iter().enumerate() {
+            json += if n > 0 { "," } else { "" };
+            json += &format!("{}:", Value::from(name.as_str()));
+            self.write_json(&mut json, *value);
         }
-        let (index, items) = (self.entries.len() as u64, Arc::<[Val]>::from(items));
-        self.entries.push(Entry::List(items.clone()));
-        self.lists.insert(items, index);
-        Val::from_index(index)
+        self.intern_canonical(&(json + "}"))
     }
 
     /// Interns JSON text that is already canonical and is neither a list nor a small integer.
-    pub(super) fn intern_canonical(&mut self, json: &str) -> Val {
-        if let Some(at) = self.json_values.get(json) {
-            return Val::from_index(*at);
+    fn intern_canonical(&mut self, json: &str) -> Val {
+        if let Some(known) = self.json_values.get(json) {
+            return *known;
         }
-        let (index, json) = (self.entries.len() as u64, Arc::<str>::from(json));
-        self.entries.push(Entry::Json(json.clone()));
-        self.json_values.insert(json, index);
-        Val::from_index(index)
+        let (value, json) = (Val::json(self.json_texts.len()), Arc::<str>::from(json));
+        self.json_texts.push(json.clone());
+        self.json_values.insert(json, value);
+        value
     }
 
     /// Returns the elements of `value`, or `None` if it is not a list.
     #[must_use]
     pub fn list_items(&self, value: Val) -> Option<&[Val]> {
-        match self.entries.get(value.index()?)? {
-            Entry::List(items) => Some(items),
-            Entry::Json(_) => None,
+        match value.decode() {
+            Decoded::List(range) => self.lists.items(range),
+            _ => None,
+        }
+    }
+
+    /// Like [`Self::list_items`], but null counts as empty. Clojure and Go write an empty
+    /// collection that way.
+    #[must_use]
+    pub fn collection_items(&self, value: Val) -> Option<&[Val]> {
+        match value {
+            Val::NULL => Some(&[]),
+            _ => self.list_items(value),
+        }
+    }
+
+    /// Returns the JSON text of a value that is neither a list nor a small integer.
+    pub(crate) fn json_text(&self, value: Val) -> Option<&str> {
+        match value.decode() {
+            Decoded::Json(index) => self.json_texts.get(index).map(|json| &**json),
+            _ => None,
         }
     }
 
@@ -212,6 +200,22 @@ impl ValueTable {
         }
     }
 
+    /// Formats the argument or result of an operation for reports. Unlike [`Self::display`], this
+    /// shows every step of a transaction, as in `[r 1 [3], append 1 4]`.
+    #[must_use]
+    pub fn display_payload(&self, value: Val) -> String {
+        let mut micro_ops = Vec::new();
+        if self.read_micro_ops(value, &mut micro_ops).is_none() || micro_ops.is_empty() {
+            return self.display(value);
+        }
+        let steps = micro_ops.iter().take(MAX_DISPLAY_MICRO_OPS).map(|op| {
+            let [key, value] = [op.key, op.value].map(|part| self.display(part));
+            format!("{} {key} {value}", op.function.as_str())
+        });
+        let more = (micro_ops.len() > MAX_DISPLAY_MICRO_OPS).then(|| "...".to_owned());
+        format!("[{}]", steps.chain(more).collect::<Vec<_>>().join(", "))
+    }
+
     /// Formats `value` as JSON, without truncation.
     #[must_use]
     pub fn to_json(&self, value: Val) -> String {
@@ -221,22 +225,27 @@ impl ValueTable {
     }
 
     fn write_json(&self, text: &mut String, value: Val) {
-        if let Some(integer) = value.as_integer() {
+        match value.decode() {
             // Writing into a string cannot fail.
-            let _ = write!(text, "{integer}");
-            return;
-        }
-        match value.index().and_then(|at| self.entries.get(at)) {
-            Some(Entry::Json(json)) => text.push_str(json),
-            Some(Entry::List(items)) => {
+            Decoded::Integer(integer) => _ = write!(text, "{integer}"),
+            Decoded::Json(_) => text.push_str(self.json_text(value).unwrap_or("?")),
+            Decoded::List(_) => {
                 text.push('[');
-                for (n, item) in items.iter().enumerate() {
+                for (n, item) in self.list_items(value).into_iter().flatten().enumerate() {
                     text.push_str(if n > 0 { "," } else { "" });
                     self.write_json(text, *item);
                 }
                 text.push(']');
             }
-            None => text.push('?'),
+            Decoded::Request(_) | Decoded::Response(_) => {
+                let mut micro_ops = Vec::new();
+                self.read_micro_ops(value, &mut micro_ops);
+                let triples = micro_ops.iter().map(|op| {
+                    let [key, value] = [op.key, op.value].map(|part| self.to_json(part));
+                    format!("[\"{}\",{key},{value}]", op.function.as_str())
+                });
+                _ = write!(text, "[{}]", triples.collect::<Vec<_>>().join(","));
+            }
         }
     }
 }

@@ -111,11 +111,9 @@ pub(crate) fn parse_into<O: Object>(
     result.map_err(|message| UnsupportedOp {
         line: recorded.call_line,
         message: match &*history.functions[usize::from(recorded.function)] {
-            "txn" => {
-                "this model does not support transactions (`txn`). Use `--model list-append` or \
-                 `--model rw-register`"
-                    .to_owned()
-            }
+            "txn" => "this model does not support transactions (`txn`). Use the list-append or \
+                 rw-register model"
+                .to_owned(),
             _ => message,
         },
     })

@@ -240,7 +240,10 @@ fn explain<O: Object>(
     match contradiction {
         Contradiction::Witness(witness) => evidence.explain_witness(witness, budget),
         Contradiction::Stuck(stuck) => {
-            let window = window::extract(object.model(), &part.ops, *stuck, budget);
+            let window = match object.is_custom() {
+                true => window::extract_by_probing(object.model(), &part.ops, *stuck, budget),
+                false => window::extract(object.model(), &part.ops, *stuck, budget),
+            };
             let window = minimize(object, &window, *stuck, budget);
             evidence.explain_stuck_op(*stuck, &window)
         }

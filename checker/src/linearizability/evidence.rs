@@ -182,6 +182,15 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
             let initial = self.object.model().initial();
             let state = self.object.describe_state(&initial, &self.history.values);
             steps.extend(state.map(|held| format!("Initially, the {noun} {held}.")));
+        } else if self.object.is_custom() {
+            let example = self
+                .object
+                .describe_state(&window.start_states[0], &self.history.values);
+            steps
+                .push("This holds for every state that the earlier operations can lead to.".into());
+            steps.extend(
+                example.map(|held| format!("For example, the {noun} {held} shortly before.")),
+            );
         } else if let Some(first) = window.op_indices.first() {
             steps.push(format!(
                 "This holds regardless of the {noun}'s state before {}.",

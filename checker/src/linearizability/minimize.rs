@@ -44,8 +44,20 @@ pub(super) fn minimize<O: Object>(
     // starts.
     let passes_prechecks = run_prechecks(object, &window.timed_ops).is_none();
     let only = |kept: &[u32]| window.filter(|at| kept.contains(&window.op_indices[at]));
+    // A custom model does not say which updates a result depends on. Keep enough of them that
+    // `stuck` is the only operation that looks wrong.
+    let blames_only_stuck = |kept: &[u32]| {
+        let mut others = only(kept);
+        let mut ops = others.op_indices.iter().zip(&mut others.timed_ops);
+        if let Some((_, timed)) = ops.find(|(op, _)| **op == stuck) {
+            timed.ret = NEVER;
+        }
+        !fails(&others)
+    };
+    let must_keep_blame = object.is_custom() && blames_only_stuck(&window.op_indices);
     let kept = delta_debug(window.op_indices.clone(), budget, |kept| {
         if !kept.contains(&stuck)
+            || must_keep_blame && !blames_only_stuck(kept)
             || passes_prechecks && run_prechecks(object, &only(kept).timed_ops).is_some()
         {
             return false;

@@ -9,7 +9,7 @@
 //! - `engine`: runs fast paths and searches, and builds the report.
 //! - `is_linearizable`: the same check without a report.
 //! - `online`: incremental checking of a growing history.
-//! - `window`, `minimize`: shrink a failed search to a small witness.
+//! - `window`, `probe`, `minimize`: shrink a failed search to a small witness.
 //! - `evidence`, `explainer`: human-readable explanations of violations.
 //! - `states`: the states along a linearization, for display.
 //! - `coverage`: statistics on how well the history could have exposed a bug.
@@ -27,6 +27,7 @@ mod minimize;
 mod model;
 pub(crate) mod object;
 pub(crate) mod online;
+mod probe;
 pub mod search;
 pub(crate) mod states;
 pub(crate) mod subhistory;

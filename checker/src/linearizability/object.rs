@@ -27,6 +27,12 @@ pub trait Object: Sync {
     /// Returns the sequential specification.
     fn model(&self) -> &Self::Model;
 
+    /// Returns whether a user supplied the model. Its states may then be too many or too costly to
+    /// enumerate.
+    fn is_custom(&self) -> bool {
+        false
+    }
+
     /// Parses a recorded operation and adds the resulting model operations to `sink`. Most
     /// operations yield exactly one. An operation that carries no information yields none, and a
     /// drain yields several.

@@ -14,8 +14,11 @@
 use crate::budget::Budget;
 use crate::history::{Interner, NEVER, TimedOp};
 use crate::linearizability::model::{Model, Role};
+use crate::linearizability::probe::states_at;
 use crate::linearizability::search::{SearchResult, search};
 
+/// Maximum length of a history whose witness starts from the initial state of a custom model.
+const MAX_WHOLE_OPS: usize = 32;
 /// Maximum number of possible states at the start of a window.
 const MAX_STATES: usize = 4_096;
 /// Maximum number of model steps spent computing the start states.
@@ -76,6 +79,35 @@ pub(super) fn extract<M: Model>(
         });
     let is_smaller = |window: &Window<_, _>| window.op_indices.len() < whole.op_indices.len();
     let mut windows = windows.take_while(is_smaller);
+    let found = windows
+        .find(|window| budget.run_trial(|budget| is_non_linearizable(model, window, budget)));
+    found.unwrap_or(whole)
+}
+
+/// Like [`extract`], but each window starts from the states that the earlier operations really lead
+/// to. This needs no enumeration of states, but repeats the search once.
+pub(super) fn extract_by_probing<M: Model>(
+    model: &M,
+    ops: &[TimedOp<M::Op>],
+    stuck: u32,
+    budget: &Budget<'_>,
+) -> Window<M::State, M::Op> {
+    let end = ops[stuck as usize].ret;
+    let whole = extract_range(model, ops, 0, end);
+    if whole.op_indices.len() <= MAX_WHOLE_OPS {
+        return whole;
+    }
+    let mut returns: Vec<u32> = whole.timed_ops.iter().map(|timed| timed.ret).collect();
+    returns.retain(|ret| *ret != NEVER);
+    returns.sort_unstable();
+    let sizes = std::iter::successors(Some(4), |size| Some(2 * size));
+    let cuts = sizes.map_while(|size| Some(returns[returns.len().checked_sub(size + 1)?] + 1));
+    let cuts: Vec<u32> = cuts.collect();
+    let states = states_at(model, &whole.timed_ops, &cuts, budget).unwrap_or_default();
+    let mut windows = cuts.iter().zip(states).map(|(from, start_states)| Window {
+        start_states,
+        ..extract_range(model, ops, *from, end)
+    });
     let found = windows
         .find(|window| budget.run_trial(|budget| is_non_linearizable(model, window, budget)));
     found.unwrap_or(whole)

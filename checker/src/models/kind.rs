@@ -4,6 +4,7 @@ use strum::{EnumString, IntoStaticStr, VariantArray};
 
 use super::FailedCas;
 use crate::history::Val;
+use crate::level::Level;
 
 /// A built-in model that histories can be checked against.
 #[derive(
@@ -65,12 +66,16 @@ pub enum ModelKind {
     ListAppend,
     /// Transactions that write and read registers.
     RwRegister,
+    /// Accounts with transfers, and reads of all balances.
+    Bank,
+    /// A generator of unique IDs.
+    UniqueIds,
 }
 
 /// Model parameters and checker options that are not part of the history.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings {
-    /// The initial value of a register.
+    /// The initial value of a register, or the initial balances of a bank or their total.
     pub initial: Val,
     /// The meaning of a failed compare-and-set.
     pub failed_cas: FailedCas,
@@ -78,6 +83,13 @@ pub struct Settings {
     pub permits: u32,
     /// Whether the report includes a linearization of each linearizable object.
     pub with_linearizations: bool,
+    /// Whether the accounts of a bank may be overdrawn.
+    pub allows_negative_balances: bool,
+    /// Whether the history covers a whole test. The last read of a set then counts as final, unless
+    /// other reads are marked as final.
+    pub is_complete: bool,
+    /// Whether every level may use the whole budget. By default, only the requested level may.
+    pub decides_all_levels: bool,
 }
 
 impl Default for Settings {
@@ -87,6 +99,9 @@ impl Default for Settings {
             failed_cas: FailedCas::NoEffect,
             permits: 1,
             with_linearizations: false,
+            allows_negative_balances: false,
+            is_complete: false,
+            decides_all_levels: false,
         }
     }
 }
@@ -96,8 +111,7 @@ impl ModelKind {
     pub const ALL: &'static [Self] = Self::VARIANTS;
 
     /// Returns whether the model consists of registers without timestamps or vector clocks. Only
-    /// these can be checked at weaker consistency levels by
-    /// [`crate::consistency::build_level_report`].
+    /// these can be checked at all consistency levels.
     #[must_use]
     pub fn is_plain_register(self) -> bool {
         matches!(self, Self::Register | Self::CasRegister | Self::Kv)
@@ -108,6 +122,17 @@ impl ModelKind {
     #[must_use]
     pub fn is_transactional(self) -> bool {
         matches!(self, Self::ListAppend | Self::RwRegister)
+    }
+
+    /// Returns the strongest level at which the model can be checked.
+    #[must_use]
+    pub fn default_level(self) -> Level {
+        match self {
+            Self::ListAppend | Self::RwRegister => Level::StrictSerializable,
+            Self::Bank => Level::Balanced,
+            Self::UniqueIds => Level::Unique,
+            _ => Level::Linearizable,
+        }
     }
 
     /// Returns the name used on the command line, such as `cas-register`.
@@ -132,16 +157,18 @@ impl ModelKind {
             Self::Set => "A set with add and remove",
             Self::OrSet => "An observed-remove set, where an add wins over a concurrent remove",
             Self::Mutex => "A lock with one holder at a time",
-            Self::Semaphore => "A lock with a limited number of holders (--permits)",
+            Self::Semaphore => "A lock with a limited number of holders",
             Self::Log => "An append-only log",
             Self::MvRegister => "A multi-value register that keeps concurrent writes as siblings",
             Self::LwwRegister => "A last-writer-wins register, ordered by timestamp",
             Self::Text => "A string with put, append and get",
             Self::Deque => "A double-ended queue",
             Self::ReentrantMutex => "A lock that its holder can acquire again",
-            Self::CountingSemaphore => "A semaphore that any process can release (--permits)",
+            Self::CountingSemaphore => "A semaphore that any process can release",
             Self::ListAppend => "Transactions that append to lists and read them",
             Self::RwRegister => "Transactions that write and read registers",
+            Self::Bank => "Accounts with transfers, and reads of all balances",
+            Self::UniqueIds => "A generator that never returns the same ID twice",
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The built-in data types. [`ModelKind`] selects one by name.
 //!
 //! The data types are `register`, `counter`, `grow_set`, `set`, `container`, `lock`, `log`,
-//! `versioned` and `string`. Most have a folder with these modules:
+//! `versioned`, `string`, `bank` and `unique_ids`. Most have a folder with these modules:
 //!
 //! - `spec`: the sequential specification, a [`Model`](crate::Model) such as [`Register`].
 //! - `object`: an [`Object`] such as [`Registers`], which parses recorded operations and explains
@@ -9,6 +9,7 @@
 //! - `fast_path`: a near-linear decision procedure for linearizability.
 //! - `eventual`: the eventual consistency check, if the data type has one.
 
+pub(crate) mod bank;
 pub(crate) mod container;
 pub(crate) mod counter;
 pub(crate) mod grow_set;
@@ -18,6 +19,7 @@ mod log;
 pub(crate) mod register;
 pub(crate) mod set;
 mod string;
+pub(crate) mod unique_ids;
 pub(crate) mod versioned;
 
 #[cfg(test)]
@@ -52,7 +54,7 @@ pub use versioned::object::{LwwRegisters, MvRegisters};
 pub(super) use versioned::object::{as_pair, parse_clocked, parse_timestamped};
 pub use versioned::spec::{LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp};
 
-use crate::history::{History, Op, Val};
+use crate::history::{History, Val};
 use crate::linearizability::explainer::Explainer;
 use crate::linearizability::object::{Object, ObjectOp};
 
@@ -86,9 +88,4 @@ fn format_values<'a>(values: impl ExactSizeIterator<Item = &'a Val>, history: &H
         "[{}]",
         Vec::from_iter(more.into_iter().chain(shown)).join(", ")
     )
-}
-
-/// Returns the function name of a recorded operation.
-fn function_name<'a>(history: &'a History, recorded: &Op) -> &'a str {
-    &history.functions[usize::from(recorded.function)]
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::function_name;
 use crate::history::{EventKind, History, Op, Val, ValueTable};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
@@ -79,7 +78,7 @@ impl Object for Strings {
         sink: &mut OpSink<'_, StringOp>,
     ) -> Result<(), String> {
         let argument = || parse_string(history, recorded.argument);
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "put" | "write" => sink.push_by_outcome(StringOp::Put(argument()?)),
             "append" => sink.push_by_outcome(StringOp::Append(argument()?)),
             "get" | "read" if recorded.outcome == EventKind::Ok => {

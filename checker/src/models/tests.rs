@@ -35,7 +35,7 @@ fn rejects_unsupported_operations() {
         (
             ModelKind::Register,
             "0: |- cas [1,2] -|",
-            "the register model does not support cas. Use `--model cas-register`",
+            "the register model does not support cas. Use the cas-register model",
         ),
         (
             ModelKind::Kv,
@@ -61,11 +61,6 @@ fn rejects_unsupported_operations() {
             ModelKind::Set,
             "0: |- contains 5 = 7 -|  |- read [] -|",
             "`contains` must return true or false, got 7",
-        ),
-        (
-            ModelKind::Set,
-            "0: |- read [1,1] -|",
-            "a set read must not contain duplicate values",
         ),
         (
             ModelKind::Queue,

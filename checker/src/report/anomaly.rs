@@ -91,6 +91,19 @@ pub enum Relation {
     RealTime,
 }
 
+/// Writes the serialized name, such as `rw`.
+impl std::fmt::Display for Relation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::WriteWrite => "ww",
+            Self::WriteRead => "wr",
+            Self::ReadWrite => "rw",
+            Self::Process => "process",
+            Self::RealTime => "realtime",
+        })
+    }
+}
+
 impl<Id> From<String> for Step<Id> {
     fn from(text: String) -> Self {
         Self { text, edge: None }

@@ -22,6 +22,7 @@ macro_rules! anomaly_kinds {
     })+) => {
         /// A kind of anomaly. It is displayed and serialized as its id, such as `stale-read`.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[non_exhaustive]
         pub enum AnomalyKind {
             $(#[doc = $meaning] $kind,)+
             /// An id that is not in the catalogue, read from a document that another version wrote.

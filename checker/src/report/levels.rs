@@ -1,8 +1,8 @@
-//! The results of checking a register history at every consistency level.
+//! The results of checking a history at every level that its model supports.
 
 use std::collections::BTreeMap;
 
-use super::{Anomaly, Report};
+use super::{Anomaly, Report, UnsupportedOp, Verdict};
 use crate::level::Level;
 
 /// The results for all consistency levels.
@@ -14,6 +14,8 @@ pub struct LevelReport {
     pub strongest: Vec<Level>,
     /// Statistics on stale reads. Durations are available only if the history has timestamps.
     pub staleness: Option<Staleness>,
+    /// Whether a level that was not requested is unknown because its share of the budget ran out.
+    pub has_step_limited_levels: bool,
     /// The reason why no level could be checked, if that is the case.
     pub unknown_reason: Option<String>,
 }
@@ -31,7 +33,54 @@ pub struct LevelResult {
     pub unknown_reason: Option<String>,
 }
 
+impl LevelResult {
+    /// Summarizes the result of checking a history at one level.
+    pub(crate) fn from_check(level: Level, result: Result<Report, UnsupportedOp>) -> Self {
+        let report = result.unwrap_or_else(|error| Report {
+            unknown_reason: Some(error.to_string()),
+            ..Report::default()
+        });
+        let verdict = Some(report.verdict()).filter(|verdict| *verdict != Verdict::Unknown);
+        Self {
+            level,
+            holds: verdict.map(|verdict| verdict == Verdict::Valid),
+            unknown_reason: verdict.is_none().then(|| report.summary()),
+            violation: report.violations.into_iter().next(),
+        }
+    }
+}
+
 impl LevelReport {
+    /// Creates a report from the results, each of which comes before the levels that it implies.
+    pub(crate) fn from_results(levels: Vec<LevelResult>) -> Self {
+        let mut report = Self {
+            levels,
+            ..Self::default()
+        };
+        report.strongest = report.frontier(true, Level::implies);
+        report
+    }
+
+    /// Returns the violated levels that imply no other violated level.
+    #[must_use]
+    pub fn weakest_violated(&self) -> Vec<Level> {
+        self.frontier(false, |other, level| level.implies(other))
+    }
+
+    /// Returns the levels with the given result, except those that another such level `covers`.
+    fn frontier(&self, holds: bool, covers: impl Fn(Level, Level) -> bool) -> Vec<Level> {
+        let results = self
+            .levels
+            .iter()
+            .filter(|result| result.holds == Some(holds));
+        let all = results.map(|result| result.level);
+        let is_covered = |level| {
+            all.clone()
+                .any(|other| other != level && covers(other, level))
+        };
+        all.clone().filter(|level| !is_covered(*level)).collect()
+    }
+
     /// Returns the result for `level`, if it was checked.
     #[must_use]
     pub fn level(&self, level: Level) -> Option<&LevelResult> {

@@ -13,6 +13,7 @@ mod anomaly;
 mod anomaly_collector;
 mod check_result;
 mod coverage;
+mod dot;
 mod kind;
 mod levels;
 mod stats;
@@ -24,6 +25,7 @@ pub use anomaly_collector::AnomalyCollector;
 pub use check_result::CheckResult;
 pub(crate) use check_result::not_tested_summary;
 pub use coverage::Coverage;
+pub use dot::to_dot;
 pub use kind::{AnomalyCategory, AnomalyKind};
 pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
@@ -90,6 +92,8 @@ pub struct Report {
     pub unknown_reason: Option<String>,
     /// A more specific summary that replaces the default one if the history is valid.
     pub valid_summary: Option<String>,
+    /// Sentences about how the history was checked, such as how much of it could be inferred.
+    pub notes: Vec<String>,
     /// Statistics that do not affect the verdict, by name.
     pub stats: BTreeMap<&'static str, Value>,
 }
@@ -136,6 +140,9 @@ impl Report {
         match verdict {
             Verdict::Valid if objects == 1 => format!("The history is {level}."),
             Verdict::Valid => format!("All {all} are {level}."),
+            Verdict::Invalid if self.level.is_isolation() => {
+                format!("The history violates {level}.")
+            }
             Verdict::Invalid if objects == 1 => format!("The history is not {level}."),
             Verdict::Invalid => {
                 let invalid = self.violations.len();
@@ -161,7 +168,8 @@ impl Report {
     /// history that was checked.
     #[must_use]
     pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
-        let (verdict, summary) = (self.verdict(), self.summary());
+        let (verdict, mut summary) = (self.verdict(), self.summary());
+        summary.extend(self.notes.iter().map(|note| format!(" {note}")));
         let anomalies: Vec<Anomaly> = self
             .violations
             .into_iter()
@@ -177,6 +185,20 @@ impl Report {
             .figures
             .extend(stats.map(|(name, value)| (name.to_owned(), value)));
         result
+    }
+}
+
+/// Writes the summary, followed by each violation and its steps.
+impl std::fmt::Display for Report {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.summary())?;
+        for violation in &self.violations {
+            write!(f, "\n{}", violation.summary)?;
+            for step in &violation.steps {
+                write!(f, "\n  {}", step.text)?;
+            }
+        }
+        self.notes.iter().try_for_each(|note| write!(f, "\n{note}"))
     }
 }
 

@@ -203,6 +203,7 @@ impl TestHistory {
         };
         let index = self.events.len() as u64;
         let completion = Completion {
+            commit_ts: None,
             index,
             time_ns: index * 1_000_000,
             kind,

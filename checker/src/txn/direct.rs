@@ -1,315 +1,257 @@
-//! Finds direct anomalies, which need no dependency graph.
-//!
-//! The check makes one pass over the committed transactions, with one lookup per value read. Each
-//! witness has at most three transactions.
+//! Resolves each read to the version that it observed, and finds the anomalies that concern a
+//! single transaction or a single read.
 
-use std::collections::BTreeMap;
+use super::findings::Findings;
+use super::lists::ListScanner;
+use super::transactions::{INITIAL, NONE, Read, Transactions, TxnId, Update, WriteId};
+use crate::formatting::format_list;
+use crate::history::{EventKind, MicroOp, Val, ValueTable};
+use crate::report::AnomalyKind;
 
-use rustc_hash::FxHashMap;
-
-use super::kinds::{DIRECT_ANOMALIES, is_forbidden};
-use super::micro_ops::{MicroOp, Transactions, Write};
-use crate::history::{EventKind, Val};
-use crate::level::Level;
-use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
-
-/// Returns the direct anomalies that `level` forbids, ordered by kind.
-pub(super) fn find_anomalies(
-    txns: &Transactions<'_>,
-    level: Level,
-) -> AnomalyCollector<Anomaly<u32>> {
+/// Fills in the reads and updates of `txns`, and records the direct anomalies. Takes one lookup per
+/// micro-operation, plus one per element of each key's longest list.
+pub(super) fn resolve_reads(txns: &mut Transactions<'_>, findings: &mut Findings) {
     let mut scanner = Scanner {
+        values: &txns.history.values,
+        lists: ListScanner::new(txns),
+        states: vec![KeyState::default(); txns.keys.len()],
         txns,
-        level,
-        anomalies: BTreeMap::new(),
-        last_read_by: vec![usize::MAX; txns.micro_ops.len()],
-        longest_reads: FxHashMap::default(),
-        first_updaters: FxHashMap::default(),
+        findings,
     };
-    for (op, recorded) in (0..).zip(&txns.history.ops) {
-        if recorded.outcome == EventKind::Ok {
-            scanner.check_transaction(op);
+    let (mut request, mut response) = (Vec::new(), Vec::new());
+    for txn in 0..scanner.txns.len() {
+        let op = scanner.txns.op(txn);
+        if op.outcome != EventKind::Ok {
+            continue;
+        }
+        scanner.values.read_micro_ops(op.argument, &mut request);
+        let is_list = scanner.values.read_micro_ops(op.response, &mut response);
+        let [requested, returned] =
+            [&request, &response].map(|it| it.iter().map(|op| op.to_request()));
+        // Some tools invoke a final read without saying which keys it will read.
+        let is_placeholder = request.is_empty() && response.iter().all(MicroOp::is_read);
+        if is_list.is_some() && (is_placeholder || requested.eq(returned)) {
+            scanner.scan_transaction(txn, &response);
+        } else {
+            scanner.report_altered(txn);
         }
     }
-    let kinds = DIRECT_ANOMALIES.iter();
-    let kinds = kinds.filter_map(|(kind, _)| scanner.anomalies.remove(kind));
-    kinds.fold(AnomalyCollector::new(), AnomalyCollector::chain)
+    scanner.lists.finish(scanner.txns, scanner.findings);
 }
 
-struct Scanner<'a> {
-    txns: &'a Transactions<'a>,
-    level: Level,
-    anomalies: BTreeMap<AnomalyKind, AnomalyCollector<Anomaly<u32>>>,
-    /// For each write, the last read that observed it, or `usize::MAX`. Both are indices into
-    /// `Transactions::micro_ops`.
-    last_read_by: Vec<usize>,
-    /// For each key, the read that returned the longest list so far, and that list.
-    longest_reads: FxHashMap<Val, (Read, &'a [Val])>,
-    /// Maps `(key, value read)` to the first transaction that read that value and then wrote the
-    /// key. For a list, the value is its last element.
-    first_updaters: FxHashMap<(Val, Val), u32>,
+struct Scanner<'s, 'a> {
+    values: &'a ValueTable,
+    txns: &'s mut Transactions<'a>,
+    findings: &'s mut Findings,
+    lists: ListScanner<'a>,
+    states: Vec<KeyState>,
 }
 
-/// A read by a committed transaction.
-#[derive(Clone, Copy)]
-struct Read {
-    op: u32,
-    position: usize,
-    key: Val,
-    value: Val,
-}
-
-/// The current transaction's reads and writes of one key.
-#[derive(Default)]
-struct KeyState<'a> {
+/// One transaction's reads and writes of one key.
+#[derive(Clone, Default)]
+struct KeyState {
+    txn: Option<TxnId>,
     writes: Vec<Val>,
-    /// The last read, the elements it returned, and the number of writes before it.
-    last_read: Option<(Read, &'a [Val], usize)>,
+    /// The result of the last read, and the number of writes before it.
+    last_result: Option<(Val, usize)>,
+    /// The last external read before the first write, or else the first one after it. The flag is
+    /// set in the first case.
+    base: Option<(Read, bool)>,
 }
 
-impl<'a> Scanner<'a> {
-    /// Records an anomaly if the isolation level forbids it. Calls `summary` only if the anomaly is
-    /// kept for the report.
-    fn report(
-        &mut self,
-        kind: AnomalyKind,
-        key: Val,
-        ops: &[u32],
-        summary: impl FnOnce() -> String,
-    ) {
-        if !is_forbidden(kind, self.level) {
-            return;
-        }
-        let history = self.txns.history;
-        self.anomalies.entry(kind).or_default().push_with(|| {
-            let mut ops = ops.to_vec();
-            ops.sort_unstable();
-            ops.dedup();
-            Anomaly {
-                witness: ops.clone(),
-                ops,
-                ..Anomaly::new(kind, summary())
-            }
-            .with_object(key, Val::NULL, history)
-        });
-    }
-
-    /// Records an anomaly that involves `read` and the transactions in `others`. `reason` completes
-    /// a message such as "op 7 read 1, but ...".
-    fn report_read(
-        &mut self,
-        kind: AnomalyKind,
-        read: Read,
-        others: &[u32],
-        reason: impl FnOnce() -> String,
-    ) {
-        let (txns, ops) = (self.txns, [others, &[read.op]].concat());
-        self.report(kind, read.key, &ops, || {
+impl Scanner<'_, '_> {
+    fn report_altered(&mut self, txn: TxnId) {
+        let (txns, kind) = (&*self.txns, (AnomalyKind::AlteredTxn, Val::NULL));
+        self.findings.push_direct(txns, kind, &[txn], || {
             format!(
-                "{} read {}, but {}.",
-                txns.label(read.op),
-                txns.format_value(read.value),
-                reason()
+                "{} requested {}, but the response was {}. A response must repeat all \
+                 micro-operations in order, unchanged except for the values that were read.",
+                txns.label(txn),
+                txns.format_value(txns.op(txn).argument),
+                txns.format_value(txns.op(txn).response)
             )
         });
     }
 
-    fn check_transaction(&mut self, op: u32) {
-        let txns = self.txns;
-        if !txns.response_matches[op as usize] {
-            let recorded = &txns.history.ops[op as usize];
-            return self.report(AnomalyKind::AlteredTxn, Val::NULL, &[op], || {
-                format!(
-                    "{} requested {}, but the response was {}. A response must repeat all \
-                     micro-operations in order, unchanged except for the values that were read.",
-                    txns.label(op),
-                    txns.format_value(recorded.argument),
-                    txns.format_value(recorded.response)
-                )
-            });
-        }
-        let mut keys: FxHashMap<Val, KeyState<'a>> = FxHashMap::default();
-        for position in txns.micro_op_range(op) {
-            let MicroOp {
-                is_write,
-                key,
-                value,
-            } = &txns.micro_ops[position];
-            let state = keys.entry(*key).or_default();
-            if *is_write {
-                if let (Some((read, elements, _)), []) = (state.last_read, &state.writes[..]) {
-                    self.check_lost_update(read, elements);
-                }
-                state.writes.push(*value);
-                continue;
+    fn scan_transaction(&mut self, txn: TxnId, micro_ops: &[MicroOp]) {
+        let first_read = self.txns.reads.len();
+        for (step, micro_op) in (0..).zip(micro_ops) {
+            let key = self.txns.key_id(micro_op.key);
+            let state = &mut self.states[key as usize];
+            if state.txn.replace(txn) != Some(txn) {
+                state.writes.clear();
+                (state.last_result, state.base) = (None, None);
             }
-            let read = Read {
-                op,
-                position,
-                key: *key,
-                value: *value,
+            if micro_op.is_read() {
+                let version = NONE;
+                self.scan_read(
+                    Read {
+                        txn,
+                        key,
+                        step,
+                        version,
+                    },
+                    micro_op.value,
+                );
+            } else {
+                state.writes.push(micro_op.value);
+            }
+        }
+        for at in first_read..self.txns.reads.len() {
+            let state = &mut self.states[self.txns.reads[at].key as usize];
+            let written = match self.txns.is_list_append {
+                true => state.writes.first(),
+                false => state.writes.last(),
             };
-            let Some(elements) = txns.elements(value) else {
-                self.report_read(AnomalyKind::ThinAirRead, read, &[], || {
-                    "that is not a list".to_owned()
+            if let (Some(written), Some((read, is_read_first))) = (written, state.base.take()) {
+                let write = self.txns.find_write(read.key, *written).unwrap_or(NONE);
+                self.txns.updates.push(Update {
+                    read,
+                    write,
+                    is_read_first,
                 });
-                continue;
-            };
-            self.check_writers(read, elements);
-            self.check_internal(read, elements, state);
-            self.check_external(read, elements, &state.writes);
-            state.last_read = Some((read, elements, state.writes.len()));
+            }
         }
     }
 
-    /// Checks that each element of a read appears once and comes from a write that did not fail or
-    /// start after the read.
-    fn check_writers(&mut self, read: Read, elements: &[Val]) {
-        let (txns, mut aborted) = (self.txns, None);
-        for element in elements {
-            let format_element = || txns.format_value(*element);
-            let Some(&Write { op, position, .. }) = txns.writes.get(&(read.key, *element)) else {
-                let reason = || format!("no transaction wrote {} to that key", format_element());
-                self.report_read(AnomalyKind::ThinAirRead, read, &[], reason);
-                continue;
-            };
-            let [writer, reader] = [op, read.op].map(|op| &txns.history.ops[op as usize]);
-            let written_by = |suffix: &str| {
+    fn scan_read(&mut self, mut read: Read, result: Val) {
+        let Some(elements) = elements(self.values, self.txns.is_list_append, &result) else {
+            let reason = || "that is not a list".to_owned();
+            return self.findings.push_read(
+                self.txns,
+                (AnomalyKind::ThinAirRead, read),
+                &[],
+                reason,
+            );
+        };
+        self.check_internal(read, elements);
+        let state = &mut self.states[read.key as usize];
+        state.last_result = Some((result, state.writes.len()));
+        let (external_len, version) = self.skip_own_writes(read, elements);
+        if self.txns.is_list_append {
+            let list = self.values.collection_items(result).unwrap_or_default();
+            read.version = version.unwrap_or(INITIAL);
+            self.lists
+                .push(read, &list[..external_len], self.txns, self.findings);
+        } else if external_len < elements.len() {
+            return;
+        } else if version.is_none() {
+            let reason = || {
                 format!(
-                    "{} was written by {}{suffix}",
-                    format_element(),
-                    txns.label(op)
+                    "no transaction wrote {} to that key",
+                    self.txns.format_value(result)
                 )
             };
-            if std::mem::replace(&mut self.last_read_by[position], read.position) == read.position {
-                self.report_read(AnomalyKind::DuplicateElement, read, &[op], || {
-                    written_by(" only once")
-                });
-            } else if writer.call > reader.ret {
-                self.report_read(AnomalyKind::FutureRead, read, &[op], || {
-                    written_by(", which started later")
-                });
-            } else if op == read.op && position > read.position {
-                let reason = || {
-                    format!(
-                        "it did not write {} until after that read",
-                        format_element()
-                    )
-                };
-                self.report_read(AnomalyKind::OwnFutureRead, read, &[], reason);
-            } else if writer.outcome == EventKind::Fail {
-                self.report_read(AnomalyKind::AbortedRead, read, &[op], || {
-                    written_by(", which failed (G1a)")
-                });
-                aborted = Some(op);
-            } else if let Some(failed) = aborted.take_if(|_| writer.outcome == EventKind::Ok) {
-                let suffix =
-                    || format!(" on top of a write by {}, which failed", txns.label(failed));
-                self.report_read(AnomalyKind::DirtyUpdate, read, &[failed, op], || {
-                    written_by(&suffix())
-                });
-            }
+            self.findings
+                .push_read(self.txns, (AnomalyKind::ThinAirRead, read), &[], reason);
         }
+        let Some(version) = version else { return };
+        read.version = version;
+        if version != INITIAL {
+            self.check_writer(read);
+        }
+        self.txns.reads.push(read);
+        let state = &mut self.states[read.key as usize];
+        if state.writes.is_empty() || state.base.is_none() {
+            state.base = Some((read, state.writes.is_empty()));
+        }
+    }
+
+    /// Returns the number of elements before the reader's own trailing writes, and the version that
+    /// they form. The version is `None` if nobody wrote it.
+    ///
+    /// At weak isolation levels, other appends may commit ahead of the reader's own, so its own say
+    /// nothing about the version order.
+    fn skip_own_writes(&mut self, read: Read, mut elements: &[Val]) -> (usize, Option<WriteId>) {
+        let txns = &*self.txns;
+        while let [before @ .., last] = elements {
+            let write = txns.find_write(read.key, *last);
+            let Some(own) = write
+                .map(|it| txns.write(it))
+                .filter(|it| it.txn == read.txn)
+            else {
+                return (elements.len(), write);
+            };
+            let value = || txns.format_value(*last);
+            if own.ordinal as usize >= self.states[read.key as usize].writes.len() {
+                let reason = || format!("it did not write {} until after that read", value());
+                self.findings
+                    .push_read(txns, (AnomalyKind::OwnFutureRead, read), &[], reason);
+            } else if before.contains(last) {
+                let reason = || format!("it wrote {} only once", value());
+                self.findings
+                    .push_read(txns, (AnomalyKind::DuplicateElement, read), &[], reason);
+            }
+            elements = before;
+        }
+        (0, Some(INITIAL))
+    }
+
+    /// Checks that the version that a read observed had been written, and is a final write of a
+    /// transaction that did not fail.
+    fn check_writer(&mut self, read: Read) {
+        let write = *self.txns.write(read.version);
+        let writer = self.txns.op(write.txn);
+        self.txns.is_committed[write.txn as usize] = writer.outcome != EventKind::Fail;
+        let (kind, problem) = if writer.call > self.txns.op(read.txn).ret {
+            (AnomalyKind::FutureRead, "started later")
+        } else if writer.outcome == EventKind::Fail {
+            (AnomalyKind::AbortedRead, "failed (G1a)")
+        } else if !write.is_final {
+            let problem = "then wrote to that key again, so this state was never committed (G1b)";
+            (AnomalyKind::IntermediateRead, problem)
+        } else {
+            return;
+        };
+        let txns = &*self.txns;
+        self.findings
+            .push_read(txns, (kind, read), &[write.txn], || {
+                let (value, writer) = (txns.format_value(write.value), txns.label(write.txn));
+                format!("{value} was written by {writer}, which {problem}")
+            });
     }
 
     /// Checks internal consistency: a read must match the transaction's previous read of the key,
     /// plus its own writes since then.
-    fn check_internal(&mut self, read: Read, elements: &[Val], state: &KeyState<'_>) {
-        let txns = self.txns;
-        let new_writes = &state.writes[state.last_read.map_or(0, |(_, _, writes)| writes)..];
+    fn check_internal(&mut self, read: Read, returned: &[Val]) {
+        let (txns, state) = (&*self.txns, &self.states[read.key as usize]);
+        let new_writes = &state.writes[state.last_result.map_or(0, |(_, writes)| writes)..];
         let (matches_writes, rest) = match (txns.is_list_append, new_writes.last()) {
             (true, _) => (
-                elements.ends_with(new_writes),
-                elements.strip_suffix(new_writes),
+                returned.ends_with(new_writes),
+                returned.strip_suffix(new_writes),
             ),
-            (false, Some(last)) => (elements == [*last], None),
-            (false, None) => (true, Some(elements)),
+            (false, Some(last)) => (returned == [*last], None),
+            (false, None) => (true, Some(returned)),
         };
+        let subject = (AnomalyKind::Internal, read);
         if !matches_writes {
-            self.report_read(AnomalyKind::Internal, read, &[], || {
-                let own: Vec<String> = new_writes
-                    .iter()
-                    .map(|value| txns.format_value(*value))
-                    .collect();
+            self.findings.push_read(txns, subject, &[], || {
+                let own: Vec<_> = new_writes.iter().map(|it| txns.format_value(*it)).collect();
                 format!(
                     "the same transaction had just written {}",
-                    crate::formatting::format_list(&own)
+                    format_list(&own)
                 )
             });
-        } else if let (Some((earlier, before, _)), Some(rest)) = (state.last_read, rest)
-            && rest != before
+        } else if let (Some((earlier, _)), Some(rest)) = (&state.last_result, rest)
+            && Some(rest) != elements(self.values, txns.is_list_append, earlier)
         {
-            self.report_read(AnomalyKind::Internal, read, &[], || {
-                let earlier = txns.format_value(earlier.value);
+            self.findings.push_read(txns, subject, &[], || {
                 format!(
-                    "the same transaction had previously read {earlier}, and its own writes do not \
-                     explain the change"
+                    "the same transaction had previously read {}, and its own writes do not \
+                     explain the change",
+                    txns.format_value(*earlier)
                 )
             });
         }
     }
+}
 
-    /// Checks that a read does not observe another transaction's intermediate write (G1b), and that
-    /// all lists read from a key are prefixes of one another.
-    fn check_external(&mut self, read: Read, elements: &'a [Val], written: &[Val]) {
-        let txns = self.txns;
-        let others = elements.strip_suffix(written).unwrap_or(elements);
-        if let Some(last) = others.last()
-            && let Some(write) = txns.writes.get(&(read.key, *last))
-            && write.is_intermediate
-            && write.op != read.op
-        {
-            self.report_read(AnomalyKind::IntermediateRead, read, &[write.op], || {
-                format!(
-                    "{} wrote to that key again after writing {}, so this state was never \
-                     committed (G1b)",
-                    txns.label(write.op),
-                    txns.format_value(*last)
-                )
-            });
-        }
-        if !txns.is_list_append {
-            return;
-        }
-        // At weak isolation levels, other appends may commit ahead of this transaction's own
-        // appends, so leave its own appends out of the prefix comparison.
-        let is_isolated = [AnomalyKind::Internal, AnomalyKind::LostUpdate]
-            .map(|kind| is_forbidden(kind, self.level));
-        let list = if is_isolated == [true; 2] {
-            elements
-        } else {
-            others
-        };
-        let (other, longest) = *self.longest_reads.entry(read.key).or_insert((read, list));
-        if list.starts_with(longest) {
-            self.longest_reads.insert(read.key, (read, list));
-        } else if !longest.starts_with(list) {
-            self.report_read(AnomalyKind::IncompatibleOrder, read, &[other.op], || {
-                format!(
-                    "{} read {}. Lists are append-only, so one result must be a prefix of the \
-                     other",
-                    txns.label(other.op),
-                    txns.format_value(other.value)
-                )
-            });
-        }
-    }
-
-    /// Checks for a lost update when a transaction first writes a key after reading it.
-    fn check_lost_update(&mut self, read: Read, elements: &[Val]) {
-        let (txns, version) = (self.txns, elements.last().copied().unwrap_or_default());
-        let first = *self
-            .first_updaters
-            .entry((read.key, version))
-            .or_insert(read.op);
-        if first != read.op {
-            self.report_read(AnomalyKind::LostUpdate, read, &[first], || {
-                format!(
-                    "{} read the same value, and both then wrote to the key and committed. One of \
-                     them missed the other's write",
-                    txns.label(first)
-                )
-            });
-        }
+/// Returns the written values that the result of a read contains. Returns `None` if a list is
+/// expected and the result is something else.
+fn elements<'v>(values: &'v ValueTable, is_list: bool, result: &'v Val) -> Option<&'v [Val]> {
+    match is_list || *result == Val::NULL {
+        true => values.collection_items(*result),
+        false => Some(std::slice::from_ref(result)),
     }
 }

@@ -5,100 +5,136 @@
 //! Alvaro, "Elle", 2020). A transaction can span several keys, so the history is not partitioned by
 //! key.
 //!
-//! - `micro_ops` parses the transactions and indexes the writer of each value.
-//! - `direct` finds the anomalies that need no dependency graph.
-//! - `kinds` lists those anomalies and the isolation levels that forbid them.
+//! ```text
+//! transactions ─► direct, lists ─► versions ─► graph ─► view ─┬─► cycle_search ─┬─► explain
+//!                                                             ├─► solver ───────┤
+//!                                                             └─► atomic ───────┘
+//! ```
 //!
-//! The checker does not search for dependency cycles, so the verdict is either invalid or unknown,
-//! never valid.
+//! - `transactions` indexes the writes. `direct` and `lists` resolve the reads, and find the
+//!   anomalies that need no graph.
+//! - `versions` infers the order of each key's versions, and `graph` the dependencies that follow.
+//! - `view` selects the edges that an isolation level constrains. `order` and `path` are the graph
+//!   algorithms on a view, and `cycle` classifies cycles.
+//! - `cycle_search` finds a shortest cycle, `solver` orders the remaining versions, and `atomic`
+//!   finds fractured reads. `analysis` runs them until each level is decided.
+//! - `reasons` and `explain` put cycles into words, and `findings` collects the anomalies.
 
+mod analysis;
+mod atomic;
+mod cycle;
+mod cycle_search;
 mod direct;
-mod kinds;
-mod micro_ops;
+mod explain;
+mod findings;
+mod graph;
+mod lists;
+mod order;
+mod path;
+mod reasons;
+mod solver;
+mod statistics;
+#[cfg(test)]
+mod tests;
+mod transactions;
+mod versions;
+mod view;
 
 use crate::budget::Budget;
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History};
 use crate::level::Level;
-use crate::linearizability::online::IncrementalCheck;
-use crate::models::ModelKind;
-use crate::report::{Anomaly, Report, UnsupportedOp};
-use micro_ops::Transactions;
+use crate::models::{ModelKind, Settings};
+use crate::report::{LevelReport, LevelResult, Report, UnsupportedOp};
+use analysis::Analysis;
+use findings::Findings;
+use graph::DependencyGraph;
+use statistics::Inference;
+use transactions::Transactions;
+use versions::VersionOrder;
 
-/// Checks a history for the anomalies that `level` forbids and that can be found without a
-/// dependency graph.
+/// Checks a history against an isolation level. The report also has the results for all other
+/// levels, which get a small part of the budget.
 ///
-/// Runs in time linear in the size of the history, including the lists that reads returned.
+/// Takes `O(n log n)` for n micro-operations, plus a search if the level depends on the order of
+/// writes that no read reveals.
 ///
 /// # Errors
 ///
 /// Fails if a transaction is malformed or a written value is not unique for its key.
 pub(super) fn check(
-    model: ModelKind,
-    level: Level,
+    (model, level): (ModelKind, Level),
+    settings: &Settings,
     history: &History,
+    budget: &Budget<'_>,
 ) -> Result<Report, UnsupportedOp> {
-    let transactions = Transactions::parse(model, history)?;
-    let committed = history.ops.iter().filter(|op| op.outcome == EventKind::Ok);
-    let checked = committed.count();
-    let unknown_reason = format!(
-        "No anomalies were found in {}. Verifying {} also requires a search for dependency cycles, \
-         which Splitbrain does not support yet.",
-        pluralize(checked, "transaction"),
-        level.as_str()
-    );
-    Ok(Report {
+    let (mut txns, mut findings) = (Transactions::parse(model, history)?, Findings::default());
+    direct::resolve_reads(&mut txns, &mut findings);
+    let versions = VersionOrder::new(&mut txns, &mut findings);
+    let graph = DependencyGraph::new(&txns, &versions);
+    let requested = match settings.decides_all_levels {
+        true => &Level::ISOLATION,
+        false => std::slice::from_ref(&level),
+    };
+    let analysis = Analysis::new((&txns, &versions, &graph), findings, requested, budget);
+    Ok(build_report(&analysis, level))
+}
+
+fn build_report(analysis: &Analysis<'_>, level: Level) -> Report {
+    let txns = analysis.txns;
+    let committed = (0..txns.len()).filter(|txn| txns.op(*txn).outcome == EventKind::Ok);
+    let has_reads = || {
+        committed
+            .clone()
+            .any(|txn| txns.micro_ops(txn).iter().any(|it| it.is_read()))
+    };
+    let blind_spot = (!has_reads()).then_some("no committed transaction read anything");
+    let holds = |level: Level| match (analysis.holds(level), blind_spot) {
+        (Ok(true), Some(reason)) => Err(reason),
+        (Ok(true), _)
+            if txns.history.has_only_completions && level.implies(Level::StrongReadUncommitted) =>
+        {
+            Err("the history has no invocations, so the real-time order is not known")
+        }
+        (result, _) => result,
+    };
+    let results = Level::ISOLATION.iter().rev().map(|&level| LevelResult {
+        level,
+        holds: holds(level).ok(),
+        violation: analysis
+            .findings
+            .forbidden_by(level)
+            .into_vec()
+            .into_iter()
+            .next(),
+        unknown_reason: holds(level).err().map(str::to_owned),
+    });
+    let inference = Inference::new(txns, analysis.versions, analysis.graph);
+    let (count, name) = (committed.count(), level.as_str());
+    Report {
         noun: "store",
         object_count: 1,
-        checked_ops: checked,
+        checked_ops: count,
+        coverage: statistics::coverage(txns),
         level,
-        unknown_reason: (checked > 0).then_some(unknown_reason),
-        methods: [("direct anomalies", 1)].into(),
-        ..Report::from_violations(direct::find_anomalies(&transactions, level))
-    })
-}
-
-/// An online checker that rechecks the whole history each time it doubles in length.
-///
-/// This is sound because the checker reports only anomalies that later operations cannot undo.
-pub(super) struct OnlineTransactionChecker {
-    model: ModelKind,
-    /// The length of the history at the last check, in operations.
-    checked_len: usize,
-}
-
-impl OnlineTransactionChecker {
-    pub(super) fn new(model: ModelKind) -> Self {
-        Self {
-            model,
-            checked_len: 0,
-        }
-    }
-
-    fn check(&mut self, history: &History) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
-        self.checked_len = history.ops.len();
-        let report = check(self.model, Level::StrictSerializable, history)?;
-        Ok(report.violations.into_iter().next())
-    }
-}
-
-impl IncrementalCheck for OnlineTransactionChecker {
-    fn advance(
-        &mut self,
-        history: &History,
-        _: &Budget<'_>,
-    ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
-        match history.ops.len() > 2 * self.checked_len {
-            true => self.check(history),
-            false => Ok(None),
-        }
-    }
-
-    fn flush(&mut self, history: &History, _: &Budget<'_>) -> Option<Anomaly<u32>> {
-        self.check(history).ok().flatten()
-    }
-
-    fn retained_ops(&self) -> usize {
-        self.checked_len
+        levels: Some(LevelReport {
+            has_step_limited_levels: analysis.has_step_limited_levels(),
+            ..LevelReport::from_results(results.collect())
+        }),
+        unknown_reason: (holds(level).err().filter(|_| count > 0)).map(|reason| {
+            format!("Could not determine whether the history satisfies {name}: {reason}.")
+        }),
+        valid_summary: Some(format!(
+            "The history of {} satisfies {name}.",
+            pluralize(count, "committed transaction")
+        )),
+        notes: inference.describe(txns).into_iter().collect(),
+        stats: [
+            ("versions", inference.versions.into()),
+            ("ordered_versions", inference.ordered.into()),
+        ]
+        .into(),
+        methods: [("dependency graph", 1)].into(),
+        ..Report::from_violations(analysis.findings.forbidden_by(level))
     }
 }

@@ -58,8 +58,7 @@ mod tests {
                 })
                 .collect();
             used.dedup();
-            // `gossip-glomers-txn` is part of a course and shares its workload with other suites.
-            if let ([only], false) = (&used[..], built_in.name == "gossip-glomers-txn") {
+            if let [only] = &used[..] {
                 assert_eq!(workloads::canonical_workload_name(built_in.name), *only);
                 assert_eq!(suite::built_in(only).map(|s| s.name), Some(built_in.name));
             }

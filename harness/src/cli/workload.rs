@@ -5,8 +5,12 @@ use std::path::Path;
 use results::Exit;
 use workloads::{Requirement, Workload, load_workload, workload_by_name};
 
+use workloads::loader::find_model_path;
+
 use super::output::Output;
 use super::{CliError, names};
+use crate::run::custom_model;
+use crate::supervisor::prepare::{Upload, hash_uploads};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
 pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliError> {
@@ -15,8 +19,30 @@ pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliErro
     }
     let text = std::fs::read_to_string(base.join(name));
     let text = text.map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?;
+    let text = resolve_model(text, &base.join(name))?;
     let invalid_file = |errors| CliError::invalid_file("workload", name, &errors);
     load_workload(name, &text).map_err(invalid_file)
+}
+
+/// Replaces the path of the custom model in the text of the workload file `file` by an absolute
+/// one, so that workers and replays find it. Also appends a hash of the model, so that a resumed
+/// campaign or class notices a change.
+fn resolve_model(mut text: String, file: &Path) -> Result<String, CliError> {
+    let Some((model, span)) = find_model_path(&text) else {
+        return Ok(text);
+    };
+    let path = file
+        .with_file_name(&model)
+        .canonicalize()
+        .map_err(|error| {
+            let message = format!("{}: cannot find the model {model}: {error}", file.display());
+            CliError::new(Exit::NoInput, message)
+        })?;
+    let hash = hash_uploads(&[Upload::new(&path)]);
+    let path = path.to_string_lossy();
+    custom_model::approve(&path);
+    text.replace_range(span, &serde_json::Value::from(path).to_string());
+    Ok(format!("{text}\n# The hash of the model: {hash}\n"))
 }
 
 /// Finds a workload that is named on the command line.

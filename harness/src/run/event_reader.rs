@@ -125,6 +125,7 @@ fn to_completion(line: HistoryLine) -> Completion {
         value: line.value,
         message: line.message,
         error: line.error,
+        commit_ts: line.commit_ts,
     }
 }
 

@@ -15,6 +15,7 @@ mod auth_tag;
 mod clock;
 pub mod cluster;
 mod command;
+pub(crate) mod custom_model;
 pub(crate) mod describe;
 pub(crate) mod diff_summary;
 mod document;

@@ -22,6 +22,7 @@ mod incarnation;
 mod lifecycle;
 mod limits;
 mod lines;
+mod model_process;
 pub mod os;
 mod outbox;
 pub mod prepare;
@@ -45,6 +46,7 @@ pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, Re
 pub use lifecycle::{ProcessState, Transition};
 pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
+pub(crate) use model_process::{MODEL_TIMEOUT, start_model};
 pub use outbox::SendError;
 pub(crate) use program::find_in_path;
 pub use program::{GoCacheAccess, Program, program_argv};

@@ -1,5 +1,7 @@
 //! End-to-end tests of the output and exit codes of `splitbrain check`.
 
+mod custom_models;
+mod jepsen;
 #[path = "../support/mod.rs"]
 mod support;
 
@@ -74,10 +76,9 @@ fn violation_is_reported_with_line_numbers() {
 
     Explain:  splitbrain explain stale-read
 
-    The history is not linearizable. These weaker consistency levels hold:
+    The history is not linearizable. The strongest consistency levels that hold are
     monotonic-reads (a client never sees an older value than it saw before),
-    monotonic-writes and writes-follow-reads. Use `-v` to see all consistency
-    levels.
+    monotonic-writes and writes-follow-reads. Use `-v` to see all levels.
     ");
     let (report, _, _) = check(&history(STALE_READ_OPS), &["--model", "register", "-v"]);
     let levels = &report[report.find("  consistency level  ").expect("levels")..];
@@ -131,10 +132,10 @@ fn inconclusive_check_reports_progress_and_next_step() {
     insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: No violation was found, but the check did not finish.
 
-    Inconclusive: the memory limit was reached (--memory). The history is consistent
-    up to line 17 of 34. Every read is within the range of possible totals. The
-    search stalled at a point with 16 pending operations, each of which can double
-    the work. The required limit cannot be estimated. Try --memory 1024.
+    Inconclusive: the memory limit was reached. The history is consistent up to line
+    17 of 34. Every read is within the range of possible totals. The search stalled
+    at a point with 16 pending operations, each of which can double the work. The
+    required limit cannot be estimated. Try --memory 1024.
     ");
     let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
     assert_eq!(exit, Some(1), "{report}");
@@ -416,7 +417,7 @@ fn uncheckable_input_is_data_error_with_location() {
     let (_, stderr, exit) = check(&history(&[("cas", "[1,2]")]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{stderr}");
     assert!(
-        unwrap_lines(&stderr).contains("Use `--model cas-register`"),
+        unwrap_lines(&stderr).contains("Use the cas-register model"),
         "{stderr}"
     );
     let (_, stderr, exit) = check("", &["--model", "register"]);
@@ -487,15 +488,4 @@ fn violation_before_unsupported_operation_is_reported() {
 
     The history is linearizable up to line 4.
     ");
-}
-
-#[test]
-fn rejects_transactions() {
-    let (_, stderr, exit) = check(&history(&[("txn", "[]")]), &["--model", "kv"]);
-    assert_eq!(exit, Some(65), "{stderr}");
-    insta::assert_snapshot!(
-        stderr,
-        @"splitbrain: -: line 1: this model does not support transactions (`txn`). Use `--model \
-          list-append` or `--model rw-register`"
-    );
 }

@@ -32,13 +32,10 @@ fn reference_nodes_are_deterministic() {
             "--nemesis=partition,loss,kill,pause",
             "--nemesis-interval=1",
         ];
-        // The isolation check of the `txn-*` workloads does not search for dependency cycles, so
-        // its verdict is at best unknown. Disable it.
-        let without = node
-            .name
-            .starts_with("txn-")
-            .then_some("--without=isolation");
-        let faults = [&faults[..], without.as_slice()].concat();
+        // The reference store for registers stays available, so it is not serializable.
+        let level =
+            (node.name == "txn-rw-register").then_some("--consistency-models=read-committed");
+        let faults = [&faults[..], level.as_slice()].concat();
         let dir = scratch_dir("nodes").join(node.name);
         let node_failures = check_determinism(&executable, &flags(node.name, &faults), &dir);
         failures.extend(

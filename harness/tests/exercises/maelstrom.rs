@@ -76,24 +76,15 @@ fn verdicts(grade: &Value) -> Vec<[&str; 3]> {
 
 #[test]
 #[ignore = "slow"]
-fn reference_nodes_pass_suites_except_unchecked_txn_items() {
+fn reference_nodes_pass_suites() {
     let Some(env) = TestEnv::new() else { return };
-    for (suite, count) in [
-        ("gossip-glomers", 11),
-        ("gossip-glomers-txn --item 6c", 1),
-        ("maelstrom", 50),
-    ] {
+    for (suite, count) in [("gossip-glomers", 14), ("maelstrom", 50)] {
         let grade = env.run_json(&format!(
             "grade {suite} --seed 1 --bin splitbrain -- node {{workload}}"
         ));
         assert_eq!(verdicts(&grade).len(), count);
         for [id, verdict, note] in verdicts(&grade) {
-            let is_txn = id.starts_with("txn") || id.starts_with('6');
-            assert_eq!(
-                verdict,
-                if is_txn { "unknown" } else { "valid" },
-                "{id}: {note}"
-            );
+            assert_eq!(verdict, "valid", "{id}: {note}");
         }
     }
 }

@@ -130,7 +130,7 @@ fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
         run_seeded(&env, &args)
     };
     let lenient = grade("");
-    assert_eq!(lenient["points"], 15);
+    assert_eq!(lenient["points"], 10);
     assert!(lenient["items"][0]["note"].to_string().contains("Warning"));
     let strict = grade("--strict");
     assert_eq!(strict["points"], 0);

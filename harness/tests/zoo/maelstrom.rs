@@ -5,20 +5,19 @@ use workloads::RunOptions;
 
 use super::trial::{overall_verdict, run_trial, trial_options};
 
-/// Bugs that Maelstrom does not detect, as (workload, bug, verdict with `--lenient`).
-const MISSED_BY_MAELSTROM: [(&str, &str, Verdict); 11] = [
-    ("broadcast", "list-not-set", Verdict::Valid),
-    ("broadcast", "invents-element", Verdict::Valid),
-    ("broadcast", "first-is-deaf", Verdict::Valid),
-    ("g-counter", "overshoots-briefly", Verdict::Valid),
-    ("g-counter", "counts-refused", Verdict::Valid),
-    ("g-counter", "needs-peers", Verdict::Valid),
-    ("lin-kv", "reads-null", Verdict::Valid),
-    ("lin-kv", "misses-keys", Verdict::Valid),
-    ("kafka", "ignores-commits", Verdict::Valid),
-    ("kafka", "lists-log-end", Verdict::Valid),
-    // The verdict is unknown because the checker does not search for dependency cycles.
-    ("txn-rw-register", "missing-is-zero", Verdict::Unknown),
+/// Bugs that Maelstrom does not detect, as (workload, bug).
+const MISSED_BY_MAELSTROM: [(&str, &str); 11] = [
+    ("broadcast", "list-not-set"),
+    ("broadcast", "invents-element"),
+    ("broadcast", "first-is-deaf"),
+    ("g-counter", "overshoots-briefly"),
+    ("g-counter", "counts-refused"),
+    ("g-counter", "needs-peers"),
+    ("lin-kv", "reads-null"),
+    ("lin-kv", "misses-keys"),
+    ("kafka", "ignores-commits"),
+    ("kafka", "lists-log-end"),
+    ("txn-rw-register", "missing-is-zero"),
 ];
 
 /// Runs a buggy node. Returns the verdict, and whether the report notes that Maelstrom would pass
@@ -38,11 +37,11 @@ fn run_bug(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
 
 #[test]
 fn bugs_missed_by_maelstrom_fail_unless_lenient() {
-    for (workload, bug, lenient_verdict) in MISSED_BY_MAELSTROM {
+    for (workload, bug) in MISSED_BY_MAELSTROM {
         let both = [false, true].map(|lenient| run_bug(workload, bug, lenient));
         assert_eq!(
             both,
-            [(Verdict::Invalid, true), (lenient_verdict, false)],
+            [(Verdict::Invalid, true), (Verdict::Valid, false)],
             "{bug}"
         );
     }

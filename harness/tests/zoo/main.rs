@@ -30,20 +30,8 @@ fn case_count(default: usize) -> usize {
     default.max(requested.and_then(|text| text.parse().ok()).unwrap_or(0))
 }
 
-/// Returns the verdict that `check` should give a correct node. The isolation check gives
-/// `Unknown`, because it does not search for dependency cycles.
-fn expected_verdict(check: &str) -> Verdict {
-    match check {
-        "isolation" => Verdict::Unknown,
-        _ => Verdict::Valid,
-    }
-}
-
 fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
-    let bad = report
-        .checks
-        .iter()
-        .filter(|c| c.verdict != expected_verdict(&c.name));
+    let bad = report.checks.iter().filter(|c| c.verdict != Verdict::Valid);
     bad.map(|c| format!("{} is {}: {}", c.name, c.verdict, c.summary))
         .collect()
 }
@@ -133,6 +121,7 @@ zoo! {
     kafka = "kafka",
     txn_list_append = "txn-list-append",
     txn_rw_register = "txn-rw-register",
+    bank = "bank",
     lww_kv = "lww-kv",
     vector_kv = "vector-kv",
     anti_entropy = "anti-entropy",

@@ -7,7 +7,6 @@ use serde_json::Value;
 use workloads::options::{Fault, Topology};
 use workloads::{Bug, RunOptions};
 
-use super::expected_verdict;
 use super::trial::trial_options;
 use crate::support::{BINARY, CommandExt, skip, splitbrain};
 
@@ -85,12 +84,8 @@ fn correct_nodes_pass_as_processes() {
         for seed in 0..CORRECT_NODE_SEEDS {
             let document = run(None, seed, &trial_options(node.name, 5, Fault::ALL));
             let mut checks = document["checks"].as_array().expect("checks").iter();
-            let is_expected = |check: &Value| {
-                check["verdict"]
-                    == expected_verdict(check["name"].as_str().expect("a name")).as_str()
-            };
             assert!(
-                checks.all(is_expected) && document["level"] == "exact",
+                checks.all(|check| check["verdict"] == "valid") && document["level"] == "exact",
                 "{}, seed {seed}: {document:#}",
                 node.name
             );

@@ -73,6 +73,13 @@ pub(crate) enum Bug {
     // txn-list-append
     BuffersAppends,
     SharesLists,
+    ReordersAppends,
+    MixesSnapshots,
+    SnapshotIsolation,
+    StaleSnapshots,
+    // bank
+    CreditsLater,
+    Overdraws,
     // txn-rw-register
     FirstWriteStays,
     MissingIsZero,

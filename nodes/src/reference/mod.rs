@@ -22,7 +22,7 @@ use protocol::Service;
 use crate::bugs::{BUGS, Bug, InjectedBug};
 use crate::runtime::instance::{Instance, InstanceConfig};
 use crate::runtime::node::Node;
-use crate::state_machine::{Kv, Lists, Logs};
+use crate::state_machine::{Bank, Kv, Lists, Logs};
 
 /// The name, description and constructor of a reference node.
 #[derive(Debug, Clone, Copy)]
@@ -93,6 +93,11 @@ pub const NODES: &[NodeDef] = &[
         name: "txn-rw-register",
         title: "Totally available, read committed transactions",
         new: |bugs| Box::new(txn_rw_register::Registers::new(bugs)),
+    },
+    NodeDef {
+        name: "bank",
+        title: "Accounts and transfers with a single primary",
+        new: |bugs| Box::new(primary::Primary::new(bugs, Bank::new(bugs))),
     },
     NodeDef {
         name: "lww-kv",

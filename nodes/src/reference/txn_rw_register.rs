@@ -74,7 +74,8 @@ impl Registers {
         for (key, version) in writes {
             self.clock = self.clock.max(version.stamp.0);
             let current = self.versions.get(&key);
-            if current.is_none_or(|current| current.stamp < version.stamp) {
+            let is_newer = current.is_none_or(|current| current.stamp < version.stamp);
+            if is_newer || self.bugs.has(Bug::LastArrivalWins) {
                 self.versions.insert(key, version);
             }
         }

@@ -96,6 +96,12 @@ impl ErrorReply {
         Self::new(22, format!("current value {actual} is not {from}"))
     }
 
+    /// Error 22: the account's balance is less than the amount of a transfer.
+    #[must_use]
+    pub fn insufficient_funds() -> Self {
+        Self::new(22, "insufficient funds".to_owned())
+    }
+
     fn new(code: i64, text: String) -> Self {
         Self { code, text }
     }

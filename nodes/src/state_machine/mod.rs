@@ -3,6 +3,7 @@
 //! They know nothing about replication. A reference node wraps one in a replication protocol, and a
 //! service wraps one in a consistency model.
 
+mod bank;
 pub(crate) mod kv;
 mod lists;
 mod logs;
@@ -14,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::runtime::message::Message;
 use crate::runtime::node::ErrorReply;
+pub(crate) use bank::Bank;
 pub(crate) use kv::Kv;
 pub(crate) use lists::Lists;
 pub(crate) use logs::Logs;

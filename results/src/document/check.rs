@@ -16,7 +16,8 @@ pub struct CheckDocument {
     pub summary: String,
     /// The path of the history file, or `-` for stdin.
     pub file: String,
-    /// The data type that the history was checked against, such as `register`.
+    /// The data type that the history was checked against, such as `register`, or the path of a
+    /// custom model.
     pub model: String,
     /// The consistency level that was requested.
     pub level: String,
@@ -41,6 +42,13 @@ pub struct CheckDocument {
     /// The consistency levels that hold and are not implied by another level that holds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strongest: Vec<String>,
+    /// The violated levels that imply no other violated level.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub weakest_violated: Vec<String>,
+    /// Sentences about how the history was read and checked, such as the conventions that were
+    /// detected.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// Statistics on stale reads, if they were measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staleness: Option<StalenessStats>,

@@ -23,9 +23,40 @@ pub(super) const LEVEL_COLUMNS: [&str; 3] = ["consistency level", "result", "det
 pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
     match (&check.broken_off, &check.violations[..]) {
         (Some(error), []) => (escape_and_truncate_message(error), false),
-        (_, [only]) if check.objects == 1 => (escape_and_truncate_message(&only.summary), false),
+        (_, [worst, ..])
+            if check.objects == 1 && (check.violations.len() == 1 || is_transactional(check)) =>
+        {
+            (escape_and_truncate_message(&worst.summary), false)
+        }
         _ => (check.summary.clone(), true),
     }
+}
+
+fn is_transactional(check: &CheckDocument) -> bool {
+    Level::from_name(&check.level).is_some_and(Level::is_isolation)
+}
+
+/// Returns the violations to explain, of which there are at most `limit`. For transactions, that is
+/// the worst one, because the others are usually its consequences.
+pub(super) fn shown_violations(check: &CheckDocument, limit: usize) -> &[AnomalyView] {
+    let limit = if is_transactional(check) { 1 } else { limit };
+    &check.violations[..check.violations.len().min(limit)]
+}
+
+/// Describes the violations after the first `shown`, if there are any.
+pub(super) fn describe_omitted(check: &CheckDocument, shown: usize) -> Option<String> {
+    let rest = check
+        .violations
+        .get(shown..)
+        .filter(|rest| !rest.is_empty())?;
+    let mut kinds: Vec<String> = rest.iter().map(|found| found.kind.to_string()).collect();
+    kinds.dedup();
+    let kinds = is_transactional(check).then(|| format!(" ({})", kinds.join(", ")));
+    let more = pluralize(rest.len(), "more violation");
+    Some(format!(
+        "Use --format json to see {more}{}.",
+        kinds.unwrap_or_default()
+    ))
 }
 
 /// Returns the steps that explain a violation. Steps beyond `MAX_STEPS` are replaced by a note.
@@ -86,20 +117,41 @@ pub(super) fn explain_commands(violations: &[AnomalyView]) -> Vec<String> {
     commands.collect()
 }
 
-/// Describes the strongest consistency levels that hold for a history that is not linearizable.
-pub(super) fn describe_strongest_levels(check: &CheckDocument) -> String {
+/// Describes the strongest levels that hold, and the weakest isolation levels that do not.
+pub(super) fn describe_levels(check: &CheckDocument) -> String {
+    let mut text = describe_strongest_levels(check);
+    if is_transactional(check) && !check.weakest_violated.is_empty() {
+        let verb = if check.weakest_violated.len() == 1 {
+            "level is"
+        } else {
+            "levels are"
+        };
+        text += &format!(
+            " The weakest violated {verb} {}.",
+            format_list(&check.weakest_violated)
+        );
+    }
+    text
+}
+
+fn describe_strongest_levels(check: &CheckDocument) -> String {
+    let noun = if is_transactional(check) {
+        "isolation"
+    } else {
+        "consistency"
+    };
     let meaning = |name: &str| Level::from_name(name).map_or("", Level::description);
     match &check.strongest[..] {
-        [] => "No weaker consistency level could be confirmed.".to_owned(),
+        [] => format!("No weaker {noun} level could be confirmed."),
         [only] => format!(
-            "The strongest consistency level that holds is {only}: {}.",
+            "The strongest {noun} level that holds is {only}: {}.",
             meaning(only)
         ),
         [first, others @ ..] => {
             let mut all = vec![format!("{first} ({})", meaning(first))];
             all.extend_from_slice(others);
             format!(
-                "These weaker consistency levels hold: {}.",
+                "The strongest {noun} levels that hold are {}.",
                 format_list(&all)
             )
         }

@@ -10,5 +10,4 @@ pub(crate) mod lww_kv;
 pub mod quorum_kv;
 pub(crate) mod raft;
 pub(crate) mod txn;
-pub(crate) mod unique_ids;
 pub(crate) mod vector_kv;

@@ -43,8 +43,7 @@ pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'sta
 /// buggy programs are distinguished on this machine.
 pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> {
     let echo = &workload_by_name("echo").ok()?.options;
-    // Transactional workloads cannot pass until cycle detection is implemented, so use `echo`
-    // instead.
+    // The verdict of a transactional store depends on the isolation level, so use `echo` instead.
     let given = match resolve_workload(given).is_ok_and(Workload::is_transactional) {
         true => echo,
         false => given,

@@ -4,13 +4,14 @@
 use std::borrow::Cow;
 
 use checker::history::{HistoryBuilder, Invocation, Operation};
-use checker::report::CheckResult;
+use checker::report::{CheckResult, Report};
 use checker::{Budget, Guarantee, Level, Settings, Verdict};
 
+use crate::checks::custom_model::launch_model;
 use crate::checks::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
-use crate::workload::GuaranteeSpec;
+use crate::workload::{CustomModelSpec, GuaranteeSpec};
 
 /// Maximum number of steps for one check, which corresponds to a few seconds. Unlike a time limit,
 /// a step limit gives the same result on every machine.
@@ -23,10 +24,7 @@ const FIRST_CHECK_OPS: usize = 16;
 /// Records the history of a run and checks it against a guarantee.
 pub(crate) struct GuaranteeMonitor {
     name: &'static str,
-    guarantee: Guarantee,
-    /// Additional consistency levels that must hold.
-    extra_levels: Vec<Level>,
-    settings: Settings,
+    subject: Subject,
     /// Pairs of a function name in the history and the model's name for it. Operations with other
     /// functions are not checked.
     functions: Vec<(&'static str, &'static str)>,
@@ -37,7 +35,19 @@ pub(crate) struct GuaranteeMonitor {
     /// the run.
     next_check_ops: Option<usize>,
     is_violated: bool,
-    is_maelstrom_workload: bool,
+}
+
+/// The specification that a history is checked against.
+enum Subject {
+    BuiltIn {
+        guarantee: Guarantee,
+        /// Additional consistency levels that must hold.
+        extra_levels: Vec<Level>,
+        settings: Settings,
+        is_maelstrom_workload: bool,
+    },
+    /// The path of a custom model.
+    Custom(&'static str),
 }
 
 impl GuaranteeMonitor {
@@ -53,17 +63,40 @@ impl GuaranteeMonitor {
         let mut levels = requested.flat_map(|all| all.levels().iter().copied());
         let level = levels.next().unwrap_or(level);
         let mut history = HistoryBuilder::default();
-        Self {
-            name,
+        let subject = Subject::BuiltIn {
             guarantee: Guarantee { model, level },
             extra_levels: levels.collect(),
             settings: spec.settings(history.values_mut()),
-            functions: spec.functions.clone(),
+            is_maelstrom_workload,
+        };
+        Self {
             history,
+            ..Self::with_subject(name, subject, &spec.functions, options)
+        }
+    }
+
+    pub(super) fn for_custom_model(
+        name: &'static str,
+        spec: &CustomModelSpec,
+        options: &RunOptions,
+    ) -> Self {
+        Self::with_subject(name, Subject::Custom(spec.path), &spec.functions, options)
+    }
+
+    fn with_subject(
+        name: &'static str,
+        subject: Subject,
+        functions: &[(&'static str, &'static str)],
+        options: &RunOptions,
+    ) -> Self {
+        Self {
+            name,
+            subject,
+            functions: functions.to_vec(),
+            history: HistoryBuilder::default(),
             messages: Vec::new(),
             next_check_ops: options.stop_on_violation.then_some(FIRST_CHECK_OPS),
             is_violated: false,
-            is_maelstrom_workload,
         }
     }
 
@@ -82,22 +115,39 @@ impl GuaranteeMonitor {
 
     /// Checks every level and returns the first result with the worst verdict.
     fn check(&self) -> CheckResult {
-        let others = self
-            .extra_levels
-            .iter()
-            .map(|level| self.check_level(*level));
-        others.fold(self.check_level(self.guarantee.level), |worst, other| {
-            std::cmp::max_by_key(other, worst, |result| result.verdict)
-        })
-    }
-
-    fn check_level(&self, level: Level) -> CheckResult {
-        let (history, model) = (self.history.history(), self.guarantee.model);
-        let guarantee = Guarantee { model, level };
-        let check = |budget: &Budget<'_>| guarantee.check(&self.settings, history, budget);
-        match Budget::DEFAULT.with_step_limit(MAX_STEPS, check) {
+        let history = self.history.history();
+        let run = |check: &dyn Fn(&Budget<'_>) -> Result<Report, String>| match Budget::DEFAULT
+            .with_step_limit(MAX_STEPS, check)
+        {
             Ok(report) => report.into_check_result(self.name, history),
-            Err(error) => CheckResult::unknown(self.name, error.to_string()),
+            Err(error) => CheckResult::unknown(self.name, error),
+        };
+        match &self.subject {
+            Subject::Custom(path) => {
+                run(&|budget| Ok(launch_model(path)?.check(history, budget, false)))
+            }
+            Subject::BuiltIn {
+                guarantee,
+                extra_levels,
+                settings,
+                ..
+            } => {
+                let check_level = |&level: &Level| {
+                    let guarantee = Guarantee {
+                        level,
+                        ..*guarantee
+                    };
+                    run(&|budget| {
+                        guarantee
+                            .check(settings, history, budget)
+                            .map_err(|it| it.to_string())
+                    })
+                };
+                let others = extra_levels.iter().map(check_level);
+                others.fold(check_level(&guarantee.level), |worst, other| {
+                    std::cmp::max_by_key(other, worst, |result| result.verdict)
+                })
+            }
         }
     }
 }
@@ -149,19 +199,36 @@ impl Monitor for GuaranteeMonitor {
     }
 
     fn has_converged(&self) -> bool {
-        self.guarantee
-            .has_converged(&self.settings, self.history.history())
+        match &self.subject {
+            Subject::BuiltIn {
+                guarantee,
+                settings,
+                ..
+            } => guarantee.has_converged(settings, self.history.history()),
+            Subject::Custom(_) => true,
+        }
     }
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.check();
-        if self.is_maelstrom_workload && result.verdict == Verdict::Invalid {
+        if let Subject::BuiltIn {
+            guarantee,
+            settings,
+            is_maelstrom_workload: true,
+            ..
+        } = &self.subject
+            && result.verdict == Verdict::Invalid
+        {
             let history = self.history.history();
-            let reason = maelstrom::history_pass_reason(self.guarantee, &self.settings, history);
+            let reason = maelstrom::history_pass_reason(*guarantee, settings, history);
             let stat = reason.map(|reason| (maelstrom::PASS_REASON_KEY.to_owned(), reason.into()));
             result.figures.extend(stat);
         }
         for anomaly in &mut result.anomalies {
+            // A custom model has no step-by-step explanation, so show its whole counterexample.
+            if matches!(self.subject, Subject::Custom(_)) && !anomaly.witness.is_empty() {
+                anomaly.ops.clone_from(&anomaly.witness);
+            }
             for op in &anomaly.ops {
                 let at = self.messages.binary_search_by_key(op, |(index, _)| *index);
                 let messages = at.map_or([None; 2], |at| self.messages[at].1);

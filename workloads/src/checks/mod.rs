@@ -1,6 +1,7 @@
 //! Checks a whole run. Combines the standard checks, the workload's checks and the run's
 //! statistics.
 
+pub(crate) mod custom_model;
 pub(crate) mod maelstrom;
 pub(crate) mod side_channel;
 
@@ -88,6 +89,11 @@ impl RunChecks {
             match &check.kind {
                 workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
                 workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
+                workload::CheckKind::CustomModel(spec) => {
+                    checks.push(Box::new(GuaranteeMonitor::for_custom_model(
+                        check.name, spec, options,
+                    )));
+                }
                 workload::CheckKind::Guarantee(guarantee) => {
                     let monitor =
                         GuaranteeMonitor::new(check.name, guarantee, options, maelstrom.is_some());

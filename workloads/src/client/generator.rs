@@ -82,6 +82,8 @@ pub struct GeneratedOp {
 pub enum OpOutcome {
     /// The operation took effect and returned this result.
     Ok(Value),
+    /// Like `Ok`, for a transaction whose response has a commit timestamp.
+    Committed(Value, i64),
     /// The operation definitely did not take effect.
     Fail(OpError),
     /// The operation may or may not have taken effect.
@@ -106,7 +108,7 @@ impl OpOutcome {
     #[must_use]
     pub fn kind(&self) -> EventKind {
         match self {
-            Self::Ok(_) => EventKind::Ok,
+            Self::Ok(_) | Self::Committed(..) => EventKind::Ok,
             Self::Fail(_) => EventKind::Fail,
             Self::Info(_) | Self::Malformed(_) => EventKind::Info,
         }

@@ -45,8 +45,12 @@ impl OpRecorder {
         if kind == EventKind::Info {
             self.processes[client] += self.processes.len() as u64;
         }
+        let commit_ts = match outcome {
+            OpOutcome::Committed(_, time) => Some(time),
+            _ => None,
+        };
         let (value, error) = match outcome {
-            OpOutcome::Ok(value) => (value, None),
+            OpOutcome::Ok(value) | OpOutcome::Committed(value, _) => (value, None),
             OpOutcome::Fail(error) | OpOutcome::Info(error) => {
                 (invocation.value.clone(), Some(error))
             }
@@ -62,6 +66,7 @@ impl OpRecorder {
             value,
             message,
             error,
+            commit_ts,
         };
         Operation {
             invocation,

@@ -3,12 +3,12 @@
 use checker::{Guarantee, Level, ModelKind};
 
 use super::raw::WorkloadFile;
-use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, unique_ids, vector_kv};
+use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, txn, vector_kv};
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
 use crate::rules::{Rule, parse_allowlist_rule};
 use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
-use crate::workload::{CheckDef, CheckKind, GuaranteeSpec};
+use crate::workload::{CheckDef, CheckKind, CustomModelSpec, GuaranteeSpec};
 
 /// The names of the checks that are available for every workload.
 pub(super) const COMMON_CHECKS: [&str; 6] = [
@@ -28,7 +28,25 @@ pub(super) fn build_checks(
     operations: &Operations,
 ) -> Vec<CheckDef> {
     let (header, mut checks) = (&raw.workload, Vec::new());
-    if header.level.is_some() && operations.models().is_empty() && !file.has_errors() {
+    if let Some(path) = operations.custom_model {
+        if header
+            .level
+            .as_ref()
+            .is_some_and(|level| level != Level::Linearizable.as_str())
+        {
+            let error = "a custom model is always checked for linearizability: remove `level`";
+            file.cursor("workload").error("level", error);
+        }
+        let ops = operations.ops.iter().filter(|op| op.is_custom);
+        checks.push(CheckDef {
+            name: "model",
+            doc: "The history is linearizable with respect to the workload's model.",
+            kind: CheckKind::CustomModel(CustomModelSpec {
+                path,
+                functions: ops.map(|op| (op.f, op.f)).collect(),
+            }),
+        });
+    } else if header.level.is_some() && operations.models().is_empty() && !file.has_errors() {
         let error = "`level` requires a model, such as model = \"kv\"";
         file.cursor("workload").error("level", error);
     }
@@ -71,7 +89,7 @@ pub(super) fn apply_check_tables(
     let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
     let monitors = [
         echo::MONITORS,
-        unique_ids::MONITORS,
+        txn::convergence::MONITORS,
         lin_tso::MONITORS,
         kafka::MONITORS,
         lww_kv::MONITORS,

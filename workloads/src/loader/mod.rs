@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv};
 use crate::client::generator::GeneratorFactory;
-use crate::client::operations::Operations;
+use crate::client::operations::{Operations, is_model_path};
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, strict_schema};
 use crate::workload::variant::VariantTables;
@@ -43,6 +43,19 @@ pub fn is_workload_file(text: &str) -> bool {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
     let has = |name: &str| sections.get_ref().contains_key(name);
     (has("workload") || has("op")) && !["suite", "scenario", "process"].into_iter().any(has)
+}
+
+/// Returns the path of the custom model that a workload file names, with the byte range of its TOML
+/// string in `text`.
+#[must_use]
+pub fn find_model_path(text: &str) -> Option<(String, std::ops::Range<usize>)> {
+    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
+    let model = sections.get_ref().get("workload")?.get_ref().get("model")?;
+    let path = model
+        .get_ref()
+        .as_str()
+        .filter(|name| is_model_path(name))?;
+    Some((path.to_owned(), model.span()))
 }
 
 /// Returns the JSON Schema of workload files, for use in editors.

@@ -28,6 +28,7 @@ files! {
     "kafka",
     "txn-list-append",
     "txn-rw-register",
+    "bank",
     "lww-kv",
     "vector-kv",
     "anti-entropy",

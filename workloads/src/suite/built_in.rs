@@ -47,11 +47,11 @@ built_in! {
     "lin-kv" [],
     "raft" [],
     "kafka" [],
+    "txn-rw-register" [],
     "lww-kv" [],
     "vector-kv" [],
     "anti-entropy" [],
     "gossip-glomers" [],
-    "gossip-glomers-txn" [],
     "maelstrom" [],
     "quorum-kv" [],
     "quorum-kv-http" [],
@@ -116,7 +116,7 @@ mod tests {
     fn suites_take_under_a_minute() {
         // Complete courses and rare Raft bugs need minutes of run time, which take seconds in
         // virtual time.
-        let long = ["raft", "gossip-glomers", "gossip-glomers-txn", "maelstrom"];
+        let long = ["raft", "gossip-glomers", "maelstrom"];
         for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
             let seconds = suite.items.iter().map(|item| match &item.kind {
                 // Correct nodes converge within about two seconds.

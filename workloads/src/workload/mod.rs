@@ -114,6 +114,15 @@ impl Workload {
         })
     }
 
+    /// Returns the workload's custom model, if it has one.
+    #[must_use]
+    pub fn custom_model(&self) -> Option<&CustomModelSpec> {
+        self.checks.iter().find_map(|check| match &check.kind {
+            CheckKind::CustomModel(spec) => Some(spec),
+            _ => None,
+        })
+    }
+
     /// Returns whether the workload requires a counter or set to converge over time, even without
     /// reads.
     #[must_use]
@@ -220,10 +229,21 @@ impl CheckDef {
 pub(crate) enum CheckKind {
     /// Checks the history against a guarantee, as `splitbrain check` does.
     Guarantee(GuaranteeSpec),
+    /// Checks the history against a model that a program implements.
+    CustomModel(CustomModelSpec),
     /// Runs a monitor, written in Rust, over all events.
     Monitor(MonitorFactory),
     /// Evaluates a message rule from the workload file.
     Rule(&'static Rule),
+}
+
+/// A custom model, with the operations that it covers.
+#[derive(Debug, Clone)]
+pub struct CustomModelSpec {
+    /// The path of the program.
+    pub path: &'static str,
+    /// The functions that are checked, in the form of [`GuaranteeSpec::functions`].
+    pub functions: Vec<(&'static str, &'static str)>,
 }
 
 /// A guarantee, with the operations that it covers and the parameters of its model.

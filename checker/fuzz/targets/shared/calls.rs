@@ -118,6 +118,15 @@ pub(crate) fn function_specs(model: ModelKind) -> &'static [FunctionSpec] {
                 ],
             ),
         ],
+        ModelKind::Bank => &[
+            FunctionSpec(
+                "transfer",
+                &[r#"{"from":0,"to":1,"amount":1}"#],
+                PLACEHOLDER,
+            ),
+            FunctionSpec("read", NULL, &["[2,0]", "[1,1]", "[1,0]", "[3,-1]"]),
+        ],
+        ModelKind::UniqueIds => &[FunctionSpec("generate", NULL, VALUES)],
         ModelKind::Text => &[
             FunctionSpec("put", &["\"#\""], PLACEHOLDER),
             FunctionSpec("append", &["\"#\""], PLACEHOLDER),

@@ -49,8 +49,11 @@ impl FuzzCase {
             ModelKind::CountingSemaphore => {
                 self.cross_check_object(history, CountingSemaphores::new(settings.permits))
             }
-            // There is no search for transactions, but the caller still verifies their witnesses.
-            ModelKind::ListAppend | ModelKind::RwRegister => super::check_history(self, history),
+            // There is no search for these models, but the caller still verifies their witnesses.
+            ModelKind::ListAppend
+            | ModelKind::RwRegister
+            | ModelKind::Bank
+            | ModelKind::UniqueIds => super::check_history(self, history),
         }
     }
 

@@ -361,7 +361,7 @@ fn reentrant_acquire_suggests_reentrant_mutex() {
     - Process 0 acquired the lock (op 1).
     - Process 0 released the lock (op 2).
     - Process 0 released the lock (op 3).
-    - If the lock is reentrant, use `--model reentrant-mutex`.
+    - If the lock is reentrant, use the reentrant-mutex model.
     ops [0, 1, 2, 3], proof [0, 1, 2, 3]
     ");
 }

@@ -3,6 +3,7 @@
 use serde_json::Error;
 
 use crate::history::ReadError;
+use crate::history::value::TOO_DEEP;
 
 /// A parse error whose line number is not known yet.
 pub(super) struct LineError {
@@ -12,6 +13,16 @@ pub(super) struct LineError {
 }
 
 impl LineError {
+    /// Creates an error about the event whose source is `text`.
+    pub(super) fn new(text: &[u8], message: impl Into<String>) -> Box<Self> {
+        let first_line = text.split(|byte| *byte == b'\n').next();
+        Box::new(Self {
+            column: None,
+            excerpt: format_excerpt(first_line.unwrap_or_default()),
+            message: message.into(),
+        })
+    }
+
     /// Converts the error to a `ReadError` on the given line.
     pub(super) fn to_read_error(&self, line: u32) -> ReadError {
         ReadError {
@@ -39,7 +50,7 @@ pub(super) fn explain_line_error(text: &[u8], error: &Error) -> Box<LineError> {
         }
         other => other.to_owned(),
     };
-    let message = if error.is_data() {
+    let message = if error.is_data() && cause != TOO_DEEP {
         format!(
             "{cause}. An event needs the fields `process` (a number or a name), `type` (invoke, \
              ok, fail or info), `f` and `value`, and may have `key` and `time`."
@@ -68,9 +79,9 @@ fn file_format_hint(text: &[u8]) -> Option<&'static str> {
              `iconv -f UTF-16 -t UTF-8 FILE`.",
         )
     } else if starts_with_any(&[&[0x28, 0xb5, 0x2f, 0xfd]]) {
-        Some("This file is compressed. Use `zstd -dc FILE | splitbrain check - --model MODEL`.")
+        Some("This file is compressed. Decompress it with `zstd -dc FILE`.")
     } else if starts_with_any(&[&[0x1f, 0x8b]]) {
-        Some("This file is compressed. Use `gzip -dc FILE | splitbrain check - --model MODEL`.")
+        Some("This file is compressed. Decompress it with `gzip -dc FILE`.")
     } else {
         None
     }
@@ -88,7 +99,7 @@ pub(super) fn explain_value_error(text: &[u8], error: &Error) -> Box<LineError> 
 
 /// Returns a hint if the line shows a common JSON Lines error.
 fn syntax_hint(text: &str, parser_message: &str) -> Option<&'static str> {
-    if parser_message == "recursion limit exceeded" {
+    if parser_message == TOO_DEEP {
         return Some("Arrays and objects are nested more than 127 levels deep.");
     }
     if parser_message.contains("surrogate") {
@@ -103,11 +114,6 @@ fn syntax_hint(text: &str, parser_message: &str) -> Option<&'static str> {
     ];
     if python_markers.into_iter().any(is_python) {
         Some("This looks like a Python dictionary, not JSON. Print `json.dumps(event)` instead.")
-    } else if text.starts_with('[') {
-        Some(
-            "This is a JSON array, but each line must contain one JSON object. Convert the file \
-             with `jq -c '.[]' FILE`.",
-        )
     } else if parser_message == "trailing comma" {
         Some("Remove the trailing comma before the closing brace.")
     } else if text.ends_with("},") {
@@ -166,15 +172,7 @@ mod tests {
             ),
             (
                 format!("[{python}]"),
-                "line 1, column 3: This looks like a Python",
-            ),
-            (
-                format!("[{event},\n{event}]"),
-                "line 1, column 55: This is a JSON array",
-            ),
-            (
-                "[\n  {\n    \"process\": 0".to_owned(),
-                "line 1, column 1: This is a JSON array",
+                "line 1, column 2: This looks like a Python",
             ),
             (
                 event.replace('}', ",}"),

@@ -2,20 +2,51 @@
 //! `serde_json`.
 //!
 //! Anything else falls back to `serde_json`: string escapes, numbers other than small integers,
-//! arrays, extra whitespace and errors. Both parsers produce the same event for any line that this
+//! objects, extra whitespace and errors. Both parsers produce the same event for any line that this
 //! one accepts.
 
 use std::borrow::Cow;
 
-use super::json_event::{FieldValue, JsonEvent};
+use super::event::ParsedEvent;
+use super::tokens::{FieldValue, Token, Tokens};
 use crate::history::Val;
 use crate::history::event_kind::EventKind;
 
 /// The largest number of decimal digits that always fits in a [`Val`].
 const MAX_DIGITS: usize = 18;
+/// The deepest nesting of arrays that this parser accepts.
+const MAX_DEPTH: u8 = 8;
+
+/// Parses the decimal integer at the start of `bytes`, and returns it with its length. Returns
+/// `None` if it has a leading zero or too many digits.
+#[inline(always)]
+pub(super) fn parse_small_integer(bytes: &[u8]) -> Option<(Val, usize)> {
+    let sign_len = usize::from(bytes.first() == Some(&b'-'));
+    let (mut integer, mut end) = (0_i64, sign_len);
+    while let Some(digit @ b'0'..=b'9') = bytes.get(end) {
+        integer = integer
+            .wrapping_mul(10)
+            .wrapping_add(i64::from(digit - b'0'));
+        end += 1;
+    }
+    let is_supported = match end - sign_len {
+        1 => sign_len == 0 || integer != 0,
+        2..=MAX_DIGITS => bytes[sign_len] != b'0',
+        _ => false,
+    };
+    let integer = if sign_len == 1 {
+        integer.wrapping_neg()
+    } else {
+        integer
+    };
+    Some((Val::from_integer(integer).filter(|_| is_supported)?, end))
+}
 
 /// Parses an event, or returns `None` if the line needs the general JSON parser.
-pub(super) fn parse_line_fast(text: &str) -> Option<JsonEvent<'_>> {
+pub(super) fn parse_line_fast<'a>(
+    text: &'a str,
+    tokens: &mut Tokens<'a>,
+) -> Option<ParsedEvent<'a>> {
     let mut cursor = Cursor(text);
     let (mut process, mut kind, mut f, mut time) = (None, None, None, None);
     let (mut key, mut value) = (None, None);
@@ -30,22 +61,23 @@ pub(super) fn parse_line_fast(text: &str) -> Option<JsonEvent<'_>> {
         } else if cursor.eat_field_name("\"f\":") {
             f.replace(cursor.parse_string()?).is_none()
         } else if cursor.eat_field_name("\"key\":") {
-            key.replace(cursor.parse_value()?).is_none()
+            key.replace(cursor.parse_value(tokens)?).is_none()
         } else if cursor.eat_field_name("\"value\":") {
-            value.replace(cursor.parse_value()?).is_none()
+            value.replace(cursor.parse_value(tokens)?).is_none()
         } else if cursor.eat_field_name("\"time\":") {
-            time.replace(u64::try_from(cursor.parse_integer()?).ok()?)
+            time.replace(u64::try_from(cursor.parse_integer()?.as_integer()?).ok()?)
                 .is_none()
         } else if cursor.eat_field_name("\"node\":") {
-            node.replace(cursor.parse_value()?).is_none()
+            node.replace(cursor.parse_value(tokens)?).is_none()
         } else if cursor.eat_field_name("\"final\":") {
             is_final.replace(cursor.expect("true")?).is_none()
         } else {
-            cursor.parse_string()?;
+            let is_ignored =
+                !matches!(cursor.parse_string()?, "final?" | "commit_ts" | "commit-ts");
             cursor.expect(":")?;
             cursor.eat(" ");
-            cursor.parse_value()?;
-            true
+            cursor.parse_value(tokens)?;
+            is_ignored
         };
         if !is_first {
             return None;
@@ -56,16 +88,17 @@ pub(super) fn parse_line_fast(text: &str) -> Option<JsonEvent<'_>> {
         cursor.eat(" ");
     }
     cursor.expect("}")?;
-    let null = FieldValue::Inline(Val::NULL);
-    cursor.0.is_empty().then_some(JsonEvent {
-        process: FieldValue::Inline(Val::from_integer(process?)?),
+    let null = FieldValue::NULL;
+    cursor.0.is_empty().then_some(ParsedEvent {
+        process: Some(FieldValue::Inline(process?)),
         kind: kind?,
-        f: Cow::Borrowed(f?),
+        f: f.map(Cow::Borrowed),
         key: key.unwrap_or(null),
         value: value.unwrap_or(null),
         time,
         node: node.unwrap_or(null),
         is_final: is_final.is_some(),
+        commit_ts: null,
     })
 }
 
@@ -97,22 +130,10 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline(always)]
-    fn parse_integer(&mut self) -> Option<i64> {
-        let is_negative = self.eat("-");
-        let (mut integer, mut digits) = (0_i64, 0);
-        for byte in self.0.bytes().take_while(u8::is_ascii_digit) {
-            integer = integer
-                .wrapping_mul(10)
-                .wrapping_add(i64::from(byte - b'0'));
-            digits += 1;
-        }
-        let is_supported = match digits {
-            1 => !(is_negative && integer == 0),
-            2..=MAX_DIGITS => !self.0.starts_with('0'),
-            _ => false,
-        };
-        self.0 = self.0.get(digits..)?;
-        is_supported.then_some(if is_negative { -integer } else { integer })
+    fn parse_integer(&mut self) -> Option<Val> {
+        let (integer, length) = parse_small_integer(self.0.as_bytes())?;
+        self.0 = self.0.get(length..)?;
+        Some(integer)
     }
 
     /// Parses a string without escapes and returns its contents.
@@ -139,18 +160,71 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline(always)]
-    fn parse_value(&mut self) -> Option<FieldValue<'a>> {
+    fn parse_value(&mut self, tokens: &mut Tokens<'a>) -> Option<FieldValue<'a>> {
+        if !self.eat("[") {
+            return self.parse_scalar();
+        }
+        let start = tokens.all.len();
+        self.push_array(tokens, MAX_DEPTH)?;
+        Some(tokens.field_since(start))
+    }
+
+    #[inline(always)]
+    fn parse_scalar(&mut self) -> Option<FieldValue<'a>> {
         if self.eat("null") {
-            return Some(FieldValue::Inline(Val::NULL));
+            return Some(FieldValue::NULL);
         }
         if self.0.starts_with('"') {
             let from = self.0;
             let length = self.parse_string()?.len() + 2;
             return from.get(..length).map(FieldValue::Json);
         }
-        self.parse_integer()
-            .and_then(Val::from_integer)
-            .map(FieldValue::Inline)
+        self.parse_integer().map(FieldValue::Inline)
+    }
+
+    /// Parses the rest of an array, after its opening bracket.
+    fn push_array(&mut self, tokens: &mut Tokens<'a>, max_depth: u8) -> Option<()> {
+        if self.push_integer_array(tokens).is_some() {
+            return Some(());
+        }
+        for count in 1.. {
+            if self.eat("[") {
+                self.push_array(tokens, max_depth.checked_sub(1)?)?;
+            } else {
+                tokens.all.push(match self.parse_scalar()? {
+                    FieldValue::Inline(value) => Token::Inline(value),
+                    FieldValue::Json(json) => Token::Json(json.into()),
+                    FieldValue::Tokens(..) => return None,
+                });
+            }
+            if !self.eat(",") {
+                tokens.all.push(Token::List(count));
+                break;
+            }
+            self.eat(" ");
+        }
+        self.expect("]")
+    }
+
+    /// Parses the rest of an array if it holds only integers. Otherwise, consumes nothing.
+    fn push_integer_array(&mut self, tokens: &mut Tokens<'a>) -> Option<()> {
+        let (start, mut rest) = (tokens.integers.len(), self.0.as_bytes());
+        while let Some((integer, length)) = parse_small_integer(rest) {
+            tokens.integers.push(integer);
+            rest = &rest[length..];
+            match rest {
+                [b',', b' ', b'0'..=b'9', ..] => rest = &rest[2..],
+                [b',', b'0'..=b'9', ..] => rest = &rest[1..],
+                _ => break,
+            }
+        }
+        let Some(after) = rest.strip_prefix(b"]") else {
+            tokens.integers.truncate(start);
+            return None;
+        };
+        self.0 = self.0.get(self.0.len() - after.len()..)?;
+        tokens.push_integers_since(start);
+        Some(())
     }
 }
 
@@ -164,18 +238,21 @@ mod tests {
 
     /// Returns the fields of an event in a comparable form, with interned values.
     fn comparable_fields(
-        line: &JsonEvent<'_>,
+        line: &ParsedEvent<'_>,
+        tokens: &Tokens<'_>,
         values: &mut ValueTable,
     ) -> impl PartialEq + std::fmt::Debug + use<> {
-        let mut intern = |field| match field {
-            FieldValue::Inline(value) => value,
-            FieldValue::Json(json) => values.intern_json(json).expect("the field is valid JSON"),
+        let mut intern = |field| {
+            tokens
+                .intern(field, values)
+                .expect("the field is valid JSON")
         };
-        let (process, key, value) = (intern(line.process), intern(line.key), intern(line.value));
+        let process = line.process.map(&mut intern);
+        let (key, value) = (intern(line.key), intern(line.value));
         (
             process,
             line.kind,
-            line.f.to_string(),
+            line.f.as_deref().map(str::to_owned),
             key,
             value,
             line.time,
@@ -185,15 +262,16 @@ mod tests {
     /// Returns whether the fast parser accepts `line`. If it does, asserts that `serde_json`
     /// produces the same event.
     fn fast_parser_accepts(line: &str) -> bool {
-        let Some(fast) = parse_line_fast(line) else {
+        let mut tokens = Tokens::default();
+        let Some(fast) = parse_line_fast(line, &mut tokens) else {
             return false;
         };
         let general = parse_line(line.as_bytes(), Some(line));
         let general = general.unwrap_or_else(|error| panic!("{line}: {error}"));
         let mut values = ValueTable::default();
         assert_eq!(
-            comparable_fields(&fast, &mut values),
-            comparable_fields(&general, &mut values),
+            comparable_fields(&fast, &tokens, &mut values),
+            comparable_fields(&general, &tokens, &mut values),
             "{line}"
         );
         true
@@ -256,6 +334,12 @@ mod tests {
             "1.5",
             "1e3",
             "[1,2]",
+            "[]",
+            "[1,]",
+            "[1, -2,3]",
+            "[01]",
+            "[1 2]",
+            "[[\"r\",1,[2, 3]], [\"append\",null,[]]]",
             "{}",
             "\"\"",
             "\"a\\n\"",

@@ -2,44 +2,24 @@
 
 use std::borrow::Cow;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::Error;
 use serde_json::value::RawValue;
 
-use crate::history::Val;
+use super::event::ParsedEvent;
+use super::tokens::FieldValue;
 use crate::history::event_kind::EventKind;
-
-/// An event parsed from one line, before its values are interned.
-pub(super) struct JsonEvent<'a> {
-    pub(super) process: FieldValue<'a>,
-    pub(super) kind: EventKind,
-    pub(super) f: Cow<'a, str>,
-    pub(super) key: FieldValue<'a>,
-    pub(super) value: FieldValue<'a>,
-    pub(super) time: Option<u64>,
-    pub(super) node: FieldValue<'a>,
-    pub(super) is_final: bool,
-}
-
-/// The value of a field in a `JsonEvent`.
-#[derive(Clone, Copy)]
-pub(super) enum FieldValue<'a> {
-    /// A value that needs no interning: null or a small integer.
-    Inline(Val),
-    /// JSON text that still has to be interned.
-    Json(&'a str),
-}
 
 /// The deserialized form of an event.
 #[derive(Deserialize)]
 #[serde(expecting = "a JSON object")]
 struct RawEvent<'a> {
-    #[serde(borrow)]
-    process: &'a RawValue,
+    #[serde(borrow, default, deserialize_with = "present")]
+    process: Option<&'a RawValue>,
     #[serde(rename = "type")]
     kind: EventKind,
     #[serde(borrow)]
-    f: Cow<'a, str>,
+    f: Option<Cow<'a, str>>,
     #[serde(borrow, default = "null")]
     key: &'a RawValue,
     #[serde(borrow, default = "null")]
@@ -49,8 +29,15 @@ struct RawEvent<'a> {
     // Other tools may use `node` and `final` for their own purposes, so accept any value.
     #[serde(borrow, default = "null")]
     node: &'a RawValue,
-    #[serde(borrow, default = "null", rename = "final")]
+    #[serde(borrow, default = "null", rename = "final", alias = "final?")]
     is_final: &'a RawValue,
+    #[serde(borrow, default = "null", alias = "commit-ts")]
+    commit_ts: &'a RawValue,
+}
+
+/// Deserializes a field that is present, even if it is null.
+fn present<'a, D: Deserializer<'a>>(field: D) -> Result<Option<&'a RawValue>, D::Error> {
+    Deserialize::deserialize(field).map(Some)
 }
 
 /// Returns the default value for a missing field.
@@ -58,10 +45,10 @@ fn null<'a>() -> &'a RawValue {
     RawValue::NULL
 }
 
-impl<'a> From<RawEvent<'a>> for JsonEvent<'a> {
+impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
     fn from(raw: RawEvent<'a>) -> Self {
         Self {
-            process: FieldValue::Json(raw.process.get()),
+            process: raw.process.map(|process| FieldValue::Json(process.get())),
             kind: raw.kind,
             f: raw.f,
             key: FieldValue::Json(raw.key.get()),
@@ -69,6 +56,7 @@ impl<'a> From<RawEvent<'a>> for JsonEvent<'a> {
             time: raw.time,
             node: FieldValue::Json(raw.node.get()),
             is_final: raw.is_final.get() == "true",
+            commit_ts: FieldValue::Json(raw.commit_ts.get()),
         }
     }
 }
@@ -78,7 +66,7 @@ impl<'a> From<RawEvent<'a>> for JsonEvent<'a> {
 pub(super) fn parse_line<'a>(
     bytes: &'a [u8],
     text: Option<&'a str>,
-) -> Result<JsonEvent<'a>, Error> {
+) -> Result<ParsedEvent<'a>, Error> {
     let line: RawEvent<'a> = match text {
         Some(text) => serde_json::from_str(text),
         None => serde_json::from_slice(bytes),

@@ -2,17 +2,13 @@
 
 use memchr::{memchr, memchr_iter, memrchr};
 
-use super::error::{LineError, explain_line_error, explain_value_error, format_excerpt};
+use super::CHUNK_BYTES;
+use super::error::{LineError, explain_line_error};
+use super::event::{EventSink, ParsedEvent};
 use super::fast_json::parse_line_fast;
-use super::json_event::{FieldValue, JsonEvent, parse_line};
-use crate::history::event_kind::EventKind;
-use crate::history::{
-    Event, History, HistoryBuilder, MAX_EVENT_BYTES, Origin, ParsedHistory, ReadError, Val,
-    ValueTable,
-};
-
-/// The approximate amount of input that a thread parses at a time.
-const CHUNK_BYTES: usize = 1 << 16;
+use super::json_event::parse_line;
+use super::tokens::Tokens;
+use crate::history::{History, MAX_EVENT_BYTES, ParsedHistory, ReadError, ValueTable};
 
 /// An incremental reader for JSON Lines histories that accepts input in blocks of any size.
 ///
@@ -23,7 +19,7 @@ const CHUNK_BYTES: usize = 1 << 16;
 /// the previous chunk to the history.
 #[derive(Debug, Default)]
 pub struct JsonLinesReader {
-    builder: HistoryBuilder,
+    sink: EventSink,
     /// The start of a line whose newline has not arrived yet.
     partial_line: Vec<u8>,
     /// The number of complete lines read.
@@ -68,13 +64,13 @@ impl JsonLinesReader {
 
     /// Returns the value table, so that callers can intern more values.
     pub fn values_mut(&mut self) -> &mut ValueTable {
-        self.builder.values_mut()
+        self.sink.builder.values_mut()
     }
 
     /// Returns the history parsed so far.
     #[must_use]
     pub fn history(&self) -> &History {
-        self.builder.history()
+        self.sink.builder.history()
     }
 
     /// Ends the input and returns the history with the error that stopped parsing, if any.
@@ -82,7 +78,7 @@ impl JsonLinesReader {
     pub fn finish(mut self) -> ParsedHistory {
         let line = std::mem::take(&mut self.partial_line);
         self.process_lines(&line);
-        (self.builder.finish(), self.error)
+        (self.sink.builder.finish(), self.error)
     }
 
     fn process_lines(&mut self, lines: &[u8]) {
@@ -90,100 +86,35 @@ impl JsonLinesReader {
             return;
         }
         let mut chunks = split_chunks(lines).into_iter();
-        let first = chunks.next().map(parse_chunk);
-        if chunks.len() == 0 {
-            // With a single chunk, add each line right after parsing it, while it is still in the
-            // CPU cache.
-            return self.push_all(first.into_iter().flatten());
-        }
-        let mut parsed: Vec<ParsedLine<'_>> = first.into_iter().flatten().collect();
+        let mut parsed = chunks.next().map(parse_chunk).unwrap_or_default();
         for chunk in chunks {
-            let next = || parse_chunk(chunk).collect();
-            ((), parsed) = rayon::join(|| self.push_all(parsed), next);
+            ((), parsed) = rayon::join(|| self.push_all(parsed), || parse_chunk(chunk));
         }
         self.push_all(parsed);
     }
 
-    fn push_all<'a>(&mut self, parsed: impl IntoIterator<Item = ParsedLine<'a>>) {
-        for parsed in parsed {
+    fn push_all(&mut self, (lines, tokens): ParsedChunk<'_>) {
+        for ParsedLine { text, event } in lines {
             if self.is_done() {
                 return;
             }
             if self.line_count == u32::MAX {
-                return self.fail(parsed.text, "The history has more than 4 billion lines.");
+                return self.fail(text, "The history has more than 4 billion lines.");
             }
             self.line_count += 1;
-            self.error = self.push(&parsed).err();
+            let error = match event {
+                Some(Ok(event)) => self.sink.push(&event, &tokens, self.line_count, text).err(),
+                Some(Err(error)) => Some(error),
+                None => None,
+            };
+            self.error = error.map(|error| error.to_read_error(self.line_count));
         }
-    }
-
-    fn push(&mut self, parsed: &ParsedLine<'_>) -> Result<(), ReadError> {
-        let Some(line) = parsed
-            .event
-            .as_ref()
-            .map_err(|error| error.to_read_error(self.line_count))?
-        else {
-            return Ok(());
-        };
-        let process = match line.process {
-            FieldValue::Inline(value) => value,
-            FieldValue::Json(r#""nemesis""#) => {
-                self.builder.push_nemesis(&line.f, line.time);
-                return Ok(());
-            }
-            FieldValue::Json("null") => return Ok(()),
-            name @ FieldValue::Json(_) => self.intern(name, parsed.text)?,
-        };
-        let event = Event {
-            line: self.line_count,
-            process,
-            kind: line.kind,
-            function: &line.f,
-            key: self.intern(line.key, parsed.text)?,
-            value: self.intern(line.value, parsed.text)?,
-            time_ns: line.time,
-            origin: self.origin(line, parsed.text)?,
-        };
-        self.builder.push(&event).map_err(|error| ReadError {
-            line: self.line_count,
-            column: None,
-            excerpt: format_excerpt(parsed.text),
-            message: error.to_string(),
-        })
-    }
-
-    /// Returns the node and phase of an invocation, or the default for a completion.
-    fn origin(&mut self, line: &JsonEvent<'_>, text: &[u8]) -> Result<Origin, ReadError> {
-        if line.kind != EventKind::Invoke {
-            return Ok(Origin::default());
-        }
-        Ok(Origin {
-            node: self.intern(line.node, text)?,
-            is_final: line.is_final,
-        })
     }
 
     /// Stops parsing with an error about `line`, which is the line after those counted so far.
     fn fail(&mut self, line: &[u8], message: &str) {
-        self.error = Some(ReadError {
-            line: self.line_count.saturating_add(1),
-            column: None,
-            excerpt: format_excerpt(line),
-            message: message.to_owned(),
-        });
-    }
-
-    /// Interns a field value. `line` is used for the excerpt in errors.
-    fn intern(&mut self, field: FieldValue<'_>, line: &[u8]) -> Result<Val, ReadError> {
-        match field {
-            FieldValue::Inline(value) => Ok(value),
-            FieldValue::Json(json) => {
-                let result = self.builder.values_mut().intern_json(json);
-                result.map_err(|error| {
-                    explain_value_error(line, &error).to_read_error(self.line_count)
-                })
-            }
-        }
+        let error = LineError::new(line, message);
+        self.error = Some(error.to_read_error(self.line_count.saturating_add(1)));
     }
 }
 
@@ -197,18 +128,15 @@ pub fn read_json_lines(bytes: &[u8]) -> ParsedHistory {
     reader.finish()
 }
 
-/// Splits the input at line boundaries into chunks for parallel parsing. Returns a single chunk if
-/// there is only one thread.
+/// Splits the input at line boundaries into chunks whose parsed form fits in the CPU cache.
 fn split_chunks(mut lines: &[u8]) -> Vec<&[u8]> {
     let mut chunks = Vec::new();
-    if rayon::current_num_threads() > 1 {
-        while lines.len() > 2 * CHUNK_BYTES {
-            let end = memchr(b'\n', &lines[CHUNK_BYTES..]);
-            let Some(end) = end else { break };
-            let (chunk, rest) = lines.split_at(CHUNK_BYTES + end + 1);
-            chunks.push(chunk);
-            lines = rest;
-        }
+    while lines.len() > 2 * CHUNK_BYTES {
+        let end = memchr(b'\n', &lines[CHUNK_BYTES..lines.len() - 1]);
+        let Some(end) = end else { break };
+        let (chunk, rest) = lines.split_at(CHUNK_BYTES + end + 1);
+        chunks.push(chunk);
+        lines = rest;
     }
     chunks.push(lines);
     chunks
@@ -217,40 +145,40 @@ fn split_chunks(mut lines: &[u8]) -> Vec<&[u8]> {
 /// A line and the result of parsing it. An empty line has no event.
 struct ParsedLine<'a> {
     text: &'a [u8],
-    event: Result<Option<JsonEvent<'a>>, Box<LineError>>,
+    event: Option<Result<ParsedEvent<'a>, Box<LineError>>>,
 }
 
-fn parse_chunk(chunk: &[u8]) -> impl Iterator<Item = ParsedLine<'_>> {
+type ParsedChunk<'a> = (Vec<ParsedLine<'a>>, Tokens<'a>);
+
+fn parse_chunk(chunk: &[u8]) -> ParsedChunk<'_> {
     let chunk = chunk.strip_suffix(b"\n").unwrap_or(chunk);
     // Validating UTF-8 once per chunk is faster than once per line.
     let text = std::str::from_utf8(chunk).ok();
-    let mut from = 0;
-    let ends = memchr_iter(b'\n', chunk).chain([chunk.len()]);
-    ends.map(move |end| {
-        let range = from..end;
-        from = end + 1;
-        let line = &chunk[range.clone()];
-        ParsedLine {
+    let (mut from, mut tokens) = (0, Tokens::default());
+    let mut lines = Vec::with_capacity(memchr_iter(b'\n', chunk).count() + 1);
+    for end in memchr_iter(b'\n', chunk).chain([chunk.len()]) {
+        let (line, text) = (&chunk[from..end], text.and_then(|text| text.get(from..end)));
+        lines.push(ParsedLine {
             text: line,
-            event: parse_event(line, text.and_then(|text| text.get(range))),
-        }
-    })
+            event: (!line.trim_ascii().is_empty()).then(|| parse_event(line, text, &mut tokens)),
+        });
+        from = end + 1;
+    }
+    (lines, tokens)
 }
 
-/// Parses a line, trying the fast parser first. Returns `None` for an empty line. `text` holds the
-/// same bytes if they are known to be UTF-8.
-fn parse_event<'a>(
+/// Parses a JSON object, trying the fast parser first. `text` holds the same bytes if they are
+/// known to be UTF-8.
+#[inline]
+pub(super) fn parse_event<'a>(
     bytes: &'a [u8],
     text: Option<&'a str>,
-) -> Result<Option<JsonEvent<'a>>, Box<LineError>> {
-    if bytes.trim_ascii().is_empty() {
-        return Ok(None);
+    tokens: &mut Tokens<'a>,
+) -> Result<ParsedEvent<'a>, Box<LineError>> {
+    match text.and_then(|text| parse_line_fast(text, tokens)) {
+        Some(event) => Ok(event),
+        None => parse_line(bytes, text).map_err(|error| explain_line_error(bytes, &error)),
     }
-    if let Some(line) = text.and_then(parse_line_fast) {
-        return Ok(Some(line));
-    }
-    let line = parse_line(bytes, text).map_err(|error| explain_line_error(bytes, &error))?;
-    Ok(Some(line))
 }
 
 #[cfg(test)]

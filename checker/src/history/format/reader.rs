@@ -1,9 +1,9 @@
-//! Reads histories in JSON Lines or EDN, detecting the format automatically.
+//! Reads histories in JSON Lines, EDN or a JSON array, detecting the format automatically.
 
 use std::io;
 
 use crate::history::{
-    EdnReader, History, JsonLinesReader, ParsedHistory, ValueTable, read_json_lines,
+    FormReader, History, JsonLinesReader, ParsedHistory, ReadError, ValueTable, read_json_lines,
 };
 
 /// The amount of input that is read at a time.
@@ -11,7 +11,40 @@ const BLOCK_BYTES: u64 = 1 << 20;
 /// The amount of leading whitespace after which format detection gives up and assumes JSON Lines.
 const MAX_DETECTION_BYTES: usize = 1 << 16;
 
-/// Reads a complete history in JSON Lines or EDN.
+/// The reason why a history could not be read.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum HistoryError {
+    /// The input could not be read.
+    Io(io::Error),
+    /// The input is malformed. Also holds the events before the error.
+    Malformed(ReadError, Box<History>),
+}
+
+impl std::fmt::Display for HistoryError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Io(error) => error.fmt(f),
+            Self::Malformed(error, _) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for HistoryError {}
+
+/// Reads a history in JSON Lines, as a JSON array, or in Jepsen's EDN, in linear time.
+///
+/// # Errors
+///
+/// Fails on an I/O error, a syntax error, or an event that contradicts earlier ones.
+pub fn read_history(input: impl io::Read + Send) -> Result<History, HistoryError> {
+    match read(input).map_err(HistoryError::Io)? {
+        (history, None) => Ok(history),
+        (prefix, Some(error)) => Err(HistoryError::Malformed(error, Box::new(prefix))),
+    }
+}
+
+/// Like [`read_history`], for callers that continue after malformed input.
 ///
 /// The next block is read while the current one is parsed.
 ///
@@ -53,8 +86,8 @@ pub enum HistoryReader {
     Detecting(Vec<u8>),
     /// The input is JSON Lines.
     JsonLines(Box<JsonLinesReader>),
-    /// The input is EDN.
-    Edn(Box<EdnReader>),
+    /// The input is EDN or a JSON array.
+    Forms(Box<FormReader>),
 }
 
 impl Default for HistoryReader {
@@ -68,18 +101,21 @@ impl HistoryReader {
     pub fn feed(&mut self, block: &[u8]) {
         match self {
             Self::JsonLines(lines) => lines.feed(block),
-            Self::Edn(forms) => forms.feed(block),
+            Self::Forms(forms) => forms.feed(block),
             Self::Detecting(bytes) => {
                 bytes.extend_from_slice(block);
                 let text = strip_bom(bytes);
                 *self = match is_edn(text) {
                     None if text.len() < MAX_DETECTION_BYTES => return,
-                    Some(true) => {
-                        let mut forms = EdnReader::default();
+                    Some(is_edn) if is_edn || text.trim_ascii_start().starts_with(b"[") => {
+                        let mut forms = match is_edn {
+                            true => FormReader::default(),
+                            false => FormReader::json_array(),
+                        };
                         forms.feed(text);
-                        Self::Edn(Box::new(forms))
+                        Self::Forms(Box::new(forms))
                     }
-                    None | Some(false) => {
+                    _ => {
                         let mut lines = JsonLinesReader::default();
                         lines.feed(text);
                         Self::JsonLines(Box::new(lines))
@@ -95,7 +131,7 @@ impl HistoryReader {
     pub fn is_done(&self) -> bool {
         match self {
             Self::JsonLines(lines) => lines.is_done(),
-            Self::Edn(forms) => forms.is_done(),
+            Self::Forms(forms) => forms.is_done(),
             Self::Detecting(_) => false,
         }
     }
@@ -105,7 +141,7 @@ impl HistoryReader {
     pub fn history(&self) -> Option<&History> {
         match self {
             Self::JsonLines(lines) => Some(lines.history()),
-            Self::Edn(forms) => Some(forms.history()),
+            Self::Forms(forms) => Some(forms.history()),
             Self::Detecting(_) => None,
         }
     }
@@ -115,7 +151,7 @@ impl HistoryReader {
     pub fn values_mut(&mut self) -> Option<&mut ValueTable> {
         match self {
             Self::JsonLines(lines) => Some(lines.values_mut()),
-            Self::Edn(forms) => Some(forms.values_mut()),
+            Self::Forms(forms) => Some(forms.values_mut()),
             Self::Detecting(_) => None,
         }
     }
@@ -125,7 +161,7 @@ impl HistoryReader {
     pub fn finish(self) -> ParsedHistory {
         match self {
             Self::JsonLines(lines) => lines.finish(),
-            Self::Edn(forms) => forms.finish(),
+            Self::Forms(forms) => forms.finish(),
             Self::Detecting(bytes) => read_json_lines(strip_bom(&bytes)),
         }
     }

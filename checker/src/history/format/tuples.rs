@@ -1,7 +1,7 @@
 //! Supports multi-key histories whose values are `[key value]` tuples, as written by
 //! `jepsen.independent`.
 
-use crate::history::{History, KeyIndex, Val};
+use crate::history::{CommonFunction, EventKind, History, KeyIndex, Val};
 
 /// The error for a value that is not a `[key, value]` pair.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,7 +16,7 @@ impl std::fmt::Display for NotAPairError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "line {}: with --independent, each value must be [key, value], got {}",
+            "line {}: each value must be a [key, value] tuple, got {}",
             self.line, self.value
         )
     }
@@ -25,6 +25,28 @@ impl std::fmt::Display for NotAPairError {
 impl std::error::Error for NotAPairError {}
 
 impl History {
+    /// Returns whether the values are unambiguously `[key, value]` tuples. This requires that every
+    /// argument is a pair, that every result repeats its key, and that some operation has the
+    /// argument `[key, null]`, as a read does.
+    #[must_use]
+    pub fn has_key_tuples(&self) -> bool {
+        let mut has_placeholder = false;
+        let all_are_tuples = self.ops.iter().all(|op| {
+            let Some(&[key, argument]) = self.values.list_items(op.argument) else {
+                return false;
+            };
+            has_placeholder |= argument == Val::NULL && op.common_function != CommonFunction::Cas;
+            let repeats_key = match self.values.list_items(op.response) {
+                Some(&[returned, _]) => returned == key,
+                _ => op.response == Val::NULL,
+            };
+            op.key == Val::NULL
+                && (repeats_key || op.outcome != EventKind::Ok)
+                && !self.values.is_transaction(op.argument)
+        });
+        all_are_tuples && has_placeholder
+    }
+
     /// Splits each `[key, value]` pair into the operation's key and value.
     ///
     /// # Errors
@@ -52,6 +74,9 @@ impl History {
             let [key, argument] = pair(op.argument)?;
             let response = match op.response {
                 Val::NULL => Val::NULL,
+                response if op.outcome != EventKind::Ok => {
+                    pair(response).map_or(argument, |it| it[1])
+                }
                 response => pair(response)?[1],
             };
             (op.key, op.argument, op.response) = (key, argument, response);
@@ -62,7 +87,7 @@ impl History {
 
 #[cfg(test)]
 mod tests {
-    use crate::history::read_diagram;
+    use crate::history::{read_diagram, read_edn};
 
     #[test]
     fn first_tuple_element_becomes_key() {
@@ -88,6 +113,26 @@ mod tests {
     }
 
     #[test]
+    fn tuples_are_detected_only_if_unambiguous() {
+        let event = |kind: &str, f: &str, value: &str| {
+            format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}")
+        };
+        let detects = |ops: &[(&str, &str, &str)]| {
+            let ops = ops.iter().map(|(f, argument, result)| {
+                event("invoke", f, argument) + &event("ok", f, result)
+            });
+            let (history, _) = read_edn(ops.collect::<String>().as_bytes());
+            history.has_key_tuples()
+        };
+        let write = ("write", "[7 1]", "[7 1]");
+        assert!(detects(&[write, ("read", "[7 nil]", "[7 1]")]));
+        assert!(!detects(&[write]), "the register may hold pairs");
+        assert!(!detects(&[write, ("read", "nil", "[7 1]")]));
+        assert!(!detects(&[write, ("read", "[7 nil]", "[8 1]")]));
+        assert!(!detects(&[("cas", "[1 nil]", "[1 nil]")]));
+    }
+
+    #[test]
     fn rejects_non_pair_values() {
         let (mut history, _) = read_diagram("0: |- write 1 -|");
         let error = history
@@ -96,7 +141,7 @@ mod tests {
             .to_string();
         insta::assert_snapshot!(
             error,
-            @"line 1: with --independent, each value must be [key, value], got 1"
+            @"line 1: each value must be a [key, value] tuple, got 1"
         );
     }
 }

@@ -6,7 +6,6 @@ use crate::history::{EventKind, History, Op, Val, ValueTable};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
-use crate::models::function_name;
 
 /// Deques with the functions `push_front`, `push_back`, `pop_front` and `pop_back`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -93,7 +92,7 @@ impl Object for Deques {
             ),
             _ => DequeOp::PopUnknown(side),
         };
-        sink.push_by_outcome(match function_name(history, recorded) {
+        sink.push_by_outcome(match history.function_name(recorded) {
             "push_front" => DequeOp::Push(DequeEnd::Front, recorded.argument),
             "push_back" => DequeOp::Push(DequeEnd::Back, recorded.argument),
             "pop_front" => pop(DequeEnd::Front),

@@ -1,5 +1,6 @@
 //! Queues, stacks, priority queues, bags and deques.
 
+pub(crate) mod at_least_once;
 pub(super) mod deque;
 mod excess_removals;
 mod fast_path;

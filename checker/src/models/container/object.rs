@@ -11,7 +11,6 @@ use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::fast_path::{bag, excess_takes, priority_queue, queue, stack};
 use crate::models::container::spec::{Container, ContainerOp, Discipline};
-use crate::models::function_name;
 use crate::report::{AnomalyKind, Step};
 
 /// Queues, stacks, priority queues and bags. Values are added with `enqueue`, `push`, `insert` or
@@ -70,7 +69,7 @@ impl Containers {
     ) -> Result<(), String> {
         match (
             recorded.outcome,
-            history.values.list_items(recorded.response),
+            history.values.collection_items(recorded.response),
         ) {
             (EventKind::Fail, _) => {}
             (EventKind::Ok, Some(values)) => {
@@ -118,7 +117,7 @@ impl Object for Containers {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "enqueue" | "push" | "insert" | "put" | "add" | "offer" => {
                 sink.push_by_outcome(ModelOp::Put(
                     self.validate_value(history, recorded.argument)?,

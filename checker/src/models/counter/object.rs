@@ -8,7 +8,6 @@ use crate::linearizability::object::{FinalState, Object};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::counter::fast_path;
 use crate::models::counter::spec::{Counter, CounterOp};
-use crate::models::function_name;
 use crate::report::{AnomalyKind, Step};
 
 /// Counters with the functions `add` (or `inc`, `dec`) and `read`.
@@ -43,7 +42,7 @@ impl Object for Counters {
         recorded: &Op,
         sink: &mut OpSink<'_, CounterOp>,
     ) -> Result<(), String> {
-        let name = function_name(history, recorded);
+        let name = history.function_name(recorded);
         match name {
             "read" | "r" => {
                 if recorded.outcome == EventKind::Ok {

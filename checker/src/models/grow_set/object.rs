@@ -8,9 +8,9 @@ use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::value_counts::summarize_values;
+use crate::models::format_unwritten_value;
 use crate::models::grow_set::fast_path;
 use crate::models::grow_set::spec::{GrowOnlySet, GrowOnlySetOp};
-use crate::models::{format_unwritten_value, function_name};
 use crate::report::{AnomalyKind, Step};
 
 /// Grow-only sets with the functions `add` and `read`.
@@ -39,7 +39,7 @@ impl Object for GrowOnlySets {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "add" | "broadcast" => sink.push_by_outcome(ModelOp::Add(recorded.argument)),
             "read" | "r" if recorded.outcome == EventKind::Ok => {
                 sink.push(ModelOp::Read(parse_set(history, recorded.response)?));
@@ -218,7 +218,7 @@ fn describe_wrong_values(explainer: &Explainer<'_, ModelOp>, read: u32) -> Vec<S
 ///
 /// Fails if the response is not a list or contains duplicates.
 pub(crate) fn parse_set(history: &History, response: Val) -> Result<Box<[Val]>, String> {
-    let Some(found) = history.values.list_items(response) else {
+    let Some(found) = history.values.collection_items(response) else {
         let shown = history.values.display(response);
         return Err(format!("a set read must return a list, got {shown}"));
     };

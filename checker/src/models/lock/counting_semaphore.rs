@@ -5,7 +5,6 @@ use crate::history::{EventKind, History, Op, Val, ValueTable};
 use crate::linearizability::Model;
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
-use crate::models::function_name;
 
 /// Semaphores with the functions `acquire` and `release`. Any process may release a permit, even
 /// one that was never acquired (Dijkstra, 1965; `java.util.concurrent.Semaphore`).
@@ -70,7 +69,7 @@ impl Object for CountingSemaphores {
         recorded: &Op,
         sink: &mut OpSink<'_, SemaphoreOp>,
     ) -> Result<(), String> {
-        let op = match function_name(history, recorded) {
+        let op = match history.function_name(recorded) {
             "acquire" => SemaphoreOp::Acquire,
             "release" => SemaphoreOp::Release,
             other => {

@@ -6,7 +6,6 @@ use crate::linearizability::explainer::{Explainer, Explanation, capitalize};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
-use crate::models::function_name;
 use crate::models::lock::fast_path;
 use crate::models::lock::spec::{Lock, LockOp, LockState};
 use crate::report::{AnomalyKind, Step};
@@ -91,7 +90,7 @@ impl Object for Locks {
             EventKind::Ok if recorded.response == Val::FALSE => sink.push_failed(op),
             _ => sink.push_by_outcome(op),
         };
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "acquire" | "lock" => {
                 let token = parse_fencing_token(history, recorded)?;
                 record(ModelOp::Acquire { process: by, token });
@@ -159,7 +158,7 @@ impl Object for Locks {
                     "{} acquired the {noun} while already holding it.",
                     explainer.process_name(*first)
                 ),
-                "If the lock is reentrant, use `--model reentrant-mutex`.",
+                "If the lock is reentrant, use the reentrant-mutex model.",
             ),
             (AnomalyKind::TooManyHolders, _) => (
                 format!(

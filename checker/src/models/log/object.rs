@@ -8,9 +8,9 @@ use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::value_counts::summarize_values;
+use crate::models::format_unwritten_value;
 use crate::models::log::fast_path;
 use crate::models::log::spec::{Log, LogOp};
-use crate::models::{format_unwritten_value, function_name};
 use crate::report::{AnomalyKind, Step};
 
 /// Logs with the functions `append`, `read` and `poll`. An append returns its offset or null. A
@@ -38,7 +38,7 @@ impl Logs {
     /// treated as echoes if they all equal their values, and they are either impossible as offsets
     /// or an unlikely coincidence.
     pub(crate) fn from_history(history: &History) -> Self {
-        let is_append = |op: &&Op| matches!(function_name(history, op), "append" | "send");
+        let is_append = |op: &&Op| matches!(history.function_name(op), "append" | "send");
         let appends: Vec<&Op> = history.ops.iter().filter(is_append).collect();
         let mut counts: FxHashMap<Val, u32> = FxHashMap::default();
         for op in &appends {
@@ -96,7 +96,7 @@ impl Object for Logs {
     ) -> Result<(), String> {
         let is_ok = recorded.outcome == EventKind::Ok;
         let format_value = |value| history.values.display(value);
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "append" | "send" => {
                 sink.push_by_outcome(ModelOp::Append {
                     value: recorded.argument,
@@ -105,7 +105,7 @@ impl Object for Logs {
             }
             "read" | "poll" if !is_ok => {}
             "read" => {
-                let found = history.values.list_items(recorded.response);
+                let found = history.values.collection_items(recorded.response);
                 let found = found.ok_or_else(|| {
                     let found = format_value(recorded.response);
                     format!("a log read must return a list, got {found}")

@@ -10,7 +10,6 @@ use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{FinalState, Object};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
-use crate::models::function_name;
 use crate::models::register::fast_path;
 use crate::models::register::spec::{Register, RegisterOp};
 use crate::report::AnomalyKind;
@@ -64,11 +63,11 @@ impl Registers {
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         if recorded.common_function != CommonFunction::Cas {
-            return Err(unknown_function_error(function_name(history, recorded)));
+            return Err(unknown_function_error(history.function_name(recorded)));
         }
         if !self.has_cas {
             return Err(
-                "the register model does not support cas. Use `--model cas-register`".to_owned(),
+                "the register model does not support cas. Use the cas-register model".to_owned(),
             );
         }
         let cas = self.parse_cas(history, recorded)?;

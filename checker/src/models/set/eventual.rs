@@ -63,7 +63,7 @@ pub(crate) fn check(history: &History, policy: ConflictPolicy) -> Result<Report,
     let (mut violations, mut read_results) = (AnomalyCollector::new(), BTreeMap::new());
     for read in &replicas.reads {
         let op = replicas.op(*read);
-        let items = history.values.list_items(op.response);
+        let items = history.values.collection_items(op.response);
         let items = items.ok_or_else(|| unsupported_op(op, "a set read must return a list"))?;
         let found: &mut BTreeSet<Val> = read_results.entry(*read).or_default();
         for duplicate in items.iter().filter(|item| !found.insert(**item)) {

@@ -9,11 +9,11 @@ use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::Witness;
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
+use crate::models::format_unwritten_value;
 use crate::models::grow_set::object::{format_set, parse_set};
 use crate::models::set::fast_path;
 use crate::models::set::full_set_spec::{FullSet, FullSetOp};
 use crate::models::set::spec::SetOp;
-use crate::models::{format_unwritten_value, function_name};
 use crate::report::AnomalyKind;
 
 /// Sets with the functions `add`, `remove`, `contains` and `read`. A read observes all elements at
@@ -40,7 +40,7 @@ impl Object for WholeSets {
         recorded: &Op,
         sink: &mut OpSink<'_, WholeOp>,
     ) -> Result<(), String> {
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "read" if recorded.outcome == EventKind::Ok => {
                 sink.push(WholeOp::Read(parse_set(history, recorded.response)?));
             }

@@ -6,7 +6,6 @@ use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
-use crate::models::function_name;
 use crate::models::set::fast_path;
 use crate::models::set::spec::{SetElement, SetOp};
 use crate::report::AnomalyKind;
@@ -154,7 +153,7 @@ impl Object for Sets {
 /// Fails if the function is unknown, or if `contains` did not return a boolean.
 pub(super) fn parse_element_op(history: &History, recorded: &Op) -> Result<Option<SetOp>, String> {
     let changed = parse_changed_flag(recorded);
-    Ok(Some(match function_name(history, recorded) {
+    Ok(Some(match history.function_name(recorded) {
         "add" | "insert" => SetOp::Add { was_new: changed },
         "remove" | "delete" => SetOp::Remove {
             was_present: changed,

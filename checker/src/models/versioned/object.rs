@@ -8,7 +8,6 @@ use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
-use crate::models::function_name;
 use crate::models::versioned::mv_precheck::is_covered;
 use crate::models::versioned::mv_register::VectorClock;
 use crate::models::versioned::spec::{
@@ -53,7 +52,7 @@ impl Object for LwwRegisters {
         recorded: &Op,
         sink: &mut OpSink<'_, StampedOp>,
     ) -> Result<(), String> {
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "write" => {
                 let version = parse_timestamped(history, recorded.argument)?;
                 sink.push_by_outcome(VersionedOp::Write(version));
@@ -142,7 +141,7 @@ impl Object for MvRegisters {
         recorded: &Op,
         sink: &mut OpSink<'_, ClockedOp>,
     ) -> Result<(), String> {
-        match function_name(history, recorded) {
+        match history.function_name(recorded) {
             "write" => {
                 let version = parse_clocked(history, recorded.argument)?;
                 sink.push_by_outcome(VersionedOp::Write(version));

@@ -11,6 +11,7 @@ use workloads::suite::scenario;
 
 use super::explain::concepts;
 use crate::cli::flags::format::Format;
+use crate::cli::flags::model_name::JEPSEN_CHECKERS;
 use crate::cli::output::{Output, Row};
 use crate::cli::store::RunFilters;
 use crate::cli::{CliError, store};
@@ -96,11 +97,17 @@ fn render_models(output: &Output) -> String {
         ]
     });
     let rows: Vec<_> = rows.collect();
+    let jepsen = JEPSEN_CHECKERS
+        .map(|(name, model, level)| format!("{name} ({} at {})", model.as_str(), level.as_str()));
     let footnote = |name, model| output.wrap(&format!("{name} levels: {}", levels(model)));
     [
         output.render_table(&["model", "consistency levels", "description"], &rows),
         footnote("Register", ModelKind::Register),
         footnote("Isolation", ModelKind::ListAppend),
+        output.wrap(&format!(
+            "Jepsen's names also work as models: {}.",
+            jepsen.join(", ")
+        )),
         "Run `splitbrain explain NAME` for details on a model or a consistency level.\n".to_owned(),
     ]
     .join("\n")

@@ -1,9 +1,11 @@
 //! `splitbrain new`: generates a starter node.
 
-use std::path::Path;
+use std::io::Write;
+use std::path::{Path, PathBuf};
 
 use nodes::starters::{self, WorkloadDocs};
 use results::Exit;
+use workloads::loader::find_model_path;
 use workloads::options::unknown_name_message;
 
 use crate::cli::output::Output;
@@ -21,6 +23,9 @@ pub(crate) fn run(
         .copied();
     let language = starters::find_language(language)
         .ok_or_else(|| CliError::usage(unknown_name_message("language", language, names)))?;
+    if workload == "model" {
+        return write_model(language, dir.unwrap_or(Path::new("")), output);
+    }
     let workload = workload::from_argument(workload)?;
     let name_or_path = workload.options.workload.as_str();
     let (messages, description) = (
@@ -49,11 +54,7 @@ pub(crate) fn run(
             _ => CliError::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
         })?;
     if let Some(file) = file {
-        let copy = dir.join(file);
-        if !copy.exists() {
-            std::fs::write(&copy, workload.text)?;
-            files.push(copy);
-        }
+        files.extend(copy_workload(Path::new(name_or_path), &dir.join(file))?);
     }
     let mut text = String::new();
     for file in files {
@@ -75,6 +76,48 @@ pub(crate) fn run(
         } else {
             " --time-limit 5 --rate 100"
         }
+    ));
+    Ok(Exit::Valid)
+}
+
+/// Copies a workload file to `copy`, and its custom model if that is a file in the same directory.
+/// Returns the new files.
+fn copy_workload(original: &Path, copy: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let model = find_model_path(&std::fs::read_to_string(original)?);
+    let model = model.map(|(path, _)| path.trim_start_matches("./").to_owned());
+    let model = model.filter(|name| !name.contains('/'));
+    let model = model.map(|name| (original.with_file_name(&name), copy.with_file_name(name)));
+    let pairs = [(original.to_owned(), copy.to_owned())]
+        .into_iter()
+        .chain(model);
+    let missing = pairs.filter(|(from, to)| from.is_file() && !to.exists());
+    missing
+        .map(|(from, to)| std::fs::copy(from, &to).map(|_| to))
+        .collect()
+}
+
+/// Writes the starter for a custom model.
+fn write_model(
+    language: &starters::Language,
+    dir: &Path,
+    output: &Output,
+) -> Result<Exit, CliError> {
+    if language.name != "python" {
+        let message = "the starter for a custom model is in Python: use `splitbrain new python model`. \
+                       You can port it to any language";
+        return Err(CliError::usage(message));
+    }
+    let path = dir.join("model.py");
+    let write = || {
+        std::fs::create_dir_all(dir)?;
+        std::fs::File::create_new(&path)?.write_all(starters::MODEL.as_bytes())
+    };
+    write().map_err(|e| CliError::new(Exit::CannotCreate, format!("{}: {e}", path.display())))?;
+    output.print(&format!("{}\n", path.display()))?;
+    output.info("\nEdit `step`, then check a history:");
+    output.info(&format!(
+        "  splitbrain check history.jsonl --model {}",
+        path.display()
     ));
     Ok(Exit::Valid)
 }

@@ -1,31 +1,61 @@
-//! The model names that `splitbrain check` accepts on the command line.
+//! The values of `splitbrain check --model`.
 
-use checker::models::ModelKind;
-use clap::ValueEnum;
-use clap::builder::PossibleValue;
+use std::ffi::OsStr;
+use std::path::PathBuf;
 
-/// A built-in model of the checker, wrapped so that clap can parse it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ModelName(pub(crate) ModelKind);
+use checker::{Level, ModelKind};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 
-const COUNT: usize = ModelKind::ALL.len();
+/// The names of Jepsen's checkers that are a model at a particular level.
+pub(crate) const JEPSEN_CHECKERS: [(&str, ModelKind, Level); 3] = [
+    ("set-full", ModelKind::GSet, Level::Eventual),
+    ("total-queue", ModelKind::Queue, Level::AtLeastOnce),
+    ("long-fork", ModelKind::RwRegister, Level::SnapshotIsolation),
+];
 
-static ALL: [ModelName; COUNT] = {
-    let mut all = [ModelName(ModelKind::Register); COUNT];
-    let mut index = 0;
-    while index < COUNT {
-        all[index] = ModelName(ModelKind::ALL[index]);
-        index += 1;
+/// A model that was named on the command line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum ModelName {
+    /// A built-in model, and the level to check unless `--level` is given.
+    BuiltIn(ModelKind, Level),
+    /// The path of a program.
+    Program(PathBuf),
+}
+
+/// Parses a [`ModelName`]. A value that contains `/` or `.` is a path.
+#[derive(Clone)]
+pub(crate) struct ModelNameParser;
+
+fn built_in() -> impl Iterator<Item = (&'static str, ModelKind, Level)> {
+    let models = ModelKind::ALL.iter();
+    let models = models.map(|model| (model.as_str(), *model, model.default_level()));
+    models.chain(JEPSEN_CHECKERS)
+}
+
+impl TypedValueParser for ModelNameParser {
+    type Value = ModelName;
+
+    fn parse_ref(
+        &self,
+        command: &clap::Command,
+        arg: Option<&clap::Arg>,
+        value: &OsStr,
+    ) -> Result<ModelName, clap::Error> {
+        if let Some((_, model, level)) = built_in().find(|(name, ..)| value == *name) {
+            return Ok(ModelName::BuiltIn(model, level));
+        }
+        if !value.to_string_lossy().contains(['/', '.']) {
+            // This fails with a list of the names and a suggestion.
+            PossibleValuesParser::new(built_in().map(|(name, ..)| name))
+                .parse_ref(command, arg, value)?;
+        }
+        Ok(ModelName::Program(value.into()))
     }
-    all
-};
 
-impl ValueEnum for ModelName {
-    fn value_variants<'a>() -> &'a [Self] {
-        &ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.0.as_str()).help(self.0.description()))
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        let value = |(name, model, _): (_, ModelKind, _)| {
+            PossibleValue::new(name).help(model.description())
+        };
+        Some(Box::new(built_in().map(value)))
     }
 }

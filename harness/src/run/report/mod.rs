@@ -5,8 +5,8 @@ mod linearization;
 
 use std::path::Path;
 
+use checker::History;
 use checker::report::Anomaly;
-use checker::{History, ModelKind, Settings};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument, ItemResult};
 use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
@@ -14,6 +14,8 @@ use results::render::{self, LinkBase};
 use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
 use results::trace::{MessageLimit, Op, Trace};
 use results::{RunDir, VerdictDocument};
+
+pub use linearization::Linearizer;
 
 /// Number of operations that a history report shows on each side of the first violation.
 const CONTEXT_OPS: usize = 500;
@@ -103,7 +105,7 @@ pub fn render_history_html(
     check: &CheckDocument,
     anomalies: &[Anomaly<u32>],
     history: &History,
-    model: Option<(ModelKind, &Settings)>,
+    model: Option<&Linearizer>,
 ) -> String {
     let mut anomalies: Vec<_> = anomalies.iter().take(MAX_ANOMALIES).cloned().collect();
     for Anomaly { ops, .. } in &mut anomalies {
@@ -126,7 +128,7 @@ pub fn render_history_html(
             .into_iter()
             .map(|anomaly| anomaly.map_ops(line_index)),
     );
-    let show = |value| history.values.display(value);
+    let show = |value| history.values.display_payload(value);
     trace.ops.extend(near.map(|(_, op)| Op {
         line: op.call_line.into(),
         end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),
@@ -148,8 +150,8 @@ pub fn render_history_html(
     for (kind, start_ns, end_ns) in history.faults.timed_spans() {
         trace.add_fault(kind, start_ns, end_ns);
     }
-    if let Some((model, settings)) = model {
-        linearization::annotate(&mut trace, history, model, settings);
+    if let Some(model) = model {
+        linearization::annotate(&mut trace, history, model);
     }
     render::history_page(check, Some(&trace))
 }

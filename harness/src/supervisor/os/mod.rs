@@ -70,6 +70,20 @@ pub(crate) fn raise_open_file_limit() {
     }
 }
 
+/// Makes glibc's allocator return its free memory to the system, and from now on also each large
+/// block as soon as it is freed. Otherwise, the buffers of the history reader and the old copies of
+/// growing vectors add about a tenth to the peak memory of a check.
+pub(crate) fn release_free_memory() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    #[expect(unsafe_code, reason = "nix has no wrappers for the allocator")]
+    // SAFETY: These functions take the allocator's locks, and touch no memory that is in use.
+    unsafe {
+        nix::libc::mallopt(nix::libc::M_MMAP_THRESHOLD, 512 << 10);
+        nix::libc::mallopt(nix::libc::M_TRIM_THRESHOLD, 4 << 20);
+        nix::libc::malloc_trim(0);
+    }
+}
+
 /// Returns true if this process's disposition for `signal` is `SIG_IGN`.
 #[expect(
     unsafe_code,

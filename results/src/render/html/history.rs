@@ -4,6 +4,7 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use maud::{Markup, html};
 
+use super::cycle::{is_cycle, render_cycle};
 use super::layout::{badge, headline, page, render_code_spans};
 use super::performance::render_performance;
 use super::table::{Cell, Controls, table};
@@ -12,9 +13,9 @@ use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
 use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::{
-    LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
-    describe_strongest_levels, describe_undecided, escape_and_truncate_message, explain_commands,
-    explanation_steps, headline_text, key_suffix, level_rows,
+    LEVEL_COLUMNS, describe_coverage, describe_levels, describe_omitted, describe_operation,
+    describe_staleness, describe_undecided, escape_and_truncate_message, explain_commands,
+    explanation_steps, headline_text, key_suffix, level_rows, shown_violations,
 };
 use crate::trace::Trace;
 
@@ -68,8 +69,7 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
 /// Renders at most `limit` violations, followed by the undecided objects and the consistency
 /// levels.
 fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
-    let more = check.violations.len().saturating_sub(limit);
-    let shown = &check.violations[..check.violations.len() - more];
+    let shown = shown_violations(check, limit);
     let (_, headline_is_summary) = headline_text(check);
     html! {
         @if !headline_is_summary { p { (check.summary) } }
@@ -77,7 +77,7 @@ fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
             p { "Only part of the file was checked: " (render_code_spans(&escape_and_truncate_message(error))) }
         }
         @for violation in shown { (render_violation(violation, headline_is_summary)) }
-        @if more > 0 { (omission_note(more, "more violation")) }
+        @if let Some(omitted) = describe_omitted(check, shown.len()) { p.soft { (omitted) } }
         @for command in explain_commands(shown) {
             p { "For common causes, run " code { (command) } "." }
         }
@@ -85,6 +85,7 @@ fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
             p { (render_code_spans(&describe_undecided(object))) }
         }
         @if !check.levels.is_empty() { (render_levels(check)) }
+        @for note in &check.notes { p.soft { (note) } }
         @if check.verdict == Verdict::Valid { p.soft { (describe_coverage(check)) } }
     }
 }
@@ -105,7 +106,7 @@ fn render_levels(check: &CheckDocument) -> Markup {
     html! {
         section {
             h2 { "Consistency levels" }
-            p { (describe_strongest_levels(check)) }
+            p { (describe_levels(check)) }
             details {
                 summary { "Show all consistency levels" }
                 (table("Consistency levels", &LEVEL_COLUMNS, Controls::None, rows))
@@ -116,11 +117,20 @@ fn render_levels(check: &CheckDocument) -> Markup {
 }
 
 fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
+    let steps = violation.steps.iter().map(String::as_str);
+    let describe = |line| {
+        let op = violation.ops.iter().find(|op| u64::from(op.line) == line);
+        html! { b { "op " (line) } " " (op.map(describe_operation).unwrap_or_default()) }
+    };
     html! {
         section {
             h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
             @if show_summary { p { (escape_and_truncate_message(&violation.summary)) } }
-            ol { @for step in explanation_steps(&violation.steps) { li { (step) } } }
+            @if is_cycle(violation.edges.iter().flatten().copied()) {
+                (render_cycle(steps.zip(violation.edges.iter().copied()), describe))
+            } @else {
+                ol { @for step in explanation_steps(&violation.steps) { li { (step) } } }
+            }
             (operations_table(violation))
         }
     }

@@ -10,6 +10,7 @@
 mod campaign;
 mod chart;
 mod class;
+mod cycle;
 mod dashboard;
 mod data;
 mod grade;

@@ -7,6 +7,7 @@ use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use maud::{Markup, html};
 
+use super::cycle::{is_cycle, render_cycle};
 use super::layout::{badge, command_block, headline, page, render_code_spans};
 use super::performance::render_performance;
 use super::table::{Cell, Controls, table};
@@ -29,6 +30,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     ];
     let (headline, _) = headline(&about, run.verdict, &run.summary);
     let (plots, has_viewer) = (render_performance(trace), !trace.events.is_empty());
+    let cycle = render_first_cycle(run, trace);
     let header = html! {
         header.compact {
             (headline)
@@ -36,13 +38,16 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
                     @if has_viewer { a href="#viewer" { "Messages" } }
+                    @if cycle.is_some() { a href="#cycle" { "Cycle" } }
                     @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
                     a href="#checks" { "Checks" }
                 }
             }
         }
     };
-    let details = html! { div.text { (plots) (render_checks(run)) } };
+    let details = html! {
+        div.text { @if let Some(cycle) = &cycle { (cycle) } (plots) (render_checks(run)) }
+    };
     let body = html! {
         @if !has_viewer {
             (header)
@@ -57,6 +62,24 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     page(
         &format!("{}: {}, {seed}", run.verdict.label(), run.workload),
         &body,
+    )
+}
+
+/// Draws the first anomaly that is a dependency cycle.
+fn render_first_cycle(run: &VerdictDocument, trace: &Trace) -> Option<Markup> {
+    let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
+    let anomaly = anomalies.find(|it| is_cycle(it.steps.iter().filter_map(|step| step.edge)))?;
+    let steps = anomaly
+        .steps
+        .iter()
+        .map(|step| (step.text.as_str(), step.edge));
+    let describe = |index: u64| {
+        let op = trace.ops.iter().find(|op| op.line == index + 1);
+        let value = op.and_then(|op| op.values.iter().rfind(|value| !value.is_empty()));
+        html! { b { "op " (index + 1) } " " (value.map_or("", String::as_str)) }
+    };
+    Some(
+        html! { section #cycle { h2 { "Dependency cycle: " (anomaly.kind) } (render_cycle(steps, describe)) } },
     )
 }
 

@@ -10,9 +10,9 @@ use super::timeline::render_ascii;
 use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
 use crate::render::messages::{
-    LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
-    describe_strongest_levels, describe_undecided, escape_and_truncate_message, explain_commands,
-    explanation_steps, headline_text, level_rows,
+    LEVEL_COLUMNS, describe_coverage, describe_levels, describe_omitted, describe_operation,
+    describe_staleness, describe_undecided, escape_and_truncate_message, explain_commands,
+    explanation_steps, headline_text, level_rows, shown_violations,
 };
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -30,19 +30,16 @@ pub fn history_report(check: &CheckDocument, style: Style, verbose: bool) -> Str
     let (headline, headline_is_summary) = headline_text(check);
     let painted = style.paint(Tone::from_verdict(check.verdict), label);
     let mut text = wrapped(&format!("{label}: {headline}")).replacen(label, &painted, 1);
-    for violation in check.violations.iter().take(MAX_OBJECTS) {
+    let shown = shown_violations(check, MAX_OBJECTS);
+    for violation in shown {
         // If the headline describes the only violation, its details follow without a blank line.
         text += if headline_is_summary { "\n" } else { "" };
         text += &render_violation(violation, headline_is_summary, style);
     }
-    if check.violations.len() > MAX_OBJECTS {
-        let more = pluralize(
-            (check.violations.len() - MAX_OBJECTS) as u64,
-            "more violation",
-        );
-        text += &wrapped(&format!("\nUse --format json to see {more}."));
+    if let Some(omitted) = describe_omitted(check, shown.len()) {
+        text += &wrapped(&format!("\n{omitted}"));
     }
-    let commands = explain_commands(&check.violations[..check.violations.len().min(MAX_OBJECTS)]);
+    let commands = explain_commands(shown);
     text += if commands.is_empty() { "" } else { "\n" };
     for command in commands {
         text += &footer_line("Explain:", &command, style);
@@ -69,9 +66,12 @@ fn render_summary(
     if !headline_is_summary {
         sentences.push(check.summary.clone());
     }
-    if !check.levels.is_empty() {
-        sentences.push(describe_strongest_levels(check));
-        let more = "Use `-v` to see all consistency levels.".to_owned();
+    // A history that satisfies the strongest level needs no words on the others.
+    if check.levels.iter().any(|row| row.verdict != Verdict::Valid)
+        || verbose && !check.levels.is_empty()
+    {
+        sentences.push(describe_levels(check));
+        let more = "Use `-v` to see all levels.".to_owned();
         sentences.extend((!verbose && !check.strongest.is_empty()).then_some(more));
     }
     if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
@@ -81,6 +81,7 @@ fn render_summary(
     if check.verdict == Verdict::Valid {
         sentences.push(describe_coverage(check));
     }
+    sentences.extend(check.notes.iter().cloned());
     let mut text = if sentences.is_empty() {
         String::new()
     } else {

@@ -84,6 +84,7 @@ fn operation(n: u64, kind: &str, code: Option<i64>) -> Operation {
             is_final: false,
         },
         completion: Completion {
+            commit_ts: None,
             index: 2 * n + 1,
             time_ns: n * STEP_NS + 1,
             kind: code.map_or(EventKind::Ok, |_| EventKind::Fail),

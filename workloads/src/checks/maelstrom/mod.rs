@@ -34,10 +34,6 @@ const WORKLOADS: [&str; 10] = [
 /// reason, phrased to follow "because".
 pub const PASS_REASON_KEY: &str = "maelstrom_passes";
 
-/// The name of the transaction check. Lenient mode makes it unknown instead of valid, because
-/// cycles were not checked.
-const ISOLATION: &str = "isolation";
-
 /// Returns whether `workload` is one of Maelstrom's workloads or extends one.
 pub(crate) fn has_workload(workload: &Workload) -> bool {
     workload.base.is_some_and(|base| WORKLOADS.contains(&base))
@@ -85,8 +81,11 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
         SIDE_CHANNEL => "it allows nodes to share files",
         super::CAS_CHECK_NAME => "it ignores failed operations",
         "committed-offsets" => "its clients never use committed offsets",
-        ISOLATION if workload == "txn-rw-register" && has_only(&[AnomalyKind::ThinAirRead]) => {
+        "isolation" if workload == "txn-rw-register" && has_only(&[AnomalyKind::ThinAirRead]) => {
             "it allows a register read to return any value, such as 0 instead of null"
+        }
+        "convergence" if has_only(&[AnomalyKind::LostWrite, AnomalyKind::Diverged]) => {
+            "it makes no final reads of transactional stores"
         }
         _ => check.figures.get(PASS_REASON_KEY)?.as_str()?,
     };
@@ -130,10 +129,6 @@ pub(crate) fn apply_rules(
                 check.summary
             );
             (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());
-            if check.name == ISOLATION {
-                check.verdict = Verdict::Unknown;
-                check.summary.insert_str(0, "Cycles were not checked. ");
-            }
         } else if passes_all {
             check.summary += &format!(
                 " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's \

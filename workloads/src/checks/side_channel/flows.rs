@@ -46,6 +46,7 @@ impl FlowRole {
             (None, "kv_get") if has_own_clients => Self::ReturnsEach("/value"),
             (None, "digest_sync") if has_own_clients => Self::Returns("/local_messages"),
             (None, "poll") if has_own_clients => Self::ReturnsLogs,
+            (Some(ModelKind::Bank), _) => Self::Untracked,
             (Some(_), "txn") => Self::ReturnsTxnReads,
             (Some(ModelKind::Counter), "add") => Self::CounterAdd,
             (Some(ModelKind::Counter), _) => Self::CounterRead,

@@ -58,6 +58,7 @@ impl SideChannelMonitor {
         let before = self.anomalies.count();
         self.feed_message(MessageEventKind::Send, 999, writer, "c1");
         let completion = Completion {
+            commit_ts: None,
             index: 1,
             time_ns: 0,
             kind: EventKind::Ok,

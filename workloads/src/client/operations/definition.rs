@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::ModelKind;
 use serde_json::Value;
 
-use super::exchange::Exchange;
+use super::exchange::{Exchange, ResponseKind};
 use super::functions::{ModelFunction, ValueShape};
 use super::sources::ValueSource;
 use crate::syntax::pattern::{Pattern, VarName};
+use crate::syntax::toml_file::leak_single_line;
 
 /// Built-in variables, which Splitbrain provides.
 pub(super) const BUILTIN_VARIABLES: [VarName; 4] = ["client", "node", "nodes", "topology"];
@@ -22,6 +23,8 @@ pub(crate) struct Operations {
     pub(super) setup: Vec<Exchange>,
     /// The names of the clients that act as peer nodes.
     pub(crate) peer_clients: Vec<String>,
+    /// The path of the program that implements the model, if it is not built in.
+    pub(crate) custom_model: Option<&'static str>,
     pub(crate) ops: Vec<OpDef>,
 }
 
@@ -61,6 +64,8 @@ pub(crate) struct OpDef {
     pub(super) final_mode: FinalMode,
     pub(super) is_read_only: bool,
     pub(super) is_required: bool,
+    /// Whether the workload's custom model checks the operation.
+    pub(crate) is_custom: bool,
 }
 
 /// The variables of an operation.
@@ -97,6 +102,27 @@ pub struct RequiredOp {
 }
 
 impl OpDef {
+    /// Lets the custom model check the operation. Its argument consists of the variables of the
+    /// request, and its result of those that the response captures.
+    pub(super) fn attach_to_custom_model(&mut self, f: Option<&str>) {
+        let template = |names: BTreeSet<VarName>| {
+            let fields = names
+                .iter()
+                .map(|name| ((*name).to_owned(), format!("{{{name}}}").into()));
+            let fields: serde_json::Map<String, Value> = fields.collect();
+            let template = match fields.len() {
+                0 | 1 => fields.into_values().next().unwrap_or_default(),
+                _ => fields.into(),
+            };
+            Pattern::from_json_str(&template.to_string())
+        };
+        let mut inputs = self.exchange.invoke.variables();
+        self.result = template(&self.exchange.response_variables(ResponseKind::Ok) - &inputs);
+        inputs.remove("key");
+        (self.argument, self.is_custom) = (template(inputs), true);
+        self.f = f.map_or(self.f, leak_single_line);
+    }
+
     pub(crate) fn has_key(&self) -> bool {
         self.variables
             .sources

@@ -32,6 +32,8 @@ pub(super) enum ValueShape {
     List,
     /// An integer. A missing or null value counts as 0.
     Integer,
+    /// A list or an object of integers.
+    Balances,
 }
 
 const fn function(
@@ -68,7 +70,7 @@ impl ModelFunction {
 
     /// Returns whether the function reads the state without changing it.
     pub(super) fn is_read(&self) -> bool {
-        matches!(self.f, "read" | "get" | "poll" | "contains")
+        matches!(self.f, "read" | "get" | "poll" | "contains" | "generate")
     }
 
     /// Returns whether the function's results reveal state that can be checked.
@@ -226,6 +228,28 @@ const RW_REGISTER: &[ModelFunction] = &[function(
     r#"{"txn":[["r",9,3],["w",9,"{value}"]]}"#,
 )];
 
+const BANK: &[ModelFunction] = &[
+    function(
+        "transfer",
+        [r#"{"from":"{from}","to":"{to}","amount":"{amount}"}"#; 2],
+        r#"{"type":"transfer","from":"{from}","to":"{to}","amount":"{amount}"}"#,
+        EMPTY_RESPONSE,
+    ),
+    function(
+        "read",
+        [NULL, VALUE],
+        READ_ALL.invoke,
+        r#"{"balances":"{value}"}"#,
+    )
+    .with_shape(ValueShape::Balances),
+];
+const UNIQUE_IDS: &[ModelFunction] = &[function(
+    "generate",
+    [NULL, r#""{id}""#],
+    r#"{"type":"generate"}"#,
+    r#"{"id":"{id}"}"#,
+)];
+
 /// Looks up the function `f` of `model`.
 ///
 /// # Errors
@@ -261,6 +285,8 @@ pub(super) fn model_functions(model: ModelKind) -> &'static [ModelFunction] {
         ModelKind::MvRegister => MV_REGISTER,
         ModelKind::ListAppend => LIST_APPEND,
         ModelKind::RwRegister => RW_REGISTER,
+        ModelKind::Bank => BANK,
+        ModelKind::UniqueIds => UNIQUE_IDS,
         ModelKind::Deque | ModelKind::ReentrantMutex => &[],
     }
 }

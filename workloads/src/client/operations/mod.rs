@@ -25,4 +25,5 @@ pub use definition::RequiredOp;
 pub(crate) use definition::{OpDef, Operations};
 pub use examples::RpcExample;
 pub(crate) use exchange::{Exchange, RawExchange, ResponseKind};
+pub(crate) use parse::is_model_path;
 pub(crate) use raw::{RawOp, RawOpSettings};

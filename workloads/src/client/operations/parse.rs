@@ -24,9 +24,8 @@ impl Operations {
         raw: &BTreeMap<String, RawOp>,
         sources: &BTreeMap<String, Value>,
     ) -> Self {
-        let model = common
-            .model
-            .as_ref()
+        let custom_model = common.model.as_deref().filter(|name| is_model_path(name));
+        let model = (common.model.as_ref().filter(|_| custom_model.is_none()))
             .and_then(|name| parse_model(&mut file.cursor("workload"), name));
         let (mut raw, default_op) = (file.tables_in_order("op", raw), RawOp::default());
         if raw.is_empty() {
@@ -38,7 +37,7 @@ impl Operations {
             );
         }
         if raw.is_empty() && !file.has_errors() {
-            let error = "the workload has no operations: set `model`, or add an [op.NAME] table \
+            let error = "the workload has no operations: set `model` to a built-in model, or add an [op.NAME] table \
                          with the request that clients send";
             file.error(0..0, error);
         }
@@ -50,6 +49,11 @@ impl Operations {
         assign_default_shares(file, &raw, &mut ops);
         if !file.has_errors() {
             variables::resolve(file, &raw, sources, &mut ops);
+        }
+        for (op, (_, raw)) in ops.iter_mut().zip(&raw) {
+            if custom_model.is_some() && raw.model.is_none() {
+                op.attach_to_custom_model(raw.f.as_deref());
+            }
         }
         let at = &mut file.cursor("workload");
         let setup = common.setup.iter().flat_map(one_or_many).map(|raw| {
@@ -66,6 +70,7 @@ impl Operations {
                 .as_ref()
                 .map(|init| parse_template(at, "init", init)),
             peer_clients: peer_clients.into_iter().collect(),
+            custom_model: custom_model.map(leak_single_line),
             ops,
         };
         operations
@@ -129,6 +134,11 @@ fn validate_builtin_variables(at: &mut TableCursor<'_, '_>, key: &str, template:
             ),
         );
     }
+}
+
+/// Returns whether the value of `model` is the path of a program rather than a built-in name.
+pub(crate) fn is_model_path(name: &str) -> bool {
+    name.contains(['/', '.'])
 }
 
 fn parse_model(at: &mut TableCursor<'_, '_>, name: &str) -> Option<ModelKind> {
@@ -204,6 +214,7 @@ impl RawOp {
             expires_ns: self.expires_ms.map(|ms| ms * 1_000_000),
             final_mode: self.final_mode(at, function),
             is_read_only: function.map_or(self.read_only, |function| function.is_read()),
+            is_custom: false,
             is_required: self.required.unwrap_or(self.share != Some(0.0)),
         };
         if op.expires_ns.is_some() && !op.is_function("release") {

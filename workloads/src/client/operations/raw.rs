@@ -12,7 +12,8 @@ use crate::options::MAX_DURATION_MS;
 /// Settings that apply to all operations.
 #[derive(Default, Deserialize, JsonSchema)]
 pub(crate) struct RawOpSettings {
-    /// The data model that the operations act on. See `splitbrain list models`.
+    /// The data model that the operations act on: a name from `splitbrain list models`, or the path
+    /// of a program that implements a custom model.
     #[schemars(example = &"kv")]
     pub(super) model: Option<String>,
     /// Additional fields for the `init` message.

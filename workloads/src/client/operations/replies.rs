@@ -132,9 +132,21 @@ impl OpDef {
             (_, ValueShape::Integer, value) if json_integer(value).is_none() => {
                 return Err("a whole number".to_owned());
             }
+            (_, ValueShape::Balances, value) if !is_balances(value) => {
+                return Err("an integer balance for each account".to_owned());
+            }
             _ => {}
         }
         Ok(result)
+    }
+}
+
+fn is_balances(value: &Value) -> bool {
+    let is_integer = |balance| json_integer(balance).is_some_and(|it| i64::try_from(it).is_ok());
+    match value {
+        Value::Array(all) => all.iter().all(is_integer),
+        Value::Object(all) => all.values().all(is_integer),
+        _ => false,
     }
 }
 

@@ -116,6 +116,8 @@ impl ValueSource {
     pub(super) fn default_for(model: Option<ModelKind>, is_remove: bool, variable: &str) -> Self {
         match (variable, model) {
             ("key", _) => Self::Key,
+            ("from" | "to", Some(ModelKind::Bank)) => Self::Range(0, 3),
+            ("amount", Some(ModelKind::Bank)) => Self::Range(1, 15),
             ("value", Some(ModelKind::Counter)) => Self::Range(0, 9),
             ("value", Some(ModelKind::Text)) => Self::Text,
             // Elements must be added repeatedly, or a two-phase set would pass as an OR-set.

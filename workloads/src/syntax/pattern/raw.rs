@@ -69,7 +69,8 @@ pub(crate) fn validate_operands(
     if let Some(name) = pattern.first_unbound_operand(bound) {
         let error = format!(
             "`{name}` is compared before it is bound: bind it with a plain \"{{{name}}}\" in this \
-             message or its request"
+             same message or its request. To compare values across messages, write a custom model \
+             (see `splitbrain new python model`)"
         );
         at.error(key, error);
     }

@@ -26,7 +26,8 @@ impl GrowSetChecker<'_> {
     }
 
     fn latency_ns(&self, element: &ElementState) -> Option<u64> {
-        let (_, known_ns, present) = (element.first_add?, element.known_ns?, element.last_present?);
+        let (_, known, present) = (element.first_add?, element.known_by?, element.last_present?);
+        let known_ns = self.history.ops[known as usize].ret_ns;
         match element.last_absent {
             None => Some(0),
             Some(absent) if present > absent => {

@@ -15,6 +15,7 @@
 
 mod convergence;
 mod latency;
+mod stability;
 
 use rustc_hash::FxHashMap;
 
@@ -36,6 +37,11 @@ const MAX_PHANTOMS: usize = 10_000;
 /// Fails if the history contains any other function.
 pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     Ok(GrowSetChecker::from_history(history)?.into_report())
+}
+
+/// Like [`check`], for a complete history in which no read is marked as final.
+pub(crate) fn check_stability(history: &History) -> Result<Report, UnsupportedOp> {
+    Ok(GrowSetChecker::from_history(history)?.into_stability_report())
 }
 
 /// Returns whether there is at least one final read, and the last final reads of all nodes are
@@ -74,8 +80,8 @@ struct ElementState {
     is_acknowledged: bool,
     /// Number of adds that did not fail.
     attempts: u32,
-    /// The time at which the element was first acknowledged or read.
-    known_ns: Option<u64>,
+    /// The first operation that acknowledged or returned the element.
+    known_by: Option<u32>,
     /// The index of the last-invoked read that contains the element.
     last_present: Option<u32>,
     /// The index of the last-invoked read that lacks the element.
@@ -137,7 +143,7 @@ impl<'a> GrowSetChecker<'a> {
             let op = &history.ops[number as usize];
             match (canonical_function(history, op), is_completion) {
                 ("add", false) => set.on_add_invoke(number, op),
-                ("add", true) => set.on_add_complete(op),
+                ("add", true) => set.on_add_complete(number, op),
                 ("read", false) => {}
                 ("read", true) => set.on_read_complete(number, op),
                 _ => {
@@ -167,14 +173,14 @@ impl<'a> GrowSetChecker<'a> {
         self.elements[index].first_add.get_or_insert(number);
     }
 
-    fn on_add_complete(&mut self, op: &Op) {
+    fn on_add_complete(&mut self, number: u32, op: &Op) {
         let index = self.intern_element(op.argument);
         let element = &mut self.elements[index];
         if op.outcome == EventKind::Fail {
             element.attempts -= 1;
         } else {
             element.is_acknowledged = true;
-            element.known_ns.get_or_insert(op.ret_ns);
+            element.known_by.get_or_insert(number);
         }
     }
 
@@ -182,7 +188,7 @@ impl<'a> GrowSetChecker<'a> {
         if op.outcome != EventKind::Ok {
             return;
         }
-        let Some(items) = self.history.values.list_items(op.response) else {
+        let Some(items) = self.history.values.collection_items(op.response) else {
             self.non_list_reads += 1;
             return;
         };
@@ -222,7 +228,7 @@ impl<'a> GrowSetChecker<'a> {
         let mut vanished = Vec::new();
         for (element, observation) in self.elements.iter_mut().zip(&mut node.observations) {
             if element.last_read_seq == self.reads {
-                element.known_ns.get_or_insert(op.ret_ns);
+                element.known_by.get_or_insert(read);
                 element.last_present = element.last_present.max(Some(read));
                 observation.get_or_insert(Observation {
                     read,

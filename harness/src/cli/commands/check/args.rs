@@ -6,34 +6,52 @@ use clap::Args;
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::level_name::LevelName;
-use crate::cli::flags::model_name::ModelName;
+use crate::cli::flags::model_name::{ModelName, ModelNameParser};
 
 /// Arguments for `splitbrain check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// A history in JSON Lines or Jepsen EDN (`-` for stdin), or a run directory.
+    /// A history in JSON or Jepsen's EDN (`-` for stdin), a Jepsen store directory, or a run
+    /// directory.
     ///
     /// A run directory is rechecked with all of its workload's checks.
     pub(super) file: PathBuf,
 
-    /// Data type to check the history against (see `splitbrain list models`).
+    /// Data type to check the history against (see `splitbrain list models`), or the path of a
+    /// custom model.
     ///
-    /// Not needed for a run directory.
-    #[arg(long, value_enum, hide_possible_values = true)]
+    /// If you omit this option, the model is detected from the functions in the history.
+    #[arg(long, value_parser = ModelNameParser, hide_possible_values = true)]
     pub(super) model: Option<ModelName>,
 
-    /// Consistency level to check [default: linearizable]
+    /// Consistency or isolation level to check [default: the model's strongest]
     ///
-    /// If you omit this option and a register history is not linearizable, the report shows which
-    /// weaker levels hold. See `splitbrain list models` for the levels that each model supports.
+    /// If you omit this option and the history is invalid, the report shows which weaker levels
+    /// hold. See `splitbrain list models` for the levels that each model supports.
     #[arg(long, value_enum, hide_possible_values = true)]
     pub(super) level: Option<LevelName>,
 
-    /// Read values as Jepsen's independent [key, value] pairs.
+    /// Let the checks of the other levels use the full time and memory limits.
+    #[arg(long)]
+    pub(super) all_levels: bool,
+
+    /// Read values as Jepsen's independent [key, value] pairs, even if they are not detected.
     #[arg(long)]
     pub(super) independent: bool,
 
-    /// Initial value of each register, as JSON.
+    /// Never read values as [key, value] pairs.
+    #[arg(long, conflicts_with = "independent")]
+    pub(super) no_independent: bool,
+
+    /// Keep the order of the file, even if `time` contradicts it.
+    #[arg(long)]
+    pub(super) ignore_time: bool,
+
+    /// Allow the accounts of a bank to be overdrawn.
+    #[arg(long)]
+    pub(super) allow_negative: bool,
+
+    /// Initial value of each register, or the initial balances or total of a bank, as JSON.
     #[arg(long, value_name = "VALUE", default_value = "null")]
     pub(super) initial: String,
 
@@ -44,7 +62,7 @@ pub(crate) struct CheckArgs {
 
     /// Check the history as it streams in, and stop at the first violation. This is useful when
     /// reading from a pipe that stays open.
-    #[arg(long, conflicts_with_all = ["independent", "level"])]
+    #[arg(long, conflicts_with_all = ["independent", "level"], requires = "model")]
     pub(super) stop_on_violation: bool,
 
     /// Number of permits in a semaphore.
@@ -62,6 +80,10 @@ pub(crate) struct CheckArgs {
     /// Write an HTML report that visualizes the violation.
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
+
+    /// Write the dependency cycles in Graphviz's DOT language.
+    #[arg(long, value_name = "FILE")]
+    pub(super) dot: Option<PathBuf>,
 
     /// Write a valid operation order for each linearizable object, as a list of op numbers.
     #[arg(long, value_name = "FILE")]

@@ -1,5 +1,6 @@
 //! Converts the checker's report into a `CheckDocument`.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use checker::history::{History, Op, Val};
@@ -10,12 +11,13 @@ use results::document::{CheckDocument, WitnessOp, check};
 use results::quote::shell_quote;
 
 use super::args::CheckArgs;
-use super::{Truncation, budget_hint};
+use super::budget_hint;
+use super::load::Truncation;
 
 /// Builds the document for a report. The caller fills in the timings and the per-level results.
 pub(super) fn build_document(
     args: &CheckArgs,
-    model: ModelKind,
+    model: &str,
     history: &History,
     report: &Report,
 ) -> CheckDocument {
@@ -49,7 +51,7 @@ pub(super) fn build_document(
         verdict: report.verdict(),
         summary: report.summary(),
         file: args.file.display().to_string(),
-        model: model.as_str().to_owned(),
+        model: model.to_owned(),
         level: report.level.as_str().to_owned(),
         operations: history.ops().len() as u64,
         judged: report.checked_ops as u64,
@@ -68,6 +70,8 @@ pub(super) fn build_document(
         undecided: undecided.collect(),
         levels: Vec::new(),
         strongest: Vec::new(),
+        weakest_violated: Vec::new(),
+        notes: report.notes.clone(),
         staleness: None,
         broken_off: None,
         read_s: 0.0,
@@ -87,8 +91,9 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
 }
 
 fn to_anomaly_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyView {
+    let referenced: BTreeSet<&u32> = anomaly.ops.iter().collect();
     let ops = anomaly.witness.iter();
-    let ops = ops.map(|op| convert_op(history, *op, anomaly.ops.contains(op)));
+    let ops = ops.map(|op| convert_op(history, *op, referenced.contains(op)));
     let line = |op: u32| u64::from(history.ops()[op as usize].call_line);
     let steps = anomaly.steps.into_iter();
     let (steps, edges) = steps
@@ -106,15 +111,8 @@ fn to_anomaly_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyVi
 
 /// Suggests `--initial` if a register read returned a value that was never written, before any
 /// update had completed.
-fn initial_value_hint(
-    model: ModelKind,
-    history: &History,
-    violation: &Anomaly<u32>,
-) -> Option<String> {
-    let is_register = matches!(
-        model,
-        ModelKind::Register | ModelKind::CasRegister | ModelKind::Kv
-    );
+fn initial_value_hint(model: &str, history: &History, violation: &Anomaly<u32>) -> Option<String> {
+    let is_register = model.parse().is_ok_and(ModelKind::is_plain_register);
     let read = &history.ops()[*violation.ops.first()? as usize];
     let is_read = |op: &Op| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
     let is_earlier_update = |op: &Op| {
@@ -136,13 +134,24 @@ fn object_label<T: Display>(key: Option<T>, element: Option<T>) -> Option<String
     (!labels.is_empty()).then(|| labels.join(", "))
 }
 
+/// Describes operation `index` for a node of a graph.
+pub(super) fn label_op(history: &History, index: u32) -> String {
+    let WitnessOp {
+        line, process, op, ..
+    } = convert_op(history, index, true);
+    format!("op {line}, process {process}\n{op}\n")
+}
+
 /// Converts operation `index` of a witness for display. `is_referenced` is whether the anomaly's
 /// explanation mentions it.
 fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
     let operation = &history.ops()[index as usize];
     let function = &history.functions[usize::from(operation.function)];
-    let show = |value| history.values.display(value);
+    let show = |value| history.values.display_payload(value);
     let description = match (operation.argument, operation.response) {
+        // The response of a transaction repeats its request.
+        (_, response) if response != Val::NULL && &**function == "txn" => show(response),
+        (argument, _) if &**function == "txn" => show(argument),
         (Val::NULL, Val::NULL) if &**function != "read" => function.to_string(),
         (argument, Val::NULL) => format!("{function} {}", show(argument)),
         (Val::NULL, response) => format!("{function} {}", show(response)),

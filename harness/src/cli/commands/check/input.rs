@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{Read, stdin};
 use std::os::unix::fs::FileTypeExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
@@ -15,10 +15,33 @@ use crate::cli::CliError;
 /// The maximum time to wait for a writer. Opening a FIFO blocks until its other end is opened.
 const FIFO_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Opens a history file, the history in a run directory, or stdin if `file` is `-`.
+/// The names of the history in a run directory, in the store directory of one Jepsen or Maelstrom
+/// test, and in a whole store.
+const HISTORY_FILES: [&str; 4] = [
+    HISTORY_FILE,
+    "history.edn",
+    "history.json",
+    "latest/history.edn",
+];
+
+/// Returns the history file in a directory.
+pub(super) fn find_history(dir: &Path) -> Option<PathBuf> {
+    HISTORY_FILES
+        .iter()
+        .map(|name| dir.join(name))
+        .find(|file| file.is_file())
+}
+
+/// Opens a history file, the history in a directory, or stdin if `file` is `-`.
 pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, CliError> {
     if file.is_dir() {
-        return open(&file.join(HISTORY_FILE));
+        let missing = || {
+            read_error(
+                file,
+                format!("the directory has no {HISTORY_FILE} or history.edn"),
+            )
+        };
+        return open(&find_history(file).ok_or_else(missing)?);
     }
     if file == Path::new("-") {
         return Ok(Box::new(stdin()));

@@ -11,6 +11,12 @@ pub(super) fn add_level_results(document: &mut CheckDocument, level_report: &Lev
     document.levels = level_report.levels.iter().map(level_row).collect();
     let strongest = level_report.strongest.iter();
     document.strongest = strongest.map(|level| level.as_str().to_owned()).collect();
+    let violated = level_report.weakest_violated().into_iter();
+    document.weakest_violated = violated.map(|level| level.as_str().to_owned()).collect();
+    if level_report.has_step_limited_levels {
+        let note = "Some levels are undecided. Pass --all-levels to give them more time.";
+        document.notes.push(note.to_owned());
+    }
     document.staleness = level_report.staleness.as_ref().map(staleness_stats);
 }
 

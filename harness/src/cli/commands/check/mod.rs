@@ -5,40 +5,41 @@ mod budget_hint;
 mod document;
 mod input;
 mod levels;
+mod load;
 mod online;
 
 use std::cell::Cell;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use checker::consistency::build_level_report;
-use checker::history::{History, ParsedHistory, Val, ValueTable};
+use checker::history::{History, Val, ValueTable};
 use checker::models::{FailedCas, ModelKind, Settings};
-use checker::report::{Anomaly, Report, UnsupportedOp};
-use checker::{Budget, Guarantee, Verdict};
+use checker::report::{Report, UnsupportedOp, to_dot};
+use checker::{Budget, Guarantee, Level, Verdict};
 use results::Exit;
+use results::document::CheckDocument;
+use results::run_dir::{PLAN_FILE, VERDICT_FILE};
 use serde_json::json;
 
 use crate::cli::CliError;
 use crate::cli::flags::format::Format;
+use crate::cli::flags::model_name::ModelName;
 use crate::cli::output::{Output, write_file};
 use crate::run::recheck;
 use crate::run::recorded_run::RecordedRun;
+use crate::run::report::{Linearizer, render_history_html};
+use crate::supervisor::{MODEL_TIMEOUT, start_model};
 pub(crate) use args::CheckArgs;
 use document::build_document;
+use load::{LoadedHistory, Truncation};
 
-/// Runs `splitbrain check` on a history file or a run directory.
+/// Runs `splitbrain check` on a history file, a store directory or a run directory.
 pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
-    match args.model {
-        Some(model) => check_file(args, model.0, output),
-        None if args.file.is_dir() => check_run(args, output),
-        None => {
-            let names = ModelKind::ALL.iter().map(|model| model.as_str());
-            let models = names.collect::<Vec<_>>().join(", ");
-            Err(CliError::usage(format!(
-                "--model is required to check a history file. Available models: {models}"
-            )))
-        }
+    let has = |name| args.file.join(name).exists();
+    let is_run = has(PLAN_FILE) || has(VERDICT_FILE) || input::find_history(&args.file).is_none();
+    match args.model.is_none() && args.file.is_dir() && is_run {
+        true => check_run(args, output),
+        false => check_file(args, output),
     }
 }
 
@@ -62,49 +63,40 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
     clippy::disallowed_methods,
     reason = "measures the elapsed time for the report"
 )]
-fn check_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exit, CliError> {
+fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
     let (read_start, limits) = (Instant::now(), CheckLimits::new(args));
-    let guarantee = Guarantee {
-        model,
-        level: args.level.map(|level| level.0).unwrap_or_default(),
-    };
-    let validation = guarantee.validate();
-    validation.map_err(|error| CliError::usage(format!("--level: {error}")))?;
-    let (mut history, mut truncation, violation) = load_history(args, model, &limits)?;
-    let settings = build_settings(args, &mut history.values)?;
+    let requested = requested_guarantee(args)?;
+    let online_model = requested
+        .filter(|_| args.stop_on_violation)
+        .map(|it| it.model);
+    let mut loaded = load::load(args, online_model, &limits)?;
+    crate::supervisor::os::release_free_memory();
     let read_s = read_start.elapsed().as_secs_f64();
 
     let check_start = Instant::now();
-    let stopped_early = violation.is_some();
-    let report = match violation {
-        Some(violation) => online::violation_report(violation, &history),
-        None => check_supported_prefix(
+    let (name, report, linearizer) = match (&args.model, requested) {
+        (Some(ModelName::Program(path)), _) => check_custom(args, path, &loaded.history, &limits),
+        (_, Some(guarantee)) => check_built_in(args, guarantee, &mut loaded, &limits)?,
+        (_, None) => check_built_in(
             args,
-            guarantee,
-            &settings,
-            &mut history,
+            detect_guarantee(args, &mut loaded)?,
+            &mut loaded,
             &limits,
-            &mut truncation,
         )?,
     };
-    let mut document = build_document(args, model, &history, &report);
-    if stopped_early {
+    let LoadedHistory {
+        history,
+        truncation,
+        violation,
+        notes,
+    } = loaded;
+    let mut document = build_document(args, &name, &history, &report);
+    document.notes.splice(..0, notes);
+    if violation.is_some() {
         document.summary += " Checking stopped at the first violation.";
     }
     if let Some(by_level) = &report.levels {
         levels::add_level_results(&mut document, by_level);
-    } else if document.verdict == Verdict::Invalid
-        && args.level.is_none()
-        && !args.stop_on_violation
-        && guarantee.model.is_plain_register()
-    {
-        // Determine which weaker levels still hold.
-        let by_level =
-            limits.with_budget(|budget| build_level_report(&history, &settings, None, budget));
-        levels::add_level_results(
-            &mut document,
-            &by_level.map_err(|error| bad_data_error(args, error))?,
-        );
     }
     if let Some(truncation) = truncation {
         document::mark_truncated(&mut document, truncation);
@@ -114,29 +106,121 @@ fn check_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exi
     if let Some(file) = &args.order {
         write_file(file, format_linearizations(&history, &report))?;
     }
-    if let Some(file) = &args.html {
-        let linearized =
-            (guarantee.level == checker::Level::Linearizable).then_some((model, &settings));
+    if let Some(file) = &args.dot {
         write_file(
             file,
-            crate::run::report::render_history_html(
-                &document,
-                &report.violations,
-                &history,
-                linearized,
-            ),
+            to_dot(&report.violations, |op| document::label_op(&history, op)),
         )?;
     }
+    if let Some(file) = &args.html {
+        let page =
+            render_history_html(&document, &report.violations, &history, linearizer.as_ref());
+        write_file(file, page)?;
+    }
+    let is_isolation = report.level.is_isolation();
+    let shows_levels = args.all_levels || args.level.is_some() && !is_isolation;
     match args.format {
-        Format::Human => {
-            output.print(&output.render_history_report(&document, args.level.is_some()))?;
-        }
+        Format::Human => output.print(&output.render_history_report(&document, shows_levels))?,
         Format::Json => output.print(&results::render::to_json(&document)?)?,
     }
     Ok(exit_code(&document))
 }
 
-fn exit_code(document: &results::document::CheckDocument) -> Exit {
+/// Returns the guarantee that the flags name, unless the model is custom or must be detected.
+fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, CliError> {
+    match &args.model {
+        Some(ModelName::BuiltIn(model, level)) => with_level(args, *model, *level).map(Some),
+        Some(ModelName::Program(path)) if !path.exists() => {
+            Err(input::read_error(path, "no such model"))
+        }
+        Some(ModelName::Program(_))
+            if args.level.is_some_and(|it| it.0 != Level::Linearizable)
+                || args.stop_on_violation =>
+        {
+            Err(CliError::usage(
+                "a custom model supports neither --level nor --stop-on-violation",
+            ))
+        }
+        _ => Ok(None),
+    }
+}
+
+fn with_level(args: &CheckArgs, model: ModelKind, default: Level) -> Result<Guarantee, CliError> {
+    let level = args.level.map_or(default, |level| level.0);
+    Guarantee::new(model, level).map_err(|error| CliError::usage(format!("--level: {error}")))
+}
+
+fn detect_guarantee(args: &CheckArgs, loaded: &mut LoadedHistory) -> Result<Guarantee, CliError> {
+    let Some(Guarantee { model, level }) = Guarantee::detect(&loaded.history) else {
+        let models: Vec<_> = ModelKind::ALL.iter().map(|model| model.as_str()).collect();
+        return Err(CliError::usage(format!(
+            "--model is required, because the functions in this history do not determine one. \
+             Available models: {}",
+            models.join(", ")
+        )));
+    };
+    let guarantee = with_level(args, model, level)?;
+    let (model, level) = (model.as_str(), guarantee.level.as_str());
+    loaded.notes.insert(
+        0,
+        format!("Detected the model, and checked with --model {model} --level {level}."),
+    );
+    Ok(guarantee)
+}
+
+/// The name of the model, the report, and the means to show a linearization.
+type Checked = (String, Report, Option<Linearizer>);
+
+fn check_custom(args: &CheckArgs, path: &Path, history: &History, limits: &CheckLimits) -> Checked {
+    let name = path.display().to_string();
+    let timeout = limits.timeout.map_or(MODEL_TIMEOUT, |limit| {
+        limit.clamp(Duration::from_secs(1), MODEL_TIMEOUT)
+    });
+    match start_model(path, timeout) {
+        Ok(model) => {
+            let report =
+                limits.with_budget(|budget| model.check(history, budget, args.order.is_some()));
+            (name, report, Some(Linearizer::Custom(Box::new(model))))
+        }
+        Err(error) => (
+            name,
+            Report {
+                unknown_reason: Some(error),
+                ..Report::default()
+            },
+            None,
+        ),
+    }
+}
+
+fn check_built_in(
+    args: &CheckArgs,
+    guarantee: Guarantee,
+    loaded: &mut LoadedHistory,
+    limits: &CheckLimits,
+) -> Result<Checked, CliError> {
+    let mut settings = build_settings(args, &mut loaded.history.values)?;
+    let mut report = match loaded.violation.clone() {
+        Some(violation) => online::violation_report(violation, &loaded.history),
+        None => check_supported_prefix(args, guarantee, &mut settings, loaded, limits)?,
+    };
+    let is_default_level =
+        args.level.is_none() && guarantee.level == guarantee.model.default_level();
+    if let (Some(violation), None) = (report.violations.first(), &report.levels)
+        && (is_default_level && !args.stop_on_violation || args.all_levels)
+    {
+        let check = |budget: &Budget<'_>| {
+            guarantee.check_other_levels(violation, &settings, &loaded.history, budget)
+        };
+        report.levels = limits.with_budget(check);
+    }
+    let is_linearized =
+        guarantee.level == Level::Linearizable && !guarantee.model.is_transactional();
+    let linearizer = is_linearized.then_some(Linearizer::BuiltIn(guarantee.model, settings));
+    Ok((guarantee.model.as_str().to_owned(), report, linearizer))
+}
+
+fn exit_code(document: &CheckDocument) -> Exit {
     match document.verdict {
         Verdict::Invalid => Exit::Invalid,
         _ if document.broken_off.is_some() => Exit::BadData,
@@ -178,62 +262,22 @@ impl CheckLimits {
     }
 }
 
-/// The position at which checking stopped before the end of the file, and the reason.
-struct Truncation {
-    /// The first line that was not checked.
-    line: u32,
-    reason: String,
-}
-
-impl Truncation {
-    fn new(line: u32, reason: &impl ToString) -> Self {
-        let reason = reason.to_string();
-        Self { line, reason }
-    }
-}
-
-/// A history, the truncation caused by malformed input, and the violation found by
-/// `--stop-on-violation`.
-type LoadedHistory = (History, Option<Truncation>, Option<Anomaly<u32>>);
-
-/// Loads the history and applies `--independent`.
-fn load_history(
-    args: &CheckArgs,
-    model: ModelKind,
-    limits: &CheckLimits,
-) -> Result<LoadedHistory, CliError> {
-    let online::ReadOutcome {
-        parsed: (mut history, error),
-        violation,
-    } = read_input(args, model, limits)?;
-    let mut truncation = error.map(|error| Truncation::new(error.line, &error));
-    if args.independent
-        && let Err(error) = history.split_key_tuples()
-    {
-        truncation = Some(Truncation::new(error.line, &error));
-    }
-    if history.ops().is_empty() {
-        let message = truncation.map_or_else(
-            || "the history contains no operations".to_owned(),
-            |truncation| truncation.reason,
-        );
-        return Err(bad_data_error(args, message));
-    }
-    Ok((history, truncation, violation))
-}
-
 /// Checks the history. If the model does not support an operation, truncates the history before
 /// that operation and checks the prefix.
 fn check_supported_prefix(
     args: &CheckArgs,
     guarantee: Guarantee,
-    settings: &Settings,
-    history: &mut History,
+    settings: &mut Settings,
+    LoadedHistory {
+        history,
+        truncation,
+        ..
+    }: &mut LoadedHistory,
     limits: &CheckLimits,
-    truncation: &mut Option<Truncation>,
 ) -> Result<Report, CliError> {
     let mut first_error: Option<UnsupportedOp> = None;
     loop {
+        settings.is_complete = truncation.is_none();
         let unsupported =
             match limits.with_budget(|budget| guarantee.check(settings, history, budget)) {
                 Ok(report) => return Ok(report),
@@ -255,27 +299,6 @@ fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> CliError 
     CliError::new(Exit::BadData, format!("{}: {reason}", args.file.display()))
 }
 
-/// Reads the whole history, or only up to the first violation with `--stop-on-violation`.
-fn read_input(
-    args: &CheckArgs,
-    model: ModelKind,
-    limits: &CheckLimits,
-) -> Result<online::ReadOutcome, CliError> {
-    if args.stop_on_violation {
-        return online::read_until_violation(args, model, limits);
-    }
-    Ok(online::ReadOutcome {
-        parsed: read_history(&args.file)?,
-        violation: None,
-    })
-}
-
-/// Reads the history from a file, a run directory or stdin.
-fn read_history(file: &Path) -> Result<ParsedHistory, CliError> {
-    let history = checker::history::read(input::open(file)?);
-    history.map_err(|error| input::read_error(file, error))
-}
-
 fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, CliError> {
     let initial = serde_json::from_str(&args.initial)
         .map_err(|error| CliError::usage(format!("--initial {}: {error}", args.initial)))?;
@@ -288,6 +311,9 @@ fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings,
         },
         permits: args.permits,
         with_linearizations: args.order.is_some(),
+        allows_negative_balances: args.allow_negative,
+        decides_all_levels: args.all_levels,
+        ..Settings::default()
     })
 }
 

@@ -30,7 +30,10 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
     if let Some(level) = Level::from_name(name) {
         let (kind, model) = match level.is_isolation() {
             true => ("isolation", "list-append"),
-            false => ("consistency", "kv"),
+            false => (
+                "consistency",
+                first_model(level).map_or("kv", ModelKind::as_str),
+            ),
         };
         let aliases = level.aliases().join(", ");
         let levels = Level::ALL.into_iter();
@@ -59,6 +62,13 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
         &[],
         format!("test -w lin-kv --bin ./node.py --nemesis {name}"),
     ))
+}
+
+/// Returns the model that a level applies to, if it is the invariant of a single data type.
+fn first_model(level: Level) -> Option<ModelKind> {
+    let mut models = ModelKind::ALL.iter().copied();
+    let model = models.find(|model| Guarantee::supported_levels(*model).contains(&level));
+    model.filter(|_| Level::INVARIANTS.contains(&level))
 }
 
 #[expect(clippy::too_many_lines, reason = "one paragraph per model")]
@@ -143,6 +153,13 @@ fn model_description(model: ModelKind) -> &'static str {
         ModelKind::CountingSemaphore => {
             "A semaphore with `acquire` and `release` operations. Permits have no owner, so any \
              client can release one. --permits sets the number of permits."
+        }
+        ModelKind::Bank => {
+            "Jepsen's bank. `transfer` takes {from, to, amount}, and `read` returns the balance of \
+             each account. --initial sets the initial balances or their total."
+        }
+        ModelKind::UniqueIds => {
+            "An ID generator. `generate` returns an ID, which may be any value."
         }
         ModelKind::ListAppend => {
             "Transactions over lists, as in Elle. Each `txn` is a list of `append` and `r` (read) \

@@ -166,6 +166,8 @@ fn page(ops: Vec<WitnessOp>, text: &str) -> String {
     };
     history_page(
         &CheckDocument {
+            notes: Vec::new(),
+            weakest_violated: Vec::new(),
             schema: CheckDocument::SCHEMA.to_owned(),
             verdict: Verdict::Invalid,
             summary: "No.".to_owned(),

@@ -1,13 +1,18 @@
 //! Generates transactions over lists and registers, in the style of Elle.
 
+pub(crate) mod convergence;
+
 use std::collections::BTreeSet;
 
 use checker::ModelKind;
-use checker::history::OpError;
+use checker::history::{OpError, Val};
 use protocol::{Reply, Request};
 use serde_json::{Value, json};
 
-use crate::client::generator::{ClientContext, GeneratedOp, Generator, GeneratorFactory, RunSetup};
+use crate::client::generator::{
+    ClientContext, GeneratedOp, Generator, GeneratorFactory, OpOutcome, RunSetup,
+    default_interpret_response,
+};
 use crate::client::key_pool::KeyPool;
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
@@ -114,6 +119,10 @@ impl Generator for TxnGenerator {
         }
         let reader = self.readers.get_mut(process.slot)?;
         reader.is_waiting &= round > 0;
+        // Another pass means that the nodes have not converged yet.
+        if round == 0 && reader.unread.is_empty() {
+            reader.unread.extend(self.written_keys.iter().rev());
+        }
         let keys = reader.unread.iter().rev().take(self.max_length as usize);
         let has_work = !reader.is_waiting && !reader.unread.is_empty();
         has_work.then(|| txn_op(keys.copied().map(read_micro_op).collect()))
@@ -131,6 +140,27 @@ impl Generator for TxnGenerator {
         let micro_ops = micro_ops.ok_or("in `txn` a list of [function, key, value]")?;
         self.finish_final_read(process);
         Ok(micro_ops.clone().into())
+    }
+
+    fn interpret_response(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        let commit_ts = reply.get("commit_ts").filter(|time| !time.is_null());
+        let commit_ts =
+            commit_ts.map(|time| time.as_i64().filter(|it| Val::from_integer(*it).is_some()));
+        match (
+            default_interpret_response(self, process, op, reply),
+            commit_ts,
+        ) {
+            (OpOutcome::Ok(value), Some(Some(time))) => OpOutcome::Committed(value, time),
+            (OpOutcome::Ok(_), Some(None)) => {
+                OpOutcome::Malformed("in `commit_ts` an integer below 2^62".to_owned())
+            }
+            (outcome, _) => outcome,
+        }
     }
 
     fn on_op_error(&mut self, process: ClientContext, _op: &GeneratedOp, error: &OpError) {

@@ -1,63 +1,19 @@
-//! Interns JSON values that contain lone surrogates. JavaScript can split a string in the middle of
-//! a surrogate pair and write `"\ud83d"`. That is valid JSON, but a Rust string cannot hold it.
+//! Canonicalizes JSON strings that may contain lone surrogates. JavaScript can split a string in
+//! the middle of a surrogate pair and write `"\ud83d"`. That is valid JSON, but a Rust string
+//! cannot hold it.
 
-use std::collections::BTreeMap;
-
-use serde_json::value::RawValue;
 use serde_json::{Error, Value};
-
-use crate::history::{Val, ValueTable};
 
 /// The length of a Unicode escape such as `\ud83d`.
 const ESCAPE_LEN: usize = 6;
 
-impl ValueTable {
-    /// Interns JSON that `serde_json` rejected with `error`, keeping lone surrogates as escapes.
-    /// Arrays and objects are split recursively until `serde_json` can parse the parts.
-    ///
-    /// # Errors
-    ///
-    /// Returns `error` if `json` has no lone surrogate or `max_depth` is zero. Also fails if a
-    /// nested value is invalid or too deep.
-    pub(crate) fn intern_with_lone_surrogates(
-        &mut self,
-        json: &str,
-        max_depth: u8,
-        error: Error,
-    ) -> Result<Val, Error> {
-        let lone_surrogates = find_lone_surrogates(json);
-        let child_depth = match max_depth.checked_sub(1) {
-            Some(depth) if !lone_surrogates.is_empty() => depth,
-            _ => return Err(error),
-        };
-        let mut intern = |item: &RawValue| self.intern_json_with_depth(item.get(), child_depth);
-        if json.starts_with('[') {
-            let items: Vec<&RawValue> = serde_json::from_str(json)?;
-            let items = items.into_iter().map(intern);
-            let items = items.collect::<Result<Vec<Val>, Error>>()?;
-            return Ok(self.intern_list(items));
-        }
-        if json.starts_with('{') {
-            let fields: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
-            let fields = fields.into_iter().map(|(name, item)| {
-                let item = intern(item)?;
-                Ok((Value::from(name), item))
-            });
-            let fields = fields.collect::<Result<Vec<(Value, Val)>, Error>>()?;
-            let fields = fields.iter();
-            let fields = fields.map(|(name, item)| format!("{name}:{}", self.to_json(*item)));
-            let fields: Vec<String> = fields.collect();
-            return Ok(self.intern_canonical(&format!("{{{}}}", fields.join(","))));
-        }
-        Ok(self.intern_canonical(&canonicalize_string(json, &lone_surrogates)?))
-    }
-}
-
-/// Canonicalizes a JSON string literal, keeping the lone surrogates at the given offsets as
-/// lowercase escapes.
-fn canonicalize_string(json: &str, lone_surrogates: &[usize]) -> Result<String, Error> {
+/// Canonicalizes a JSON string literal, keeping lone surrogates as lowercase escapes.
+pub(super) fn canonical_string(json: &str) -> Result<String, Error> {
     let (mut text, mut from) = (String::from("\""), 1);
-    for surrogate in lone_surrogates.iter().copied().chain([json.len() - 1]) {
+    for surrogate in find_lone_surrogates(json)
+        .into_iter()
+        .chain([json.len() - 1])
+    {
         let segment: Value = serde_json::from_str(&format!("\"{}\"", &json[from..surrogate]))?;
         let segment = segment.to_string();
         text += &segment[1..segment.len() - 1];
@@ -102,7 +58,7 @@ fn parse_surrogate(json: &str, at: usize) -> Option<Surrogate> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::history::ValueTable;
 
     #[test]
     fn lone_surrogates_are_kept() {

@@ -1,0 +1,15 @@
+//! Checks linearizability against models that users supply.
+//!
+//! - `native`: a [`Model`](crate::Model) written in Rust.
+//! - `recorder`: records the operations of concurrent threads for such a model.
+//! - `program`: a model in any language, which answers requests in JSON.
+
+mod native;
+mod program;
+mod recorder;
+#[cfg(test)]
+mod tests;
+
+pub use native::{check, check_partitioned};
+pub use program::{ModelChannel, ProgramModel};
+pub use recorder::{Call, Recorder};

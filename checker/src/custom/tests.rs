@@ -1,0 +1,169 @@
+//! Tests of custom models, against the brute-force oracle and with faulty programs.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use rand::RngExt;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::budget::Budget;
+use crate::history::{History, NEVER, TimedOp, read_diagram};
+use crate::models::{Counter, CounterOp};
+use crate::report::{Report, Verdict};
+use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
+
+fn counter_history(random: &mut SeededRng) -> Vec<TimedOp<CounterOp>> {
+    let mut total = 0;
+    HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
+        if is_known && one_in(random, 2) {
+            return CounterOp::Read(total + i64::from(one_in(random, 5)));
+        }
+        let delta = random.random_range(1..=3);
+        total += if has_effect { delta } else { 0 };
+        CounterOp::Add(delta)
+    })
+}
+
+#[test]
+fn native_model_agrees_with_brute_force_and_has_a_witness() {
+    for_each_case(|seed, random| {
+        let ops = counter_history(random);
+        let report = check(&Counter, &ops);
+        assert_eq!(
+            report.verdict() == Verdict::Valid,
+            is_linearizable(&Counter, &ops),
+            "seed {seed}"
+        );
+        for violation in &report.violations {
+            let witness: Vec<_> = violation
+                .witness
+                .iter()
+                .map(|op| ops[*op as usize])
+                .collect();
+            assert!(
+                !is_linearizable(&Counter, &witness),
+                "seed {seed}: {report}"
+            );
+        }
+    });
+}
+
+#[test]
+fn witness_in_a_long_history_is_small() {
+    let recorder = Recorder::new();
+    for total in 1..=2_000 {
+        let add = recorder.invoke(CounterOp::Add(1));
+        recorder.invoke(CounterOp::Add(7)).fail();
+        add.complete(CounterOp::Add(1));
+        let stale = i64::from(total == 1_500);
+        recorder
+            .invoke(CounterOp::Read(0))
+            .complete(CounterOp::Read(total - stale));
+    }
+    let report = check(&Counter, &recorder.into_ops());
+    assert!(report.violations[0].witness.len() <= 4, "{report}");
+    insta::assert_snapshot!(report);
+}
+
+#[test]
+fn keys_are_independent_and_dropped_calls_are_indeterminate() {
+    let recorder = Recorder::new();
+    drop(recorder.invoke(CounterOp::Add(1)));
+    for op in [CounterOp::Add(2), CounterOp::Read(1), CounterOp::Read(2)] {
+        recorder.invoke(op).complete(op);
+    }
+    let ops = recorder.into_ops();
+    assert_eq!(ops[0].ret, NEVER);
+    let is_even = |(CounterOp::Add(number) | CounterOp::Read(number)): &CounterOp| number % 2 == 0;
+    assert_eq!(
+        check_partitioned(&Counter, &ops, is_even, &Budget::DEFAULT).verdict(),
+        Verdict::Valid
+    );
+    assert_eq!(check(&Counter, &ops).verdict(), Verdict::Invalid);
+}
+
+/// A model's program, as a function from a request to a response.
+struct Scripted<F>(F);
+
+impl<F: FnMut(Value) -> Result<String, String> + Send> ModelChannel for Scripted<F> {
+    fn request(&mut self, line: &str) -> Result<String, String> {
+        match serde_json::from_str::<Value>(line).expect("a request is JSON") {
+            request if request["type"] == "init" => {
+                Ok(r#"{"state":null,"read_only":["read"]}"#.to_owned())
+            }
+            request => (self.0)(request),
+        }
+    }
+}
+
+fn register(request: &Value) -> String {
+    let states = match request["f"].as_str() {
+        Some("write") => json!([request["value"]]),
+        _ if request["result"] == request["state"] => json!([request["state"]]),
+        _ => json!([]),
+    };
+    json!({ "states": states }).to_string()
+}
+
+fn stale_read() -> History {
+    read_diagram("0: |- write 1 -| |- write 2 -| |- read 1 -|\n1: |- write 3 --...").0
+}
+
+fn check_scripted(step: impl FnMut(Value) -> Result<String, String> + Send + 'static) -> Report {
+    let model = ProgramModel::new(Box::new(Scripted(step))).expect("init succeeds");
+    model.check(&stale_read(), &Budget::DEFAULT, false)
+}
+
+#[test]
+fn program_is_asked_for_each_transition_once() {
+    let mut seen = Vec::new();
+    let report = check_scripted(move |request| {
+        assert!(!seen.contains(&request), "{request}");
+        seen.push(request.clone());
+        Ok(register(&request))
+    });
+    assert_eq!(report.verdict(), Verdict::Invalid);
+    insta::assert_snapshot!(report);
+}
+
+#[test]
+fn failure_of_the_program_at_any_request_is_unknown() {
+    let total = Arc::new(AtomicUsize::new(0));
+    let counter = Arc::clone(&total);
+    let _ = check_scripted(move |request| {
+        counter.fetch_add(1, Relaxed);
+        Ok(register(&request))
+    });
+    let faults = [
+        Err("exited"),
+        Ok("hello"),
+        Ok("[[]]"),
+        Ok("{}"),
+        Ok(r#"{"states":null}"#),
+    ];
+    for (fault, mut remaining) in faults
+        .into_iter()
+        .flat_map(|it| (1..=total.load(Relaxed)).map(move |n| (it, n)))
+    {
+        let report = check_scripted(move |request| {
+            remaining -= 1;
+            match remaining {
+                0 => fault.map(str::to_owned).map_err(str::to_owned),
+                _ => Ok(register(&request)),
+            }
+        });
+        assert_eq!(report.verdict(), Verdict::Unknown, "{fault:?}");
+    }
+    let changes_on_read = check_scripted(|_| Ok(r#"{"states":[8,9]}"#.to_owned()));
+    assert_eq!(changes_on_read.verdict(), Verdict::Unknown);
+}
+
+#[test]
+fn exhausted_budget_is_unknown() {
+    let model = ProgramModel::new(Box::new(Scripted(|request| Ok(register(&request)))))
+        .expect("init succeeds");
+    let report =
+        Budget::DEFAULT.with_step_limit(1_500, |budget| model.check(&stale_read(), budget, false));
+    assert_eq!(report.verdict(), Verdict::Unknown);
+}

@@ -1,0 +1,158 @@
+//! Converts EDN forms to JSON values.
+//!
+//! Lists and vectors become arrays, sets become sorted arrays, and maps become objects. Keywords
+//! become strings that start with a colon. Symbols, characters, ratios and `##NaN` become strings.
+
+use std::borrow::Cow;
+
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use super::edn_lexer::{Lexeme, Lexer, Result, SyntaxError, TOO_DEEP, UNMATCHED, is_closing};
+use super::fast_json::parse_small_integer;
+use super::tokens::{FieldValue, Token, Tokens};
+use crate::history::Val;
+use crate::history::value::MAX_DEPTH;
+
+/// The error for a map with an odd number of forms.
+pub(super) const MISSING_VALUE: SyntaxError =
+    SyntaxError::Invalid("This map has a key without a value.");
+
+impl<'a> Lexer<'a> {
+    /// Parses the form that starts with `first`.
+    #[inline]
+    pub(super) fn value(
+        &mut self,
+        first: Lexeme<'a>,
+        tokens: &mut Tokens<'a>,
+    ) -> Result<FieldValue<'a>> {
+        if let Lexeme::Atom(atom) = first
+            && let Some(value) = inline_value(atom)
+        {
+            return Ok(FieldValue::Inline(value));
+        }
+        let start = tokens.all.len();
+        self.push_form(first, tokens, MAX_DEPTH)?;
+        Ok(tokens.field_since(start))
+    }
+
+    fn push_form(
+        &mut self,
+        first: Lexeme<'a>,
+        tokens: &mut Tokens<'a>,
+        max_depth: u8,
+    ) -> Result<()> {
+        let token = match first {
+            Lexeme::Atom(atom) => match inline_value(atom) {
+                Some(value) => Token::Inline(value),
+                None => atom_token(decode_utf8(atom)?),
+            },
+            Lexeme::Text(text) => string_token(&unescape(decode_utf8(text)?)),
+            Lexeme::Close(_) => return Err(UNMATCHED),
+            Lexeme::Open(b'[') if self.push_integer_vector(tokens) => return Ok(()),
+            Lexeme::Open(open) => {
+                let (max_depth, mut count) = (max_depth.checked_sub(1).ok_or(TOO_DEEP)?, 0);
+                loop {
+                    self.eat(b" ");
+                    if let Some(integer) = self.eat_integer() {
+                        tokens.all.push(Token::Inline(integer));
+                        count += 1;
+                        continue;
+                    }
+                    match self.next()? {
+                        Lexeme::Close(close) if is_closing(open, close) => break,
+                        item => self.push_form(item, tokens, max_depth)?,
+                    }
+                    count += 1;
+                }
+                match open {
+                    b'{' if count % 2 == 1 => return Err(MISSING_VALUE),
+                    b'{' => Token::Map(count),
+                    b'#' => Token::Set(count),
+                    _ => Token::List(count),
+                }
+            }
+        };
+        tokens.all.push(token);
+        Ok(())
+    }
+
+    /// Parses the rest of a vector if it holds only small integers, as most long vectors do.
+    /// Otherwise, consumes nothing and returns `false`.
+    fn push_integer_vector(&mut self, tokens: &mut Tokens<'a>) -> bool {
+        let (start, mut rest) = (tokens.integers.len(), &self.input[self.at..]);
+        while let Some((integer, length)) = parse_small_integer(rest) {
+            tokens.integers.push(integer);
+            match &rest[length..] {
+                [b' ', after @ ..] => rest = after,
+                [b']', after @ ..] => {
+                    self.at = self.input.len() - after.len();
+                    tokens.push_integers_since(start);
+                    return true;
+                }
+                _ => break,
+            }
+        }
+        tokens.integers.truncate(start);
+        if self.input.get(self.at) != Some(&b']') {
+            return false;
+        }
+        self.at += 1;
+        tokens.push_integers_since(start);
+        true
+    }
+}
+
+#[inline]
+fn inline_value(atom: &[u8]) -> Option<Val> {
+    match atom {
+        b"nil" => Some(Val::NULL),
+        b"true" => Some(Val::TRUE),
+        b"false" => Some(Val::FALSE),
+        _ => parse_small_integer(atom)
+            .filter(|(_, length)| *length == atom.len())
+            .map(|(integer, _)| integer),
+    }
+}
+
+pub(super) fn decode_utf8(bytes: &[u8]) -> Result<&str> {
+    let error = SyntaxError::Invalid("Invalid UTF-8. A history must be UTF-8 text.");
+    std::str::from_utf8(bytes).map_err(|_| error)
+}
+
+fn atom_token(atom: &str) -> Token<'_> {
+    if atom.starts_with(':') {
+        return Token::Keyword(atom);
+    }
+    // `N` marks a big integer and `M` a big decimal.
+    let number = atom.strip_suffix(['N', 'M']).unwrap_or(atom);
+    let number = number.strip_prefix('+').unwrap_or(number);
+    let is_number = number.starts_with(|first: char| first == '-' || first.is_ascii_digit())
+        && serde_json::from_str::<&RawValue>(number).is_ok();
+    match atom.strip_prefix('\\') {
+        _ if is_number => Token::Json(number.into()),
+        Some("newline") => string_token("\n"),
+        Some("space") => string_token(" "),
+        Some("tab") => string_token("\t"),
+        Some(character) => string_token(character),
+        None => string_token(atom),
+    }
+}
+
+fn string_token<'a>(text: &str) -> Token<'a> {
+    Token::Json(Value::from(text).to_string().into())
+}
+
+/// Resolves the escapes in a string. An unknown escape is kept, as in a regular expression.
+fn unescape(text: &str) -> Cow<'_, str> {
+    if !text.contains('\\') {
+        return text.into();
+    }
+    // Clojure and JSON have the same escapes, but JSON forbids literal control characters.
+    let escape = |character: char| match character {
+        ..' ' => format!("\\u{:04x}", u32::from(character)),
+        _ => character.to_string(),
+    };
+    let json = format!("\"{}\"", text.chars().map(escape).collect::<String>());
+    serde_json::from_str::<String>(&json).map_or(text.into(), Cow::Owned)
+}

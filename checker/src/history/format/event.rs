@@ -1,0 +1,156 @@
+//! The events that the JSON and EDN parsers produce, and how they are added to a history.
+
+use std::borrow::Cow;
+
+use super::error::{LineError, explain_value_error};
+use super::tokens::{FieldValue, Tokens};
+use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
+
+/// The function name of a transaction.
+const TXN: &str = "txn";
+
+/// A parsed event whose values are not interned yet.
+pub(super) struct ParsedEvent<'a> {
+    pub(super) process: Option<FieldValue<'a>>,
+    pub(super) kind: EventKind,
+    pub(super) f: Option<Cow<'a, str>>,
+    pub(super) key: FieldValue<'a>,
+    pub(super) value: FieldValue<'a>,
+    pub(super) time: Option<u64>,
+    pub(super) node: FieldValue<'a>,
+    pub(super) is_final: bool,
+    pub(super) commit_ts: FieldValue<'a>,
+}
+
+impl Default for ParsedEvent<'_> {
+    fn default() -> Self {
+        Self {
+            process: None,
+            kind: EventKind::Info,
+            f: None,
+            key: FieldValue::NULL,
+            value: FieldValue::NULL,
+            time: None,
+            node: FieldValue::NULL,
+            is_final: false,
+            commit_ts: FieldValue::NULL,
+        }
+    }
+}
+
+/// The `process` of the events that record faults.
+pub(super) const NEMESIS: &str = r#""nemesis""#;
+
+/// Adds parsed events to a history.
+#[derive(Debug, Default)]
+pub(super) struct EventSink {
+    pub(super) builder: HistoryBuilder,
+    /// A reusable buffer.
+    micro_ops: Vec<MicroOp>,
+}
+
+impl EventSink {
+    /// Adds an event, whose source is `text`. Skips it if its process is null.
+    ///
+    /// A transaction may omit `process` and `f`, as Elle's examples do.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a required field is missing or the event contradicts earlier ones.
+    pub(super) fn push(
+        &mut self,
+        event: &ParsedEvent<'_>,
+        tokens: &Tokens<'_>,
+        line: u32,
+        text: &[u8],
+    ) -> Result<(), Box<LineError>> {
+        if matches!(event.process, Some(FieldValue::Json(NEMESIS))) {
+            let function = event.f.as_deref().unwrap_or_default();
+            self.builder.push_nemesis(function, event.time);
+            return Ok(());
+        }
+        let intern = |sink: &mut Self, field| {
+            let result = tokens.intern(field, sink.builder.values_mut());
+            result.map_err(|error| explain_value_error(text, &error))
+        };
+        let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
+        if process == Val::NULL && event.process.is_some() {
+            return Ok(());
+        }
+        let function = event.f.as_deref().unwrap_or(TXN);
+        let value = match self.store_transaction(event, tokens, function, process) {
+            Some(transaction) => transaction,
+            None => intern(self, event.value)?,
+        };
+        if event.process.is_none() || event.f.is_none() {
+            self.validate_omitted_fields(event, process, value)
+                .map_err(|message| LineError::new(text, message))?;
+        }
+        let origin = Origin {
+            node: match event.kind {
+                EventKind::Invoke => intern(self, event.node)?,
+                _ => Val::NULL,
+            },
+            is_final: event.is_final,
+            commit_ts: intern(self, event.commit_ts)?,
+        };
+        let event = Event {
+            line,
+            process,
+            kind: event.kind,
+            function,
+            key: intern(self, event.key)?,
+            value,
+            time_ns: event.time,
+            origin,
+        };
+        let result = self.builder.push(&event);
+        result.map_err(|error| LineError::new(text, error.to_string()))
+    }
+
+    /// Stores the value of the event compactly, if it is a transaction.
+    fn store_transaction(
+        &mut self,
+        event: &ParsedEvent<'_>,
+        tokens: &Tokens<'_>,
+        function: &str,
+        process: Val,
+    ) -> Option<Val> {
+        if function != TXN {
+            return None;
+        }
+        tokens.read_micro_ops(event.value, self.builder.values_mut(), &mut self.micro_ops)?;
+        let request = self.builder.pending_op(process).map(|op| op.argument);
+        let arena = &mut self.builder.values_mut().micro_ops;
+        Some(match event.kind {
+            EventKind::Invoke => arena.push_request(&self.micro_ops),
+            _ => arena.push_response(request.unwrap_or_default(), &self.micro_ops),
+        })
+    }
+
+    fn validate_omitted_fields(
+        &self,
+        event: &ParsedEvent<'_>,
+        process: Val,
+        value: Val,
+    ) -> Result<(), String> {
+        let values = &self.builder.history().values;
+        let request = self.builder.pending_op(process).map(|op| op.argument);
+        if request
+            .into_iter()
+            .chain([value])
+            .any(|it| values.is_transaction(it))
+        {
+            return Ok(());
+        }
+        let field = if event.process.is_none() {
+            "process"
+        } else {
+            "f"
+        };
+        Err(format!(
+            "This event has no `{field}`. An event needs the fields `process` (a number or a \
+             name), `type` (invoke, ok, fail or info), `f` and `value`."
+        ))
+    }
+}

@@ -1,0 +1,177 @@
+//! Parsed values that are not interned yet. Parsing and interning run on different threads.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use serde_json::{Error, Value};
+
+use crate::history::{MicroFunction, MicroOp, Val, ValueTable};
+
+/// One step in building a value. Tokens are in postfix order: a collection follows its elements.
+#[derive(Debug)]
+pub(super) enum Token<'a> {
+    /// A value that needs no interning: null, a boolean or a small integer.
+    Inline(Val),
+    /// JSON text.
+    Json(Cow<'a, str>),
+    /// An EDN keyword, with its leading colon.
+    Keyword(&'a str),
+    /// A list of small integers, as a range of `Tokens::integers`.
+    Integers(Range<u32>),
+    /// A list of the last N values.
+    List(u32),
+    /// A set of the last N values.
+    Set(u32),
+    /// A map of the last N values, which alternate between keys and values.
+    Map(u32),
+}
+
+/// The tokens of a batch of events.
+#[derive(Debug, Default)]
+pub(super) struct Tokens<'a> {
+    pub(super) all: Vec<Token<'a>>,
+    pub(super) integers: Vec<Val>,
+}
+
+/// The value of one field of an event.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum FieldValue<'a> {
+    /// A value that needs no interning.
+    Inline(Val),
+    /// JSON text.
+    Json(&'a str),
+    /// The tokens from the first index up to the second.
+    Tokens(u32, u32),
+}
+
+impl FieldValue<'_> {
+    pub(super) const NULL: Self = Self::Inline(Val::NULL);
+}
+
+impl<'a> Tokens<'a> {
+    /// Returns the value that consists of all tokens from index `start` on.
+    pub(super) fn field_since(&self, start: usize) -> FieldValue<'a> {
+        FieldValue::Tokens(start as u32, self.all.len() as u32)
+    }
+
+    /// Adds the list of all integers from index `start` on.
+    pub(super) fn push_integers_since(&mut self, start: usize) {
+        let range = start as u32..self.integers.len() as u32;
+        self.all.push(Token::Integers(range));
+    }
+
+    /// Interns a field.
+    ///
+    /// # Errors
+    ///
+    /// Fails if JSON text is nested too deeply.
+    #[inline]
+    pub(super) fn intern(
+        &self,
+        field: FieldValue<'_>,
+        values: &mut ValueTable,
+    ) -> Result<Val, Error> {
+        match field {
+            FieldValue::Inline(value) => Ok(value),
+            FieldValue::Json(json) => values.intern_json(json),
+            FieldValue::Tokens(start, end) => {
+                self.intern_tokens(&self.all[start as usize..end as usize], values)
+            }
+        }
+    }
+
+    #[inline]
+    fn intern_tokens(&self, tokens: &[Token<'_>], values: &mut ValueTable) -> Result<Val, Error> {
+        match tokens {
+            [Token::Inline(value)] => Ok(*value),
+            [Token::Json(json)] => values.intern_json(json),
+            [Token::Keyword(name)] => Ok(values.intern_str(name)),
+            [Token::Integers(Range { start, end })] => {
+                Ok(values.intern_list(&self.integers[*start as usize..*end as usize]))
+            }
+            // Jepsen's `[key nil]`, which needs no stack.
+            [Token::Inline(key), Token::Inline(value), Token::List(2)] => {
+                Ok(values.intern_list([*key, *value]))
+            }
+            _ => self.intern_collection(tokens, values),
+        }
+    }
+
+    fn intern_collection(
+        &self,
+        tokens: &[Token<'_>],
+        values: &mut ValueTable,
+    ) -> Result<Val, Error> {
+        let mut stack = Vec::with_capacity(tokens.len());
+        for token in tokens {
+            let (Token::List(count) | Token::Set(count) | Token::Map(count)) = token else {
+                stack.push(self.intern_tokens(std::slice::from_ref(token), values)?);
+                continue;
+            };
+            let start = stack.len() - *count as usize;
+            let items = &mut stack[start..];
+            if matches!(token, Token::Set(_)) {
+                items.sort_unstable();
+            }
+            let value = match token {
+                Token::Map(_) => intern_map(items, values),
+                _ => values.intern_list(items),
+            };
+            stack.truncate(start);
+            stack.push(value);
+        }
+        debug_assert_eq!(stack.len(), 1);
+        Ok(stack.pop().unwrap_or_default())
+    }
+
+    /// Replaces the contents of `micro_ops` with those of `field`. Returns `None` unless the field
+    /// is a transaction whose keys and values are single tokens, as almost all are.
+    pub(super) fn read_micro_ops(
+        &self,
+        field: FieldValue<'_>,
+        values: &mut ValueTable,
+        micro_ops: &mut Vec<MicroOp>,
+    ) -> Option<()> {
+        let FieldValue::Tokens(start, end) = field else {
+            return None;
+        };
+        let (triples, [Token::List(count)]) = self.all[start as usize..end as usize].as_chunks()
+        else {
+            return None;
+        };
+        micro_ops.clear();
+        for triple in triples {
+            let [function, key, value, Token::List(3)] = triple else {
+                return None;
+            };
+            let mut intern = |token: &Token<'_>| match token {
+                Token::List(_) | Token::Set(_) | Token::Map(_) => None,
+                _ => self.intern_tokens(std::slice::from_ref(token), values).ok(),
+            };
+            micro_ops.push(MicroOp {
+                function: match function {
+                    Token::Json(json) => MicroFunction::from_json(json)?,
+                    Token::Keyword(name) => MicroFunction::from_name(&name[1..])?,
+                    _ => return None,
+                },
+                key: intern(key)?,
+                value: intern(value)?,
+            });
+        }
+        (triples.len() == *count as usize).then_some(())
+    }
+}
+
+/// Interns an EDN map as a JSON object. A key that is not a string is replaced by its JSON text.
+fn intern_map(keys_and_values: &[Val], values: &mut ValueTable) -> Val {
+    let field = |[key, value]: &[Val; 2]| {
+        let json = values.to_json(*key);
+        let name = match serde_json::from_str(&json) {
+            Ok(Value::String(name)) => name,
+            _ => json,
+        };
+        (name, *value)
+    };
+    let fields = keys_and_values.as_chunks().0.iter().map(field).collect();
+    values.intern_object(&fields)
+}

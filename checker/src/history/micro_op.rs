@@ -1,0 +1,151 @@
+//! Micro-operations, the steps of a transaction, and their compact storage.
+
+use std::ops::Range;
+
+use super::ValueTable;
+use super::handle::{Decoded, Val};
+
+/// The function of a micro-operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MicroFunction {
+    Read,
+    Write,
+    Append,
+}
+
+impl MicroFunction {
+    const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Append];
+
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::Read => "r",
+            Self::Write => "w",
+            Self::Append => "append",
+        }
+    }
+
+    #[inline]
+    pub(super) fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|known| known.as_str() == name)
+    }
+
+    /// Parses a JSON string. It may hold an EDN keyword, which starts with a colon.
+    #[inline]
+    pub(super) fn from_json(json: &str) -> Option<Self> {
+        let name = json.strip_prefix('"')?.strip_suffix('"')?;
+        Self::from_name(name.strip_prefix(':').unwrap_or(name))
+    }
+}
+
+/// One step of a transaction, written `[function, key, value]`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct MicroOp {
+    pub(crate) function: MicroFunction,
+    pub(crate) key: Val,
+    /// The value that is written, or the result of a read.
+    pub(crate) value: Val,
+}
+
+impl MicroOp {
+    pub(crate) fn is_read(&self) -> bool {
+        self.function == MicroFunction::Read
+    }
+
+    /// Returns the micro-operation as it was requested, without the result of a read.
+    pub(crate) fn to_request(self) -> Self {
+        let value = if self.is_read() {
+            Val::NULL
+        } else {
+            self.value
+        };
+        Self { value, ..self }
+    }
+}
+
+/// The micro-operations of all transactions, at 17 bytes each. A request and its response share
+/// their storage.
+#[derive(Debug, Clone, Default)]
+pub(super) struct MicroOpArena {
+    functions: Vec<MicroFunction>,
+    keys_and_values: Vec<(Val, Val)>,
+}
+
+impl MicroOpArena {
+    fn get(&self, range: Range<usize>) -> impl Iterator<Item = MicroOp> {
+        let functions = self.functions[range.clone()].iter().copied();
+        let all = functions.zip(self.keys_and_values[range].iter().copied());
+        all.map(|(function, (key, value))| MicroOp {
+            function,
+            key,
+            value,
+        })
+    }
+
+    fn push(&mut self, micro_ops: &[MicroOp]) -> Range<usize> {
+        let start = self.functions.len();
+        let all = micro_ops.iter();
+        self.functions.extend(all.clone().map(|op| op.function));
+        self.keys_and_values
+            .extend(all.map(|op| (op.key, op.value)));
+        start..self.functions.len()
+    }
+
+    /// Stores the request of a transaction.
+    pub(super) fn push_request(&mut self, micro_ops: &[MicroOp]) -> Val {
+        Val::request(self.push(micro_ops))
+    }
+
+    /// Stores the response to `request`.
+    pub(super) fn push_response(&mut self, request: Val, micro_ops: &[MicroOp]) -> Val {
+        let returned = micro_ops.iter().map(|op| op.to_request());
+        match request.decode() {
+            Decoded::Request(range)
+                if self
+                    .get(range.clone())
+                    .map(MicroOp::to_request)
+                    .eq(returned) =>
+            {
+                for (stored, op) in self.keys_and_values[range.clone()]
+                    .iter_mut()
+                    .zip(micro_ops)
+                {
+                    stored.1 = op.value;
+                }
+                Val::response(range)
+            }
+            _ => Val::response(self.push(micro_ops)),
+        }
+    }
+}
+
+impl ValueTable {
+    /// Replaces the contents of `micro_ops` with those of the transaction `value`. Returns `None`
+    /// if the value is not a list of micro-operations.
+    pub(crate) fn read_micro_ops(&self, value: Val, micro_ops: &mut Vec<MicroOp>) -> Option<()> {
+        micro_ops.clear();
+        match value.decode() {
+            Decoded::Request(range) => {
+                micro_ops.extend(self.micro_ops.get(range).map(MicroOp::to_request));
+            }
+            Decoded::Response(range) => micro_ops.extend(self.micro_ops.get(range)),
+            _ => {
+                for triple in self.collection_items(value)? {
+                    let [function, key, value] = self.list_items(*triple)?.try_into().ok()?;
+                    let function = MicroFunction::from_json(self.json_text(function)?)?;
+                    micro_ops.push(MicroOp {
+                        function,
+                        key,
+                        value,
+                    });
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// Returns whether `value` is a list of one or more micro-operations.
+    pub(crate) fn is_transaction(&self, value: Val) -> bool {
+        let mut micro_ops = Vec::new();
+        self.read_micro_ops(value, &mut micro_ops).is_some() && !micro_ops.is_empty()
+    }
+}

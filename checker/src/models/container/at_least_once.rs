@@ -1,0 +1,182 @@
+//! Jepsen's `total-queue` check: a queue loses nothing and invents nothing. It may reorder values,
+//! and deliver them more than once.
+
+use rustc_hash::FxHashMap;
+
+use crate::eventual::{new_violation, unsupported_op};
+use crate::formatting::pluralize;
+use crate::history::{EventKind, History, Op, Val};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+
+/// The operations on one value.
+#[derive(Default)]
+struct Tally {
+    /// The invocation position of the first enqueue that did not fail.
+    first_attempt: Option<u32>,
+    dequeues: usize,
+    acknowledged: usize,
+}
+
+/// The operations of a history. Each is identified by its index.
+#[derive(Default)]
+struct Queue {
+    tallies: FxHashMap<Val, Tally>,
+    acknowledged: Vec<u32>,
+    /// Each value that was removed, with the operation that returned it.
+    removed: Vec<(u32, Val)>,
+    /// The last removal that completed, if it found the queue empty or emptied it.
+    drain: Option<u32>,
+    /// The number of values that indeterminate operations may have removed.
+    unknown_removals: usize,
+}
+
+/// Checks the history of one queue, in `O(n)` for n values.
+///
+/// A value counts as lost only if the queue was drained after its enqueue. Otherwise it may still
+/// be queued, and the verdict is unknown.
+///
+/// # Errors
+///
+/// Fails if the history contains a function other than `enqueue`, `dequeue` and `drain`.
+pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
+    let mut queue = Queue::default();
+    for (index, op) in (0..).zip(&history.ops) {
+        queue.push(history, index, op)?;
+    }
+    let unexpected = queue.find_unexpected(history);
+    let missing = queue.find_missing(history);
+    let is_lost = |op: &&u32| {
+        queue
+            .drain
+            .is_some_and(|it| history.ops[**op as usize].ret < history.ops[it as usize].call)
+    };
+    let lost: Vec<&u32> = missing.iter().filter(is_lost).collect();
+    let mut violations = AnomalyCollector::new();
+    for enqueue in lost.iter().filter(|_| lost.len() > queue.unknown_removals) {
+        violations.push_with(|| queue.lost_value(history, **enqueue));
+    }
+    let duplicates = queue
+        .tallies
+        .values()
+        .map(|it| it.dequeues.saturating_sub(it.acknowledged.max(1)));
+    let duplicates: usize = duplicates.sum();
+    let unknown_reason = match (missing.len(), queue.removed.len()) {
+        (0, 0) => Some("Nothing was checked: no value was dequeued.".to_owned()),
+        (0, _) => None,
+        (count, _) => Some(format!(
+            "{} never dequeued, but may still be queued or have been removed by an indeterminate \
+             operation. End the test with a drain.",
+            if count == 1 {
+                "1 value was".to_owned()
+            } else {
+                format!("{count} values were")
+            }
+        )),
+    };
+    Ok(Report {
+        noun: "queue",
+        object_count: 1,
+        checked_ops: history.ops.len(),
+        unknown_reason,
+        valid_summary: Some(format!(
+            "Every acknowledged value was dequeued ({}, {}).",
+            pluralize(queue.acknowledged.len(), "value"),
+            pluralize(duplicates, "duplicate")
+        )),
+        stats: [("duplicates", duplicates.into())].into(),
+        ..Report::from_violations(violations.chain(unexpected))
+    })
+}
+
+impl Queue {
+    fn push(&mut self, history: &History, index: u32, op: &Op) -> Result<(), UnsupportedOp> {
+        let function = history.function_name(op);
+        let returned = match (function, op.outcome) {
+            ("enqueue", EventKind::Fail) | ("drain", EventKind::Fail) => return Ok(()),
+            ("enqueue", outcome) => {
+                let tally = self.tallies.entry(op.argument).or_default();
+                tally.first_attempt.get_or_insert(op.call);
+                tally.acknowledged += usize::from(outcome == EventKind::Ok);
+                self.acknowledged
+                    .extend((outcome == EventKind::Ok).then_some(index));
+                return Ok(());
+            }
+            ("dequeue" | "drain", EventKind::Info) => {
+                let count = if function == "drain" { usize::MAX } else { 1 };
+                self.unknown_removals = self.unknown_removals.saturating_add(count);
+                return Ok(());
+            }
+            // Jepsen's clients report an empty queue as a failed dequeue.
+            ("dequeue", outcome) if outcome == EventKind::Fail || op.response == Val::NULL => &[],
+            ("dequeue", _) => std::slice::from_ref(&op.response),
+            ("drain", _) => (history.values.collection_items(op.response))
+                .ok_or_else(|| unsupported_op(op, "a drain must return a list"))?,
+            _ => {
+                let message = "unknown queue function (expected enqueue, dequeue or drain)";
+                return Err(unsupported_op(op, message));
+            }
+        };
+        self.drain = (function == "drain" || returned.is_empty()).then_some(index);
+        for value in returned {
+            self.tallies.entry(*value).or_default().dequeues += 1;
+            self.removed.push((index, *value));
+        }
+        Ok(())
+    }
+
+    fn find_unexpected(&self, history: &History) -> AnomalyCollector<Anomaly<u32>> {
+        let mut violations = AnomalyCollector::new();
+        for (op, value) in &self.removed {
+            let end = history.ops[*op as usize].ret;
+            if self.tallies[value]
+                .first_attempt
+                .is_none_or(|start| start > end)
+            {
+                violations.push_with(|| {
+                    let action = format!("dequeued {}", history.values.display(*value));
+                    let clause = history.describe(*op, &action);
+                    let summary =
+                        format!("{clause}, but no enqueue of it had started, or all failed.");
+                    new_violation(AnomalyKind::UnexpectedValue, summary, [*op])
+                });
+            }
+        }
+        violations
+    }
+
+    /// Returns the acknowledged enqueues that no dequeue accounts for.
+    fn find_missing(&mut self, history: &History) -> Vec<u32> {
+        let mut matched = FxHashMap::<Val, usize>::default();
+        let is_missing = |op: &u32| {
+            let value = history.ops[*op as usize].argument;
+            let count = matched.entry(value).or_default();
+            *count += 1;
+            *count > self.tallies[&value].dequeues
+        };
+        self.acknowledged
+            .iter()
+            .copied()
+            .filter(is_missing)
+            .collect()
+    }
+
+    fn lost_value(&self, history: &History, enqueue: u32) -> Anomaly<u32> {
+        let value = history
+            .values
+            .display(history.ops[enqueue as usize].argument);
+        let drain = self.drain.unwrap_or(enqueue);
+        let caveat = match self.unknown_removals {
+            0 => String::new(),
+            count => format!(
+                " More values are missing than {} can explain.",
+                pluralize(count, "indeterminate dequeue")
+            ),
+        };
+        let summary = format!(
+            "{}, but it had not been dequeued when {} found the queue empty.{caveat}",
+            history.describe(enqueue, &format!("enqueued {value}")),
+            history.op_label(drain)
+        );
+        new_violation(AnomalyKind::LostValue, summary, [enqueue, drain])
+    }
+}

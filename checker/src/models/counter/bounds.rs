@@ -1,0 +1,97 @@
+//! Jepsen's counter check: each read lies between the least and the greatest possible total.
+
+use super::object::Counters;
+use super::spec::CounterOp;
+use crate::eventual::new_violation;
+use crate::formatting::pluralize;
+use crate::history::History;
+use crate::linearizability::by_key::{KeyOps, parse_parts};
+use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+
+/// Checks the history of one counter, in `O(n log n)` for n operations. A read must include the
+/// adds that completed before it started, and may include any that started before it completed.
+///
+/// # Errors
+///
+/// Fails if the history contains an operation that counters do not support.
+pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
+    let all = KeyOps::All(history.ops.len() as u32);
+    let Some(part) = parse_parts(&Counters::default(), history, all)?.all.pop() else {
+        return Ok(Report::default());
+    };
+    let adds = part.ops.iter().filter_map(|timed| match timed.op {
+        CounterOp::Add(delta) => Some((timed, i128::from(delta))),
+        CounterOp::Read(_) => None,
+    });
+    // An increment raises the upper bound when it starts, and the lower one when it completes.
+    let started = RunningTotals::new(adds.clone().map(|(timed, delta)| (timed.call, delta)));
+    let completed = RunningTotals::new(adds.map(|(timed, delta)| (timed.ret, delta)));
+    let (mut violations, mut reads) = (AnomalyCollector::new(), 0_usize);
+    for (timed, index) in part.ops.iter().zip(&part.op_indices) {
+        let CounterOp::Read(value) = timed.op else {
+            continue;
+        };
+        reads += 1;
+        let (possible, certain) = (started.before(timed.ret), completed.before(timed.call));
+        let (min, max) = (
+            certain.increments + possible.decrements,
+            possible.increments + certain.decrements,
+        );
+        let (kind, bound) = match i128::from(value) {
+            value if value < min => (AnomalyKind::MissedAdd, format!("at least {min}")),
+            value if value > max => (AnomalyKind::PhantomAdd, format!("at most {max}")),
+            _ => continue,
+        };
+        violations.push_with(|| {
+            let summary = format!(
+                "{}, expected {bound}. A read must include every add that completed before it \
+                 started, and no add that started after it completed.",
+                history.describe(*index, &format!("read {value}"))
+            );
+            new_violation(kind, summary, [*index])
+        });
+    }
+    Ok(Report {
+        noun: "counter",
+        object_count: 1,
+        checked_ops: part.ops.len(),
+        unknown_reason: (reads == 0).then(|| "Nothing was checked: no read succeeded.".to_owned()),
+        valid_summary: Some(format!(
+            "Every read is within its bounds ({}).",
+            pluralize(reads, "read")
+        )),
+        ..Report::from_violations(violations)
+    })
+}
+
+/// The sums of the positive and of the negative adds.
+#[derive(Clone, Copy, Default)]
+struct Totals {
+    increments: i128,
+    decrements: i128,
+}
+
+/// The totals up to each event position, in ascending order.
+struct RunningTotals(Vec<(u32, Totals)>);
+
+impl RunningTotals {
+    fn new(adds: impl Iterator<Item = (u32, i128)>) -> Self {
+        let mut adds: Vec<_> = adds.collect();
+        adds.sort_unstable();
+        let running = adds
+            .into_iter()
+            .scan(Totals::default(), |totals, (position, delta)| {
+                totals.increments += delta.max(0);
+                totals.decrements += delta.min(0);
+                Some((position, *totals))
+            });
+        Self(running.collect())
+    }
+
+    fn before(&self, position: u32) -> Totals {
+        let earlier = &self.0[..self.0.partition_point(|(at, _)| *at < position)];
+        earlier
+            .last()
+            .map_or_else(Totals::default, |(_, totals)| *totals)
+    }
+}

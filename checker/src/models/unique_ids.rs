@@ -1,0 +1,49 @@
+//! An ID generator, which must never return the same ID twice.
+
+use rustc_hash::FxHashMap;
+
+use crate::eventual::{new_violation, unsupported_op};
+use crate::history::{EventKind, History};
+use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+
+/// Checks a history of `generate`, in `O(n)` for n operations.
+///
+/// # Errors
+///
+/// Fails if the history contains another function.
+pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
+    let (mut first_ops, mut violations) = (FxHashMap::default(), AnomalyCollector::new());
+    for (index, op) in (0..).zip(&history.ops) {
+        if history.function_name(op) != "generate" {
+            return Err(unsupported_op(
+                op,
+                "unknown ID generator function (expected generate)",
+            ));
+        }
+        if op.outcome != EventKind::Ok {
+            continue;
+        }
+        let first = *first_ops.entry(op.response).or_insert(index);
+        if first != index {
+            violations.push_with(|| {
+                let [one, other] = [first, index].map(|op| history.op_label_with_node(op));
+                let id = history.values.display(op.response);
+                let summary = format!("{one} and {other} both returned {id}.");
+                new_violation(AnomalyKind::DuplicateId, summary, [first, index])
+            });
+        }
+    }
+    let acknowledged = first_ops.len() + violations.count() as usize;
+    Ok(Report {
+        noun: "generator",
+        object_count: 1,
+        checked_ops: acknowledged,
+        valid_summary: Some(format!("Every ID was unique ({acknowledged} checked).")),
+        stats: [
+            ("acknowledged", acknowledged.into()),
+            ("duplicates", violations.count().into()),
+        ]
+        .into(),
+        ..Report::from_violations(violations)
+    })
+}

@@ -1,0 +1,135 @@
+//! The anomalies of a history, each with the weakest isolation level that forbids it.
+
+use super::transactions::{Read, Transactions, TxnId};
+use crate::history::Val;
+use crate::level::Level;
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
+
+/// The anomalies that need no cycle search, each with the weakest level that forbids it. Reports
+/// list them in this order, most informative first.
+const DIRECT_ANOMALIES: [(AnomalyKind, Level); 11] = [
+    (AnomalyKind::AlteredTxn, Level::ReadUncommitted),
+    (AnomalyKind::ThinAirRead, Level::ReadUncommitted),
+    (AnomalyKind::FutureRead, Level::ReadUncommitted),
+    (AnomalyKind::DuplicateElement, Level::ReadUncommitted),
+    (AnomalyKind::OwnFutureRead, Level::ReadCommitted),
+    (AnomalyKind::AbortedRead, Level::ReadCommitted),
+    (AnomalyKind::DirtyUpdate, Level::ReadCommitted),
+    (AnomalyKind::Internal, Level::ReadAtomic),
+    (AnomalyKind::IntermediateRead, Level::ReadCommitted),
+    (AnomalyKind::IncompatibleOrder, Level::ReadCommitted),
+    (AnomalyKind::LostUpdate, Level::CursorStability),
+];
+
+/// Returns whether a history that satisfies `level` also satisfies `other`. Repeatable read equals
+/// serializability here, because the two differ only in predicate reads.
+pub(super) fn implies(level: Level, other: Level) -> bool {
+    match level {
+        Level::RepeatableRead => Level::Serializable.implies(other),
+        _ => level.implies(other),
+    }
+}
+
+/// The anomalies that were found, grouped by kind and level.
+#[derive(Default)]
+pub(super) struct Findings(Vec<Group>);
+
+struct Group {
+    kind: AnomalyKind,
+    weakest: Level,
+    anomalies: AnomalyCollector<Anomaly<u32>>,
+}
+
+impl Findings {
+    /// Counts an anomaly that `weakest` forbids. Calls `build` only if it is kept for the report.
+    pub(super) fn push_with(
+        &mut self,
+        kind: AnomalyKind,
+        weakest: Level,
+        build: impl FnOnce() -> Anomaly<u32>,
+    ) {
+        let rank = |kind| {
+            let direct = DIRECT_ANOMALIES.iter().position(|row| row.0 == kind);
+            (direct.unwrap_or(usize::MAX), kind)
+        };
+        let found = self
+            .0
+            .binary_search_by_key(&(rank(kind), weakest), |group| {
+                (rank(group.kind), group.weakest)
+            });
+        let at = found.unwrap_or_else(|at| {
+            let anomalies = AnomalyCollector::new();
+            self.0.insert(
+                at,
+                Group {
+                    kind,
+                    weakest,
+                    anomalies,
+                },
+            );
+            at
+        });
+        self.0[at].anomalies.push_with(build);
+    }
+
+    /// Counts a direct anomaly that involves the transactions `ops`.
+    pub(super) fn push_direct(
+        &mut self,
+        txns: &Transactions<'_>,
+        (kind, key): (AnomalyKind, Val),
+        ops: &[TxnId],
+        summary: impl FnOnce() -> String,
+    ) {
+        let row = DIRECT_ANOMALIES.iter().find(|row| row.0 == kind);
+        debug_assert!(row.is_some(), "{kind} is not a direct anomaly");
+        let weakest = row.map_or(Level::StrictSerializable, |row| row.1);
+        self.push_with(kind, weakest, || {
+            new_anomaly(txns, (kind, key), ops, summary())
+        });
+    }
+
+    /// Counts a direct anomaly that involves `read` and the transactions in `others`. `reason`
+    /// completes a message such as "op 7 read 1, but ...".
+    pub(super) fn push_read(
+        &mut self,
+        txns: &Transactions<'_>,
+        (kind, read): (AnomalyKind, Read),
+        others: &[TxnId],
+        reason: impl FnOnce() -> String,
+    ) {
+        let (key, ops) = (txns.keys[read.key as usize], [others, &[read.txn]].concat());
+        self.push_direct(txns, (kind, key), &ops, || {
+            let (reader, result) = (txns.label(read.txn), txns.format_result(read));
+            format!("{reader} read {result}, but {}.", reason())
+        });
+    }
+
+    pub(super) fn violates(&self, level: Level) -> bool {
+        self.0.iter().any(|group| implies(level, group.weakest))
+    }
+
+    /// Returns the anomalies that `level` forbids, worst first.
+    pub(super) fn forbidden_by(&self, level: Level) -> AnomalyCollector<Anomaly<u32>> {
+        let groups = self.0.iter().filter(|group| implies(level, group.weakest));
+        let groups = groups.map(|group| group.anomalies.clone());
+        groups.fold(AnomalyCollector::new(), AnomalyCollector::chain)
+    }
+}
+
+/// Creates an anomaly on a key, which may be null, whose witness is `ops`.
+pub(super) fn new_anomaly(
+    txns: &Transactions<'_>,
+    (kind, key): (AnomalyKind, Val),
+    ops: &[TxnId],
+    summary: String,
+) -> Anomaly<u32> {
+    let mut ops = ops.to_vec();
+    ops.sort_unstable();
+    ops.dedup();
+    let anomaly = Anomaly {
+        witness: ops.clone(),
+        ops,
+        ..Anomaly::new(kind, summary)
+    };
+    anomaly.with_object(key, Val::NULL, txns.history)
+}

@@ -1,0 +1,299 @@
+//! The transactions of a history, with an index of their writes and reads.
+
+use std::ops::Range;
+
+use rustc_hash::FxHashMap;
+
+use crate::history::{EventKind, History, MicroFunction, MicroOp, Op, Val};
+use crate::models::ModelKind;
+use crate::report::UnsupportedOp;
+
+/// The index of a transaction in the history.
+pub(super) type TxnId = u32;
+/// The index of a write in [`Transactions::writes`]. Each write creates one version of its key.
+pub(super) type WriteId = u32;
+
+/// A missing index.
+pub(super) const NONE: u32 = u32::MAX;
+/// The version of a key before its first write.
+pub(super) const INITIAL: WriteId = NONE;
+
+/// A micro-operation that writes or appends a value.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Write {
+    pub(super) value: Val,
+    pub(super) key: u32,
+    pub(super) txn: TxnId,
+    /// The number of earlier writes to the key in the same transaction.
+    pub(super) ordinal: u32,
+    /// Whether this is the transaction's last write to the key.
+    pub(super) is_final: bool,
+    /// The position in the known part of the key's version order, or [`NONE`]. For a list, this is
+    /// the position in the longest read. For a register, it is the position in the write's chain.
+    pub(super) rank: u32,
+    /// The first write of the chain that contains this one, or [`INITIAL`]. See `versions`.
+    pub(super) chain: WriteId,
+}
+
+/// An external read: a committed transaction observed a version that it did not write itself.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Read {
+    pub(super) txn: TxnId,
+    pub(super) key: u32,
+    /// The position of the micro-operation in its transaction.
+    pub(super) step: u32,
+    /// The version that was read. For a list, this is the last element of another transaction.
+    pub(super) version: WriteId,
+}
+
+/// A transaction that read a version of a key and also wrote that key.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Update {
+    pub(super) read: Read,
+    /// The transaction's first append to a list, or its last write to a register.
+    pub(super) write: WriteId,
+    /// Whether the read came before the first write, as with a cursor.
+    pub(super) is_read_first: bool,
+}
+
+/// The parsed transactions of a history. `parse` fills in the writes, and `direct` the rest.
+pub(super) struct Transactions<'a> {
+    pub(super) history: &'a History,
+    pub(super) is_list_append: bool,
+    /// The distinct keys. Other fields refer to a key by its index here.
+    pub(super) keys: Vec<Val>,
+    key_ids: FxHashMap<Val, u32>,
+    /// All writes, sorted by key and value. This takes a third of the memory of a hash table.
+    pub(super) writes: Vec<Write>,
+    /// The index of each key's first write, followed by the number of writes.
+    key_starts: Vec<u32>,
+    /// The external reads, sorted by transaction and step.
+    pub(super) reads: Vec<Read>,
+    pub(super) updates: Vec<Update>,
+    /// For each transaction, whether it committed. An indeterminate transaction counts exactly if
+    /// one of its writes was observed, because leaving out the others only removes constraints.
+    pub(super) is_committed: Vec<bool>,
+    /// For each key, the longest list that was read.
+    pub(super) lists: Vec<LongestList>,
+}
+
+/// The longest read of a list, of which all other reads must be prefixes.
+#[derive(Debug, Clone, Default)]
+pub(super) struct LongestList {
+    pub(super) read: Option<Read>,
+    /// The writes of its elements, in order. Empty if the reads of the key disagree.
+    pub(super) order: Vec<WriteId>,
+    pub(super) has_incompatible_reads: bool,
+}
+
+impl<'a> Transactions<'a> {
+    /// Indexes the writes of all transactions, in `O(n log n)` for n micro-operations.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a request is malformed, writes null, or repeats a value already written to the same
+    /// key.
+    pub(super) fn parse(model: ModelKind, history: &'a History) -> Result<Self, UnsupportedOp> {
+        let outcomes = history.ops.iter().map(|op| op.outcome == EventKind::Ok);
+        let mut txns = Self {
+            history,
+            is_list_append: model == ModelKind::ListAppend,
+            keys: Vec::new(),
+            key_ids: FxHashMap::default(),
+            writes: Vec::new(),
+            key_starts: Vec::new(),
+            reads: Vec::new(),
+            updates: Vec::new(),
+            is_committed: outcomes.collect(),
+            lists: Vec::new(),
+        };
+        let (mut micro_ops, mut last_writes) = (Vec::new(), Vec::new());
+        for (txn, op) in (0..).zip(&history.ops) {
+            txns.validate_request(txn, op, &mut micro_ops)
+                .map_err(|message| txns.error(txn, message))?;
+            if micro_ops.is_empty() {
+                // The keys of a read-only response to an empty request must be known too.
+                history.values.read_micro_ops(op.response, &mut micro_ops);
+                micro_ops.retain(MicroOp::is_read);
+            }
+            for micro_op in &micro_ops {
+                txns.push_micro_op(txn, micro_op, &mut last_writes);
+            }
+        }
+        txns.index_writes()?;
+        txns.lists = vec![LongestList::default(); txns.keys.len()];
+        Ok(txns)
+    }
+
+    fn validate_request(
+        &self,
+        txn: TxnId,
+        op: &Op,
+        steps: &mut Vec<MicroOp>,
+    ) -> Result<(), String> {
+        let write = match self.is_list_append {
+            true => MicroFunction::Append,
+            false => MicroFunction::Write,
+        };
+        let values = &self.history.values;
+        let is_valid = |op: &MicroOp| op.is_read() || op.function == write && op.value != Val::NULL;
+        if values.read_micro_ops(op.argument, steps).is_none() || !steps.iter().all(is_valid) {
+            return Err(format!(
+                "a transaction must be a list of [\"r\", key, null] and [\"{}\", key, value] with \
+                 a value other than null, got {}",
+                write.as_str(),
+                values.display(op.argument)
+            ));
+        }
+        match self.history.origin(txn).commit_ts {
+            time if time == Val::NULL || time.as_integer().is_some() => Ok(()),
+            time => Err(format!(
+                "a commit timestamp must be an integer below 2^62, got {}",
+                values.display(time)
+            )),
+        }
+    }
+
+    /// Records the key of a micro-operation, and its write. `last_writes` holds the latest write to
+    /// each key.
+    fn push_micro_op(&mut self, txn: TxnId, micro_op: &MicroOp, last_writes: &mut Vec<WriteId>) {
+        let key = *self.key_ids.entry(micro_op.key).or_insert_with(|| {
+            self.keys.push(micro_op.key);
+            last_writes.push(NONE);
+            self.keys.len() as u32 - 1
+        });
+        if micro_op.is_read() {
+            return;
+        }
+        let last = std::mem::replace(&mut last_writes[key as usize], self.writes.len() as u32);
+        let own = self
+            .writes
+            .get_mut(last as usize)
+            .filter(|it| it.txn == txn);
+        let ordinal = own.map_or(0, |own| {
+            own.is_final = false;
+            own.ordinal + 1
+        });
+        self.writes.push(Write {
+            value: micro_op.value,
+            key,
+            txn,
+            ordinal,
+            is_final: true,
+            rank: NONE,
+            chain: INITIAL,
+        });
+    }
+
+    fn index_writes(&mut self) -> Result<(), UnsupportedOp> {
+        self.writes.sort_unstable_by_key(|it| (it.key, it.value));
+        let start = |key| self.writes.partition_point(|write| write.key < key) as u32;
+        self.key_starts = (0..=self.keys.len() as u32).map(start).collect();
+        let pairs = self.writes.windows(2);
+        let repeated = pairs.filter(|it| (it[0].key, it[0].value) == (it[1].key, it[1].value));
+        let later = repeated.map(|pair| std::cmp::max_by_key(pair[0], pair[1], |write| write.txn));
+        let Some(write) = later.min_by_key(|write| write.txn) else {
+            return Ok(());
+        };
+        let message = format!(
+            "{} was already written to {}, but checking transactions requires unique values per key",
+            self.format_value(write.value),
+            self.format_key(write.key)
+        );
+        Err(self.error(write.txn, message))
+    }
+
+    fn error(&self, txn: TxnId, message: String) -> UnsupportedOp {
+        let line = self.op(txn).call_line;
+        UnsupportedOp { line, message }
+    }
+
+    pub(super) fn len(&self) -> u32 {
+        self.history.ops.len() as u32
+    }
+
+    pub(super) fn op(&self, txn: TxnId) -> &'a Op {
+        &self.history.ops[txn as usize]
+    }
+
+    pub(super) fn write(&self, write: WriteId) -> &Write {
+        &self.writes[write as usize]
+    }
+
+    /// Returns the transaction that created a version, unless it is the initial one or was aborted.
+    pub(super) fn committed_writer(&self, version: WriteId) -> Option<TxnId> {
+        let txn = self.writes.get(version as usize)?.txn;
+        self.is_committed[txn as usize].then_some(txn)
+    }
+
+    /// Returns the index of a key that some request mentions.
+    pub(super) fn key_id(&self, key: Val) -> u32 {
+        self.key_ids[&key]
+    }
+
+    pub(super) fn writes_to(&self, key: u32) -> Range<WriteId> {
+        self.key_starts[key as usize]..self.key_starts[key as usize + 1]
+    }
+
+    pub(super) fn find_write(&self, key: u32, value: Val) -> Option<WriteId> {
+        let Range { start, end } = self.writes_to(key);
+        let writes = &self.writes[start as usize..end as usize];
+        let found = writes.binary_search_by_key(&value, |write| write.value);
+        found.ok().map(|offset| start + offset as u32)
+    }
+
+    /// Returns the micro-operations of a transaction, with the results of its reads if it has any.
+    pub(super) fn micro_ops(&self, txn: TxnId) -> Vec<MicroOp> {
+        let (op, mut micro_ops) = (self.op(txn), Vec::new());
+        let value = match op.outcome {
+            EventKind::Ok => op.response,
+            _ => op.argument,
+        };
+        self.history.values.read_micro_ops(value, &mut micro_ops);
+        micro_ops
+    }
+
+    pub(super) fn writes_by(&self, txn: TxnId) -> Vec<WriteId> {
+        let mut micro_ops = Vec::new();
+        let request = self.op(txn).argument;
+        self.history.values.read_micro_ops(request, &mut micro_ops);
+        let writes = micro_ops.iter().filter(|op| !op.is_read());
+        let writes = writes.filter_map(|op| self.find_write(self.key_id(op.key), op.value));
+        writes.collect()
+    }
+
+    pub(super) fn reads_by(&self, txn: TxnId) -> &[Read] {
+        let rest = &self.reads[self.reads.partition_point(|read| read.txn < txn)..];
+        &rest[..rest.iter().take_while(|read| read.txn == txn).count()]
+    }
+
+    /// Returns the number of elements in a version of a list.
+    pub(super) fn list_len(&self, version: WriteId) -> usize {
+        let last = self.writes.get(version as usize);
+        last.map_or(0, |last| last.rank as usize + 1)
+    }
+
+    /// Returns the label of a transaction in messages, such as `op 7`.
+    pub(super) fn label(&self, txn: TxnId) -> String {
+        self.history.op_label(txn)
+    }
+
+    pub(super) fn format_value(&self, value: Val) -> String {
+        self.history.values.display(value)
+    }
+
+    /// Formats a key, as in `key 3`.
+    pub(super) fn format_key(&self, key: u32) -> String {
+        format!("key {}", self.format_value(self.keys[key as usize]))
+    }
+
+    /// Formats the value that a write wrote.
+    pub(super) fn format_write(&self, write: WriteId) -> String {
+        self.format_value(self.write(write).value)
+    }
+
+    /// Formats the result of a read.
+    pub(super) fn format_result(&self, read: Read) -> String {
+        self.format_value(self.micro_ops(read.txn)[read.step as usize].value)
+    }
+}

@@ -1,0 +1,103 @@
+//! Loads a history file, and adapts to the conventions of the tool that wrote it.
+
+use checker::ModelKind;
+use checker::history::{History, TimeOrder};
+use checker::report::Anomaly;
+
+use super::args::CheckArgs;
+use super::{CheckLimits, bad_data_error, input, online};
+use crate::cli::CliError;
+
+/// The position at which checking stopped before the end of the file, and the reason.
+pub(super) struct Truncation {
+    /// The first line that was not checked.
+    pub(super) line: u32,
+    pub(super) reason: String,
+}
+
+impl Truncation {
+    pub(super) fn new(line: u32, reason: &impl ToString) -> Self {
+        let reason = reason.to_string();
+        Self { line, reason }
+    }
+}
+
+/// A history that is ready to be checked.
+pub(super) struct LoadedHistory {
+    pub(super) history: History,
+    /// The truncation that malformed input caused.
+    pub(super) truncation: Option<Truncation>,
+    /// The violation at which `--stop-on-violation` stopped reading.
+    pub(super) violation: Option<Anomaly<u32>>,
+    /// Sentences that say what was detected.
+    pub(super) notes: Vec<String>,
+}
+
+/// Reads the history. If `online_model` is given, stops at its first violation.
+pub(super) fn load(
+    args: &CheckArgs,
+    online_model: Option<ModelKind>,
+    limits: &CheckLimits,
+) -> Result<LoadedHistory, CliError> {
+    let online::ReadOutcome {
+        parsed: (history, error),
+        violation,
+    } = match online_model {
+        Some(model) => online::read_until_violation(args, model, limits)?,
+        None => {
+            let parsed = checker::history::read(input::open(&args.file)?);
+            let parsed = parsed.map_err(|error| input::read_error(&args.file, error))?;
+            online::ReadOutcome {
+                parsed,
+                violation: None,
+            }
+        }
+    };
+    let mut loaded = LoadedHistory {
+        history,
+        truncation: error.map(|error| Truncation::new(error.line, &error)),
+        violation,
+        notes: Vec::new(),
+    };
+    if online_model.is_none() {
+        loaded.split_tuples(args);
+        loaded.restore_time_order(args);
+    }
+    if loaded.history.ops().is_empty() {
+        let empty = || "the history contains no operations".to_owned();
+        return Err(bad_data_error(
+            args,
+            loaded.truncation.map_or_else(empty, |it| it.reason),
+        ));
+    }
+    Ok(loaded)
+}
+
+impl LoadedHistory {
+    fn split_tuples(&mut self, args: &CheckArgs) {
+        let is_detected =
+            !args.independent && !args.no_independent && self.history.has_key_tuples();
+        if is_detected {
+            let note = "Detected [key value] tuples, so each key is checked separately. Pass \
+                        --no-independent if the pairs are plain values.";
+            self.notes.push(note.to_owned());
+        }
+        if (args.independent || is_detected)
+            && let Err(error) = self.history.split_key_tuples()
+        {
+            self.truncation = Some(Truncation::new(error.line, &error));
+        }
+    }
+
+    fn restore_time_order(&mut self, args: &CheckArgs) {
+        if let TimeOrder::Contradictory(line) = self.history.time_order()
+            && !args.ignore_time
+        {
+            self.history.sort_by_time();
+            self.notes.push(format!(
+                "`time` runs backwards at line {line}, so the events were sorted by time. Op and \
+                 line numbers refer to that order. Pass --ignore-time to keep the order of the file."
+            ));
+        }
+    }
+}

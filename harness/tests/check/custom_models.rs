@@ -1,0 +1,106 @@
+//! Tests custom models, which are programs, in `check` and in workload files.
+
+use serde_json::Value;
+
+use crate::support::test_env::TestEnv;
+
+const STREAM: &str = "$ROOT/harness/tests/check/jepsen/own-model-stream.jsonl";
+
+/// Returns a model whose `step` function has the given body.
+fn model(step: &str) -> String {
+    format!(
+        "#!/usr/bin/env python3
+import json, sys, time
+def step(state, op):
+    {step}
+for line in sys.stdin:
+    op = json.loads(line)
+    response = {{'state': 0}} if op['type'] == 'init' else {{'states': step(op['state'], op)}}
+    print(json.dumps(response), flush=True)
+"
+    )
+}
+
+/// `append [n, t]` adds `n` records if the tail is `t`, and returns the new tail.
+const APPEND: &str = "n, t = op['value']; \
+                      return [t + n] if t == state and op.get('result', t + n) == t + n else []";
+
+fn check(env: &TestEnv, step: &str, args: &str) -> Value {
+    env.write("model.py", &model(step));
+    env.run_json(&format!("check --model ./model.py {args}"))
+}
+
+#[test]
+fn model_decides_the_verdict() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    assert_eq!(check(&env, APPEND, STREAM)["verdict"], "invalid");
+    env.assert_prints(&format!("sed 's/.2,0./[2,3]/' {STREAM} > valid.jsonl"), "");
+    assert_eq!(check(&env, APPEND, "valid.jsonl")["verdict"], "valid");
+}
+
+#[test]
+fn broken_model_gives_unknown_with_its_error() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    for (step, error) in [
+        ("return 1 / 0", "ZeroDivisionError"),
+        ("sys.exit(0)", "The model exited"),
+        ("return None", "states"),
+        ("print('hello'); return []", "hello"),
+    ] {
+        let document = check(&env, step, STREAM);
+        assert_eq!(document["verdict"], "unknown", "{step}: {document}");
+        assert!(document.to_string().contains(error), "{step}: {document}");
+    }
+    let document = check(&env, "time.sleep(600)", &format!("{STREAM} --timeout 1"));
+    assert_eq!(document["verdict"], "unknown", "{document}");
+}
+
+#[test]
+fn starter_model_checks_a_counter() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.run_shell("splitbrain new python model");
+    let path = env.stdout("find . -name model.py");
+    for (total, verdict) in [("2", "valid"), ("3", "invalid")] {
+        env.write("h.jsonl", &super::history(&[("add", "2"), ("read", total)]));
+        let document = env.run_json(&format!("check h.jsonl --model {}", path.trim()));
+        assert_eq!(document["verdict"], verdict, "{document}");
+    }
+}
+
+#[test]
+fn guide_holds_true() {
+    let Some(env) = TestEnv::new() else { return };
+    env.check_doc_page("how-to/write-a-model.md");
+    // The guide leaves a workload, a model and a node that is correct only on its own.
+    let run = env.run_json("test -w ./auction.toml --bin ./node.py --node-count 2 --seed 1");
+    assert_eq!(run["verdict"], "invalid");
+    assert_eq!(env.run_json("check runs/latest")["checks"], run["checks"]);
+    env.assert_prints(
+        "cd runs; splitbrain replay latest",
+        "The replay is identical",
+    );
+
+    // Another user does not run the model that a stranger's run names.
+    let output = env.stdout("XDG_STATE_HOME=$PWD/other splitbrain check runs/latest");
+    assert!(output.contains("was not started"), "{output}");
+
+    env.write("model.py", &model("return 1 / 0"));
+    let run = env.run_json("test -w ./auction.toml --bin ./node.py --seed 1");
+    assert_eq!(run["verdict"], "unknown", "{run}");
+}
+
+#[test]
+fn rule_that_compares_messages_points_to_custom_models() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let file = "$ROOT/harness/tests/check/jepsen/auction.toml";
+    let errors = env.stdout(&format!("splitbrain test -w {file} --bin cat 2>&1"));
+    assert!(errors.contains("write a custom model"), "{errors}");
+}

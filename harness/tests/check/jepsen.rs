@@ -1,0 +1,132 @@
+//! Checks histories in the forms that Jepsen, Maelstrom and elle-cli write. The files are in
+//! `jepsen/`.
+
+use super::{strip_timing, unwrap_lines};
+use crate::support::test_env::TestEnv;
+use crate::support::{CommandExt, Output, splitbrain};
+
+/// Runs `splitbrain check` in the directory of the files.
+fn check(args: &str) -> Output {
+    splitbrain()
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/check/jepsen"))
+        .env("COLUMNS", "80")
+        .arg("check")
+        .args(args.split(' '))
+        .capture()
+}
+
+/// Each line has the arguments, the exit code and a part of the output.
+const CASES: &str = "\
+txn-keywords.edn --model list-append | 1 | Lost update on key 1
+txn-keywords.edn | 1 | checked with --model list-append
+txn-without-f.jsonl --model list-append | 1 | no transaction wrote 4
+final-with-question-mark.edn --model counter --level eventual | 1 | returned 0, expected 3
+array-on-one-line.json --model register | 0 | is linearizable
+clojure-forms.edn --model register | 0 | is linearizable
+keys-without-flag.edn --model register | 0 | Detected [key value] tuples
+keys-without-flag.edn --model register --no-independent | 1 | FAIL
+logs-one-after-another.jsonl --model register | 1 | `time` runs backwards at line 5
+logs-one-after-another.jsonl --model register --ignore-time | 0 | is linearizable
+txn-write-cycle.jsonl --model list-append --level read-uncommitted | 1 | Write cycle (G0)
+write-skew.jsonl --model list-append --level serializable | 1 | Write skew (G2-item)
+write-skew.jsonl --model list-append --level snapshot-isolation | 0 | satisfies snapshot-isolation
+txn-stale-read.jsonl --model rw-register | 1 | Stale read (G-single-realtime)
+txn-stale-read.jsonl --model rw-register --level serializable | 0 | satisfies serializable
+set-last-read-unmarked.edn --model g-set --level eventual | 0 | (of which 1 stale), 0 lost
+set-last-read-unmarked.edn --model set-full | 0 | (of which 1 stale), 0 lost
+bank.edn --model bank | 1 | sum to 10, but those of op 2 sum to 6
+counter-within-bounds.edn --model counter --level bounded | 0 | within its bounds
+counter-within-bounds.edn --model counter | 1 | level that holds is bounded
+queue-at-least-once.edn --model queue --level at-least-once | 0 | 1 duplicate
+queue-at-least-once.edn --model total-queue | 0 | 1 duplicate
+own-model-stream.jsonl --model bank | 65 | line 1";
+
+#[test]
+fn files_get_the_expected_verdicts() {
+    for case in CASES.lines() {
+        let [args, exit, text] = case.split(" | ").collect::<Vec<_>>()[..] else {
+            panic!("malformed case: {case}");
+        };
+        let output = check(args);
+        assert_eq!(output.exit_code, exit.parse().ok(), "{args}: {output}");
+        let printed = unwrap_lines(&output.to_string());
+        assert!(printed.contains(text), "{args}: {output}");
+    }
+}
+
+#[test]
+fn cycle_is_explained_edge_by_edge() {
+    insta::assert_snapshot!(strip_timing(&check("txn-stale-read.jsonl").stdout));
+}
+
+#[test]
+fn cycle_is_drawn_in_html_and_dot() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let file = "$ROOT/harness/tests/check/jepsen/write-skew.jsonl";
+    env.run_shell(&format!(
+        "splitbrain check {file} --dot a.dot --html a.html"
+    ));
+    insta::assert_snapshot!(env.stdout("cat a.dot"), @r#"
+    digraph {
+        0 [ label = "op 1, process 0\l[r 1 [], append 2 10]\l" shape = box ]
+        1 [ label = "op 2, process 1\l[r 2 [], append 1 20]\l" shape = box ]
+        0 -> 1 [ label = "rw" ]
+        1 -> 0 [ label = "rw" ]
+    }
+    "#);
+    assert_eq!(
+        env.stdout("grep -o '>rw</abbr>' a.html | wc -l").trim(),
+        "2"
+    );
+}
+
+#[test]
+fn reads_a_store_directory() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.assert_prints(
+        "mkdir -p store/bank/1; ln -s bank/1 store/latest; \
+         cp $ROOT/harness/tests/check/jepsen/bank.edn store/bank/1/history.edn",
+        "",
+    );
+    for directory in ["store", "store/latest", "store/bank/1"] {
+        let document = env.run_json(&format!("check {directory}"));
+        assert_eq!(document["verdict"], "invalid", "{directory}");
+    }
+}
+
+#[test]
+fn cycle_before_a_malformed_line_is_reported() {
+    let history = format!(
+        "{}{{\"process\":\n",
+        include_str!("jepsen/write-skew.jsonl")
+    );
+    let (report, errors, exit) = super::check(&history, &["--model", "list-append"]);
+    assert_eq!(exit, Some(1), "{report}{errors}");
+    assert!(report.contains("Write skew (G2-item)"), "{report}");
+    assert!(format!("{report}{errors}").contains("line 7"), "{errors}");
+}
+
+#[test]
+fn set_read_with_a_repeated_element_is_an_anomaly() {
+    let history = super::history(&[("add", "1"), ("read", "[1,1]")]);
+    for model in ["g-set", "set", "set-full"] {
+        let (report, errors, exit) = super::check(&history, &["--model", model]);
+        assert_eq!(exit, Some(1), "{model}: {report}{errors}");
+        assert!(report.contains("explain duplicate"), "{model}: {report}");
+    }
+}
+
+#[test]
+fn single_object_model_rejects_transactions() {
+    let (_, stderr, exit) = super::check(&super::history(&[("txn", "[]")]), &["--model", "kv"]);
+    assert_eq!(exit, Some(65), "{stderr}");
+    insta::assert_snapshot!(
+        stderr,
+        @"splitbrain: -: line 1: this model does not support transactions (`txn`). Use the \
+          list-append or rw-register model"
+    );
+}
