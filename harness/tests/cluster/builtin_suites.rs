@@ -46,12 +46,7 @@ fn items(suite: &str) -> Vec<(String, String)> {
 fn failed_checks(suite: &str, item: &str, files: &[(&str, String)]) -> Vec<String> {
     let items = items(suite);
     let found = items.iter().find(|(id, _)| id == item);
-    // Shorten the timeout, because a buggy program would not pass with more time.
-    let text = found
-        .expect("an item")
-        .1
-        .replace("within_s = 5", "within_s = 2");
-    let mut scene = ClusterFixture::from_scenario(item, &text);
+    let mut scene = ClusterFixture::from_scenario(item, &found.expect("an item").1);
     for (file, text) in files {
         scene.write(file, text);
     }

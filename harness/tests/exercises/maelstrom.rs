@@ -78,7 +78,7 @@ fn verdicts(grade: &Value) -> Vec<[&str; 3]> {
 #[ignore = "slow"]
 fn reference_nodes_pass_suites() {
     let Some(env) = TestEnv::new() else { return };
-    for (suite, count) in [("gossip-glomers", 14), ("maelstrom", 50)] {
+    for (suite, count) in [("gossip-glomers", 15), ("maelstrom", 50)] {
         let grade = env.run_json(&format!(
             "grade {suite} --seed 1 --bin splitbrain -- node {{workload}}"
         ));
