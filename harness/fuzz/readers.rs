@@ -16,7 +16,7 @@ use results::render::TestReport;
 use workloads::campaign::Campaign;
 use workloads::random::Seed;
 use workloads::suite::Suite;
-use workloads::suite::scenario::Scenario;
+use workloads::scenario::Scenario;
 use workloads::suite::transcript::Case;
 use workloads::{load_workload, workload_by_name};
 

@@ -46,6 +46,7 @@ pub use loader::registry::{
 };
 pub use monitor::Monitor;
 pub use options::RunOptions;
+pub use workload::scenario;
 pub use workload::variant::{UnknownVariantError, Variant, VariantTable, VariantTables};
 pub use workload::{
     AvailabilityRule, Bug, CheckDef, CustomModelSpec, GuaranteeSpec, Requirement, Workload,

@@ -2,7 +2,7 @@
 //! mistaken for another.
 
 use workloads::options::unknown_name_message;
-use workloads::suite::scenario;
+use workloads::scenario;
 use workloads::{suite, workload_by_name};
 
 use super::CliError;

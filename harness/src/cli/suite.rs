@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use results::Exit;
 use workloads::options::unknown_name_message;
 use workloads::random::Seed;
-use workloads::suite::scenario::Scenario;
+use workloads::scenario::Scenario;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{loader, workload_by_name, workload_names};
 

@@ -1,7 +1,7 @@
 //! Tests of the `static-files` and `gossip-max` suites. The programs in `nodes/programs` pass every
 //! item, and mutated versions fail exactly the expected checks.
 
-use workloads::suite::scenario::built_in as scenario;
+use workloads::scenario::built_in as scenario;
 use workloads::suite::{ItemKind, built_in};
 
 use crate::fixture::{ClusterFixture, check_summaries};

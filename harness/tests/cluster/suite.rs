@@ -1,6 +1,6 @@
 //! Tests of the `quorum-kv` suite with the reference replica and with some of its injected bugs.
 
-use workloads::suite::scenario::built_in as scenario;
+use workloads::scenario::built_in as scenario;
 use workloads::suite::{ClusterItem, ItemKind, built_in};
 
 use crate::fixture::ClusterFixture;

@@ -7,7 +7,6 @@ pub(crate) mod exercises;
 pub(crate) mod kafka;
 pub(crate) mod lin_tso;
 pub(crate) mod lww_kv;
-pub mod quorum_kv;
 pub(crate) mod raft;
 pub(crate) mod txn;
 pub(crate) mod vector_kv;

@@ -3,6 +3,7 @@
 
 pub(crate) mod custom_model;
 pub(crate) mod maelstrom;
+pub mod register;
 pub(crate) mod side_channel;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -25,9 +25,7 @@ use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Workload, variant};
 use raw::WorkloadFile;
 
-/// A function that resolves a workload by name or path. Its error lists the known workloads or
-/// describes the problems in the file.
-pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
+pub use crate::workload::WorkloadResolver;
 
 /// The generators that are written in Rust, by the names that the `clients` key uses.
 const CUSTOM_GENERATORS: [(&str, GeneratorFactory); 4] = [

@@ -71,7 +71,7 @@ pub fn built_in(name: &str) -> Option<&'static BuiltInSuite> {
 mod tests {
     use super::super::ItemKind;
     use super::*;
-    use crate::suite::scenario;
+    use crate::workload::scenario;
 
     fn suites() -> impl Iterator<Item = Suite> {
         BUILT_IN.iter().map(|built_in| {

@@ -8,7 +8,6 @@
 
 mod built_in;
 mod parse;
-pub mod scenario;
 #[cfg(test)]
 mod tests;
 pub mod transcript;

@@ -1,5 +1,6 @@
 //! The definition of a workload: the requests that clients send and the checks on the responses.
 
+pub mod scenario;
 pub(crate) mod variant;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,10 @@ use crate::options::{Fault, RunOptions, unknown_name_message};
 use crate::rules::Rule;
 use crate::syntax::toml_file::number;
 use variant::VariantTables;
+
+/// A function that resolves a workload by name or path. Its error lists the known workloads or
+/// describes the problems in the file.
+pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
 
 /// A workload, as parsed from its file.
 #[derive(Debug, Clone)]

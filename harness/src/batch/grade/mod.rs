@@ -22,7 +22,7 @@ use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
 use workloads::Event;
 use workloads::random::Seed;
-use workloads::suite::scenario::Scenario;
+use workloads::scenario::Scenario;
 use workloads::suite::transcript::Case;
 use workloads::suite::{ClusterItem, Item, ItemKind, RunItem, Suite};
 

@@ -1,9 +1,7 @@
 //! Derives variants of clusters, by adding permanent faults to the links of their scenarios.
 
 use workloads::Variant;
-use workloads::suite::scenario::{
-    FailureMode, FaultTrigger, LinkFault, ScenarioFault, ScheduledFault,
-};
+use workloads::scenario::{FailureMode, FaultTrigger, LinkFault, ScenarioFault, ScheduledFault};
 
 use super::MutationTarget;
 use crate::batch::grade::GradeRequest;

@@ -6,7 +6,7 @@ use clap::Args;
 use results::outcome::CommandOutcome;
 use results::{Exit, VerdictDocument};
 use workloads::loader::is_workload_file;
-use workloads::suite::scenario::{BUILT_IN, Scenario, built_in};
+use workloads::scenario::{BUILT_IN, Scenario, built_in};
 
 use super::test::random_seed;
 use crate::cli::flags::format::Format;

@@ -7,7 +7,7 @@ use nodes::quorum;
 use results::Exit;
 use workloads::built_in_workloads;
 use workloads::options::Fault;
-use workloads::suite::scenario;
+use workloads::scenario;
 
 use super::explain::concepts;
 use crate::cli::flags::format::Format;

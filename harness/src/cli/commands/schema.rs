@@ -47,7 +47,7 @@ pub(crate) fn run(name: SchemaName, output: &Output) -> Result<Exit, CliError> {
         SchemaName::CampaignResult => published("campaign-result"),
         SchemaName::Campaign => to_pretty_json(&workloads::campaign::schema()),
         SchemaName::Suite => to_pretty_json(&workloads::suite::schema()),
-        SchemaName::Scenario => to_pretty_json(&workloads::suite::scenario::schema()),
+        SchemaName::Scenario => to_pretty_json(&workloads::scenario::schema()),
         SchemaName::Workload => to_pretty_json(&workloads::loader::schema()),
     };
     output.print(&text)?;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use workloads::suite::scenario::Process;
+use workloads::scenario::Process;
 
 use super::hints::find_hint;
 use super::members::{is_go_command, program_for_command};

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use checker::formatting::format_list;
 use checker::report::{Anomaly, AnomalyKind, CheckResult, display_text};
-use workloads::suite::scenario::{Check, CheckTarget, ExpectedText, TrafficCondition};
+use workloads::scenario::{Check, CheckTarget, ExpectedText, TrafficCondition};
 
 use super::document::REQUIRED_KEY;
 use super::members::{Member, MemberState};

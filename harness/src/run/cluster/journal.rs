@@ -10,7 +10,7 @@ use std::time::Duration;
 use results::document::LinkCounts;
 use results::run_dir::{FaultRecord, JournalEvent, JournalLine, JournalWriter, RunDirError};
 use serde_json::{Value, json};
-use workloads::suite::scenario::FailureMode;
+use workloads::scenario::FailureMode;
 
 use crate::driver::real_time::tcp_links::{
     AbortReason, HttpMessage, LinkEvent, LinkEventKind, Side, StartLine,
@@ -285,7 +285,7 @@ fn drop_reason(reason: AbortReason) -> &'static str {
 #[cfg(test)]
 mod tests {
     use results::RunDir;
-    use workloads::suite::scenario;
+    use workloads::scenario;
 
     use super::super::traffic::TrafficLog;
     use super::*;

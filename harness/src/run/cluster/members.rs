@@ -9,7 +9,7 @@ use nix::unistd::Pid;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use workloads::suite::scenario::{PeerAddress, Process};
+use workloads::scenario::{PeerAddress, Process};
 
 use crate::supervisor::{
     ExitStatus, GoCacheAccess, NodeEvent, NodeEventKind, NodeLimits, ProcessExit, Program,

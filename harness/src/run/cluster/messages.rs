@@ -1,7 +1,7 @@
 //! Descriptions of startup failures, exits and faults.
 
 use checker::report::AnomalyKind;
-use workloads::suite::scenario::{FailureMode, LinkFault, ScenarioFault, Signal};
+use workloads::scenario::{FailureMode, LinkFault, ScenarioFault, Signal};
 
 use super::build::format_output_tail;
 use super::listeners::{first_closed_port, listen_addrs, listen_hint};

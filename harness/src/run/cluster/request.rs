@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use results::run_dir::RunDirError;
 use workloads::random::Seed;
-use workloads::suite::scenario::Scenario;
+use workloads::scenario::Scenario;
 
 use crate::run::RunLocation;
 use crate::supervisor::Program;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use workloads::suite::scenario::{FaultTrigger, ScheduledFault};
+use workloads::scenario::{FaultTrigger, ScheduledFault};
 
 /// The start or end of a fault, identified by its index in the scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -141,7 +141,7 @@ impl<'a> FaultSchedule<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use workloads::suite::scenario::{ScenarioFault, Signal};
+    use workloads::scenario::{ScenarioFault, Signal};
 
     fn fault(begins: FaultTrigger, lasts_s: Option<f64>) -> ScheduledFault {
         ScheduledFault {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
-use workloads::suite::scenario::{CheckTarget, FixtureFile, Scenario};
+use workloads::scenario::{CheckTarget, FixtureFile, Scenario};
 
 use crate::supervisor::copy_tree;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use workloads::suite::scenario::{CheckTarget, Scenario, TrafficCondition};
+use workloads::scenario::{CheckTarget, Scenario, TrafficCondition};
 
 use crate::driver::real_time::tcp_links::{Link, LinkEvent, LinkEventKind, Side, StartLine};
 

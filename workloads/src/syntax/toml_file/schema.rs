@@ -76,7 +76,7 @@ fn distribute_to_variants(schema: &mut Schema, mut variants: Value) {
 
 #[cfg(test)]
 mod tests {
-    use crate::suite::scenario;
+    use crate::workload::scenario;
     use crate::{campaign, loader, suite};
 
     /// Run with `UPDATE_SCHEMAS=1` to regenerate the published schema files.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use workloads::suite::scenario::{FailureMode, LinkFault};
+use workloads::scenario::{FailureMode, LinkFault};
 
 /// The active faults of a link. Each is stored with the number that identifies it to
 /// `remove_fault`.

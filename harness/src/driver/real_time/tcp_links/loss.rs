@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use workloads::suite::scenario::FailureMode;
+use workloads::scenario::FailureMode;
 
 use super::condition::{LinkState, LossFault};
 
@@ -57,7 +57,7 @@ impl LossPolicy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use workloads::suite::scenario::LinkFault;
+    use workloads::scenario::LinkFault;
 
     #[test]
     fn exhausted_fault_falls_through_to_next() {

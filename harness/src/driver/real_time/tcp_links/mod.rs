@@ -32,7 +32,7 @@ pub use condition::LinkState;
 pub use http::{HttpMessage, StartLine};
 pub use proxy::{Link, LinkConfig};
 pub use response::ResponseReader;
-use workloads::suite::scenario::FailureMode;
+use workloads::scenario::FailureMode;
 
 /// An event on a link.
 #[derive(Debug, Clone, PartialEq)]

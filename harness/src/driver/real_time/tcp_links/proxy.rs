@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 use workloads::random::RandomStream;
-use workloads::suite::scenario::FailureMode;
+use workloads::scenario::FailureMode;
 
 use super::condition::LinkState;
 use super::loss::LossPolicy;

@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
-use workloads::suite::scenario::FailureMode;
+use workloads::scenario::FailureMode;
 
 use super::condition::LinkState;
 use super::delay_queue::DelayQueue;

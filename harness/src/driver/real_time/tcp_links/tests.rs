@@ -7,7 +7,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use workloads::random::Seed;
-use workloads::suite::scenario::LinkFault;
+use workloads::scenario::LinkFault;
 
 use super::*;
 

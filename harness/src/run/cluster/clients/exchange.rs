@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use workloads::builtin::quorum_kv::{HttpRequest, HttpRequestError, HttpResponse};
+use workloads::scenario::register::{HttpRequest, HttpRequestError, HttpResponse};
 
 use crate::driver::real_time::tcp_links::ResponseReader;
 

@@ -1,7 +1,7 @@
 //! The clients of a workload: tasks that send requests over links, and the history of their
 //! operations.
 //!
-//! [`workloads::builtin::quorum_kv`] generates the operations and interprets the responses.
+//! [`workloads::scenario::register`] generates the operations and interprets the responses.
 
 #![expect(
     clippy::disallowed_methods,
@@ -20,11 +20,10 @@ use results::run_dir::{HistoryWriter, RunDirError};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
-use workloads::builtin::quorum_kv::{
-    Client, CompletedOp, KvOp, OpCompletion, Settings, check, to_events,
-};
 use workloads::checks::StatsCollector;
+use workloads::checks::register::{CompletedOp, check, to_events};
 use workloads::random::Seed;
+use workloads::scenario::register::{Client, KvOp, OpCompletion, Settings};
 use workloads::{Event, OpOutcome, OpRecorder};
 
 use super::journal::Journal;

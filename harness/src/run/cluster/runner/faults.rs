@@ -1,6 +1,6 @@
 //! Applies scheduled faults to links and processes.
 
-use workloads::suite::scenario::{Scenario, ScenarioFault, Signal};
+use workloads::scenario::{Scenario, ScenarioFault, Signal};
 
 use super::state::Cluster;
 use crate::driver::real_time::tcp_links::LinkState;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use checker::report::AnomalyKind;
 use tokio::time::Instant;
-use workloads::suite::scenario::{Check, TrafficCondition};
+use workloads::scenario::{Check, TrafficCondition};
 
 use super::state::Cluster;
 use crate::driver::cancellation::Cancellation;

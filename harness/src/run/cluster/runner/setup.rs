@@ -7,8 +7,8 @@ use results::RunDir;
 use results::run_dir::NODES_DIR;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use workloads::builtin::quorum_kv::ClientSetup;
-use workloads::suite::scenario::{PeerAddress, Process, Scenario};
+use workloads::scenario::register::ClientSetup;
+use workloads::scenario::{PeerAddress, Process, Scenario};
 
 use super::faults::apply_link_fault;
 use super::state::Cluster;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use checker::report::{Anomaly, AnomalyKind, display_text};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use workloads::suite::scenario::Scenario;
+use workloads::scenario::Scenario;
 
 use crate::driver::real_time::tcp_links::{Link, LinkEvent};
 use crate::run::cluster::clients::Clients;

@@ -8,10 +8,10 @@ use super::faults::{RawCut, RawFault};
 use super::names::{validate_process_name, validate_relative_path};
 use super::workload::{apply_workload_file, resolve_workload, validate_without_workload};
 use super::{FixtureFile, Process, Scenario};
-use crate::builtin::quorum_kv::{ClientSetup, NAME, Settings};
-use crate::loader::WorkloadResolver;
 use crate::options::unknown_name_message;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile};
+use crate::workload::WorkloadResolver;
+use crate::workload::scenario::register::{ClientSetup, NAME, Settings};
 
 /// Maximum size of a `[[file]]` after its text has been repeated.
 const MAX_FILE_BYTES: usize = 64 * 1024 * 1024;

@@ -2,8 +2,8 @@
 
 use super::Scenario;
 use super::names::validate_process_name;
-use crate::builtin::quorum_kv::{ClientSetup, NAME, Settings};
 use crate::syntax::toml_file::{TableCursor, TomlFile};
+use crate::workload::scenario::register::{ClientSetup, NAME, Settings};
 use crate::workload::{CheckKind, Workload};
 
 /// Validates a scenario that has no workload: it must have checks, and no `[workload]` or

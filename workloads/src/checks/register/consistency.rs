@@ -7,9 +7,9 @@ use checker::report::{Anomaly, AnomalyKind, CheckResult, LevelReport, LevelResul
 use checker::{Budget, Level, Verdict};
 use serde_json::{Map, Value};
 
-use super::settings::Settings;
 use super::{CompletedOp, messages, progress, ties, to_events};
 use crate::event::Event;
+use crate::workload::scenario::register::Settings;
 
 /// The name of the check.
 const NAME: &str = "consistency";

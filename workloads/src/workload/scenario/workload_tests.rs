@@ -3,7 +3,7 @@
 use checker::Level;
 
 use super::*;
-use crate::builtin::quorum_kv::KvOp;
+use crate::workload::scenario::register::KvOp;
 
 /// Returns a scenario with two replicas, followed by `rest`.
 fn scenario_text(rest: &str) -> String {

@@ -6,6 +6,7 @@ use checker::{EventKind, Level, Verdict};
 use serde_json::{Value, json};
 
 use super::*;
+use crate::workload::scenario::register::*;
 
 type HttpResult = Result<HttpResponse, HttpRequestError>;
 

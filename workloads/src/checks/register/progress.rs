@@ -8,9 +8,9 @@ use checker::history::OpError;
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
 
 use super::CompletedOp;
-use super::mapping::request_line;
-use super::settings::Settings;
 use crate::checks::availability::RequestTally;
+use crate::workload::scenario::register::Settings;
+use crate::workload::scenario::register::request_line;
 
 const NAME: &str = "progress";
 

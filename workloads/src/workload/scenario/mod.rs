@@ -12,6 +12,7 @@ mod expected;
 mod faults;
 mod names;
 mod parse;
+pub mod register;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -24,9 +25,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::builtin::quorum_kv::{ClientSetup, Settings};
 use crate::options::{MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::syntax::toml_file::{FileErrors, number, strict_schema};
+use crate::workload::scenario::register::{ClientSetup, Settings};
 
 pub use built_in::{BUILT_IN, BuiltInScenario, built_in};
 pub use environment::PeerAddress;
@@ -316,7 +317,7 @@ impl Scenario {
     ///
     /// Returns all errors in the file, in line order.
     pub fn parse(text: &str) -> Result<Self, FileErrors> {
-        parse::parse(text, &crate::loader::registry::workload_by_name)
+        parse::parse(text, &|name| Err(format!("{name}: no such workload file")))
     }
 
     /// Parses a scenario that may refer to a workload file, which `find` loads.
@@ -326,7 +327,7 @@ impl Scenario {
     /// See [`Self::parse`].
     pub fn parse_with(
         text: &str,
-        find: crate::loader::WorkloadResolver<'_>,
+        find: crate::workload::WorkloadResolver<'_>,
     ) -> Result<Self, FileErrors> {
         parse::parse(text, find)
     }

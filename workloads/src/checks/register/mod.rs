@@ -1,34 +1,11 @@
-//! The `quorum-kv` workload. HTTP clients read and write a replicated key-value store, and the
-//! history is checked against the checker's consistency levels.
-//!
-//! ```text
-//! Client ──► KvOp ──► HttpMapping ──► HttpRequest ~~~ network ~~~┐
-//!    check ◄── CompletedOp ◄── OpCompletion ◄── HttpResponse ◄───┘
-//! ```
-//!
-//! - `settings`: the workload's configuration in a scenario.
-//! - `clients`: generates operations from the seed.
-//! - `mapping`: converts operations to requests.
-//! - `response`: converts responses to outcomes.
-//! - `consistency` and `messages`: determine and explain which levels held.
-//! - `ties`: detects versions that identify two different values.
-//! - `progress`: checks that enough operations succeeded.
+//! The checks of the `quorum-kv` workload.
 
-mod clients;
 mod consistency;
-mod mapping;
 mod messages;
 mod progress;
-mod response;
-mod settings;
 #[cfg(test)]
 mod tests;
 mod ties;
-
-pub use clients::{Client, ScheduledOp};
-pub use mapping::{HttpMapping, HttpRequest, KvOp};
-pub use response::{HttpRequestError, HttpResponse, OpCompletion};
-pub use settings::{ClientSetup, Settings};
 
 use checker::Verdict;
 use checker::history::Operation;
@@ -36,9 +13,7 @@ use checker::report::CheckResult;
 use serde_json::Value;
 
 use crate::event::Event;
-
-/// The workload's name in scenario files.
-pub const NAME: &str = "quorum-kv";
+use crate::workload::scenario::register::Settings;
 
 /// A completed operation and the version that the store reported for it.
 #[derive(Debug, Clone, PartialEq)]

@@ -49,7 +49,7 @@ pub(super) fn to_env_name(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suite::scenario::Scenario;
+    use crate::workload::scenario::Scenario;
 
     #[test]
     fn environment_has_ports_and_peer_addresses() {

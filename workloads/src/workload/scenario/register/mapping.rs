@@ -171,7 +171,7 @@ impl HttpMapping {
 }
 
 /// Returns the method and path of a request, for use in messages.
-pub(super) fn request_line(exchange: &Exchange) -> String {
+pub(crate) fn request_line(exchange: &Exchange) -> String {
     let request = exchange.invoke.to_example(&OwnedBindings::default());
     format!(
         "{} {}",
