@@ -5,6 +5,7 @@ pub(crate) mod determinism;
 pub(crate) mod entropy;
 pub(crate) mod files;
 pub(crate) mod futex;
+pub(crate) mod go_monitor;
 pub(crate) mod ids;
 pub(crate) mod paths;
 pub(crate) mod poll_backoff;

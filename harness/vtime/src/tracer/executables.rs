@@ -1,9 +1,9 @@
-//! Detects executables that read random numbers directly from the CPU.
+//! Detects Go programs, and executables that read random numbers directly from the CPU.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Read;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 
 use crate::sys::trace::Tid;
 
@@ -57,9 +57,53 @@ fn contains_random_device(bytes: &[u8]) -> bool {
     false
 }
 
+/// Returns whether the executable of this process was built by Go 1.13 or later. The linker adds a
+/// `.go.buildinfo` section, which stripping does not remove.
+pub(super) fn is_go_program(tid: Tid) -> bool {
+    let file = File::open(format!("/proc/{tid}/exe"));
+    let names = file.ok().and_then(|file| read_section_names(&file));
+    names.is_some_and(|names| {
+        names
+            .split(|byte| *byte == 0)
+            .any(|name| name == b".go.buildinfo")
+    })
+}
+
+/// Reads the section name table of a 64-bit little-endian ELF file. Returns `None` if the file has
+/// no such table or the table is implausibly large.
+fn read_section_names(file: &File) -> Option<Vec<u8>> {
+    const E_SHOFF: u64 = 0x28;
+    const E_SHSTRNDX: u64 = 0x3e;
+    const SECTION_HEADER_BYTES: u64 = 64;
+    const SH_OFFSET: u64 = 0x18;
+    const SH_SIZE: u64 = 0x20;
+    const MAX_TABLE_BYTES: u64 = 1 << 16;
+    let field = |base: u64, offset: u64, length: usize| {
+        let mut bytes = [0; 8];
+        let at = base.checked_add(offset)?;
+        file.read_exact_at(&mut bytes[..length], at).ok()?;
+        Some(u64::from_le_bytes(bytes))
+    };
+    let index = field(0, E_SHSTRNDX, 2)?;
+    let header = field(0, E_SHOFF, 8)?.checked_add(index * SECTION_HEADER_BYTES)?;
+    let size = field(header, SH_SIZE, 8).filter(|size| *size <= MAX_TABLE_BYTES)?;
+    let mut names = vec![0; size as usize];
+    file.read_exact_at(&mut names, field(header, SH_OFFSET, 8)?)
+        .ok()?;
+    Some(names)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn test_executable_has_sections_but_is_not_a_go_program() {
+        let file = File::open("/proc/self/exe").expect("the executable is readable");
+        let names = read_section_names(&file).expect("a section name table");
+        assert!(names.split(|byte| *byte == 0).any(|name| name == b".text"));
+        assert!(!is_go_program(std::process::id().cast_signed()));
+    }
 
     #[test]
     fn detects_random_device_member_symbols() {

@@ -6,7 +6,8 @@
 //! - `waits`: parking and waking threads.
 //! - `cpu_time`: CPU time accounting.
 //! - `lifecycle`: clone, exec and exit.
-//! - `executables`: detection of executables that use the CPU's random number generator.
+//! - `executables`: detection of Go programs and of uses of the CPU's random number generator.
+//! - `go_runtime`: longer sleeps for the monitor thread of Go programs.
 //! - `inject`: system call injection into waiting threads.
 //! - `sites`: system calls that are handled at their call site.
 //! - `shutdown`: the grace period at the end of a run.
@@ -19,6 +20,7 @@
 mod cpu_time;
 mod dispatch;
 mod executables;
+mod go_runtime;
 mod inject;
 mod lifecycle;
 mod shutdown;

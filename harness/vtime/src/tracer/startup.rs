@@ -5,6 +5,7 @@ use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
 
 use super::World;
+use super::go_runtime::GoRuntime;
 use super::state::{
     PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState, WaitReason,
 };
@@ -160,6 +161,7 @@ impl World {
             page: parent_process.and_then(|p| p.page),
             page_clock_offsets: parent_process.map_or([0; 12], |p| p.page_clock_offsets),
             sites: parent_process.map_or_else(PatchState::default, |p| p.sites.clone()),
+            go_runtime: GoRuntime::Unknown,
             entropy,
             signal_actions: parent_process
                 .map_or_else(SignalActions::default, |p| p.signal_actions.clone()),
@@ -224,6 +226,7 @@ impl World {
         let tid = self.thread(id).tid;
         let process = self.thread_process_mut(id);
         (process.page, process.sites) = (None, PatchState::default());
+        process.go_runtime = GoRuntime::Unknown;
         // System calls can be injected only after `execve` has returned.
         if !step_to_syscall_stop(tid) {
             return;

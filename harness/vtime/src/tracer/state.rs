@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use bytes::BytesMut;
 
+use super::go_runtime::GoRuntime;
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
 use crate::image::page::PageState;
@@ -174,6 +175,7 @@ pub(crate) struct Process {
     /// Last known clock offsets in the clock page, indexed by clock ID.
     pub(crate) page_clock_offsets: [u64; 12],
     pub(crate) sites: PatchState,
+    pub(crate) go_runtime: GoRuntime,
     pub(crate) entropy: Entropy,
     pub(crate) signal_actions: SignalActions,
     pub(crate) poll_backoff: PollBackoff,

@@ -40,6 +40,7 @@ impl World {
                 self.timers.clear(key);
             }
         }
+        self.alert_go_monitor(id);
     }
 
     /// Cancels the thread's deadline and adds the thread to the run queue.

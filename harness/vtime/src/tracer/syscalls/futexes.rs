@@ -88,7 +88,11 @@ fn wait(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
 
 fn wake(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
     let key = key(world, call, call.args[0]);
-    SyscallAction::Return(wake_key(world, key, call.args[2] as u32, bits))
+    let woken = wake_key(world, key, call.args[2] as u32, bits);
+    if let Some(monitor) = world.as_go_monitor(call.thread) {
+        monitor.on_handoff();
+    }
+    SyscallAction::Return(woken)
 }
 
 /// Wakes up to `count` waiters. As in the kernel, a zero or negative count is treated as 1.

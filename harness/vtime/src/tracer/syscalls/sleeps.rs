@@ -11,7 +11,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
         libc::SYS_nanosleep => match call.memory.read_timespec_ns(call.args[0]) {
             Some(ns) => {
-                let deadline_ns = world.relative_deadline_ns(id, ns);
+                let deadline_ns = world.nanosleep_deadline_ns(id, ns);
                 sleep_until(world, id, deadline_ns)
             }
             None => fail_with(libc::EINVAL),

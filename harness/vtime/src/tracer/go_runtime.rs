@@ -1,0 +1,95 @@
+//! Recognizes the monitor thread of a Go program and extends its sleeps while it has no work. See
+//! `model/go_monitor.rs`.
+
+use super::state::{ThreadId, TimerKey, WaitReason};
+use super::{World, executables};
+use crate::command::TimeNs;
+use crate::model::go_monitor::{FIRST_SLEEP_NS, GoMonitor};
+use crate::model::timers::Timer;
+
+/// Size of the event array that Go's network poller passes to `epoll_pwait`.
+const NETPOLL_EVENTS: u64 = 128;
+
+/// The futex operation with which idle Go threads wait.
+const FUTEX_WAIT_PRIVATE: u64 = (libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG) as u64;
+
+/// The tracer's knowledge of whether a process runs the Go runtime.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) enum GoRuntime {
+    /// No thread has slept like Go's monitor thread yet.
+    #[default]
+    Unknown,
+    /// The executable is not recognized as a Go program.
+    Absent,
+    /// The process is a Go program with this monitor thread.
+    Present(ThreadId, GoMonitor),
+}
+
+impl World {
+    /// Returns the deadline of a `nanosleep` call. It is later than requested only if the caller is
+    /// an idle Go monitor thread.
+    pub(super) fn nanosleep_deadline_ns(&mut self, id: ThreadId, duration_ns: u64) -> TimeNs {
+        let deadline_ns = self.relative_deadline_ns(id, duration_ns);
+        let tid = self.thread(id).tid;
+        let process = self.thread_process_mut(id);
+        // The monitor starts before any of the program's own code, and sleeps immediately.
+        if matches!(process.go_runtime, GoRuntime::Unknown)
+            && duration_ns == FIRST_SLEEP_NS
+            && tid != process.tid
+        {
+            process.go_runtime = match executables::is_go_program(tid) {
+                true => GoRuntime::Present(id, GoMonitor::new()),
+                false => GoRuntime::Absent,
+            };
+        }
+        let now_ns = process.local_ns;
+        self.as_go_monitor(id)
+            .map_or(deadline_ns, |monitor| monitor.on_sleep(now_ns, deadline_ns))
+    }
+
+    /// Returns the thread's sleep state if it is the monitor thread of a Go program.
+    pub(super) fn as_go_monitor(&mut self, id: ThreadId) -> Option<&mut GoMonitor> {
+        match &mut self.thread_process_mut(id).go_runtime {
+            GoRuntime::Present(thread, monitor) if *thread == id => Some(monitor),
+            _ => None,
+        }
+    }
+
+    /// Ends the extended sleep of a Go monitor thread if the thread `id`, which was just parked,
+    /// may hold a processor that other goroutines need.
+    pub(super) fn alert_go_monitor(&mut self, id: ThreadId) {
+        let GoRuntime::Present(monitor, _) = self.thread_process(id).go_runtime else {
+            return;
+        };
+        if id == monitor || self.is_idle_go_thread(id) || !self.threads.contains_key(&monitor) {
+            return;
+        }
+        let requested = self
+            .as_go_monitor(monitor)
+            .and_then(GoMonitor::on_processor_blocked);
+        let is_asleep = self.wait_reason(monitor) == Some(WaitReason::Sleep);
+        let Some(next_ns) = requested.filter(|_| is_asleep) else {
+            return;
+        };
+        if next_ns <= self.now_ns {
+            return self.complete_wait(monitor, 0);
+        }
+        self.thread_mut(monitor).deadline_ns = Some(next_ns);
+        let timer = Timer {
+            next_ns,
+            interval_ns: 0,
+        };
+        self.timers.set(TimerKey::Thread(monitor), timer);
+    }
+
+    /// Returns whether a parked thread waits in one of the two calls before which Go's scheduler
+    /// releases the thread's processor.
+    fn is_idle_go_thread(&self, id: ThreadId) -> bool {
+        let registers = &self.thread(id).registers;
+        match (self.wait_reason(id), registers.syscall_number()) {
+            (Some(WaitReason::Futex), _) => registers.arg(1) == FUTEX_WAIT_PRIVATE,
+            (Some(WaitReason::Io), libc::SYS_epoll_pwait) => registers.arg(2) == NETPOLL_EVENTS,
+            _ => false,
+        }
+    }
+}
