@@ -48,6 +48,10 @@ const JMP_SHORT: u8 = 0xeb;
 /// `mov r9, [rsp + 8]`, which loads the last argument in libc's `syscall` function.
 const MOV_R9: [u8; 5] = [0x4c, 0x8b, 0x4c, 0x24, 0x08];
 
+/// `mov rsi, rcx; mov rdi, rbx`, which load the first arguments in `Syscall6`. Go's `syscall`
+/// package makes its calls through this function.
+const GO_MOV_ARGS: [u8; 6] = [0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
+
 /// The trampoline template, assembled from `sites.S`.
 pub(crate) const TRAMPOLINE_CODE: &[u8] = include_bytes!("sites.bin");
 /// The offset within a trampoline of the instructions that the jump displaced.
@@ -119,6 +123,8 @@ fn replaceable_len(call: i64, before: &[u8]) -> Option<usize> {
         Some(5)
     } else if earlier.ends_with(&number) && edi.starts_with(&MOV_EDI) {
         Some(9)
+    } else if before.ends_with(&GO_MOV_ARGS) {
+        Some(GO_MOV_ARGS.len())
     } else if call == libc::SYS_read
         && before[SYSCALL_OFFSET - 6..].starts_with(&MOV_EDI)
         && before.ends_with(&XOR_EAX)

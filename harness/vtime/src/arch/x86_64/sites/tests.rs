@@ -48,6 +48,14 @@ fn patches_read_site_that_zeroes_eax() {
 }
 
 #[test]
+fn patches_generic_site_of_go() {
+    let patch = patch_site(libc::SYS_read, &GO_MOV_ARGS).expect("a site");
+    assert_eq!(patch.address, 0x1000_0005);
+    assert_eq!(patch.code, [0xe9, 0x06, 0x10, 0, 0, 0xdf, 0x0f, 0x05]);
+    assert_eq!(patch.trampoline.expect("a trampoline")[16..22], GO_MOV_ARGS);
+}
+
+#[test]
 fn single_threaded_read_is_redirected_to_multithreaded_path() {
     let before = [0x80, 0x3d, 1, 2, 3, 4, 0, 0x74, 0x17, 0x31, 0xc0];
     let patch = patch_site(libc::SYS_read, &before).expect("a site");
