@@ -12,6 +12,7 @@
 //! | 0x010 | number of consecutive empty polls |
 //! | 0x014 | virtual IDs of the process and the running thread |
 //! | 0x01c | flags that force every read and every yield to trap |
+//! | 0x020 | address of a deferred futex wake-up (x86-64 only) |
 //! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x200 | code, from the architecture's `page.S` |
 //! | 0x800 | [`SCRATCH`]: arguments of system calls that the tracer rewrites |
@@ -42,6 +43,9 @@ pub(crate) const CODE_OFFSET: usize = 0x200;
 pub(crate) const UNTRAPPED_SYSCALL_IP: u64 =
     ADDRESS + (CODE_OFFSET + 0x1d0 + SYSCALL_INSTRUCTION.len()) as u64;
 
+/// Value of [`PageState::wake_slot`] that lets the running thread defer one futex wake-up.
+pub(crate) const WAKE_SLOT_OPEN: u64 = 1;
+
 /// The state stored at [`LOCAL_TIME`], which changes between time slices.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct PageState {
@@ -57,21 +61,20 @@ pub(crate) struct PageState {
     pub(crate) trap_reads: bool,
     /// Whether another thread of the process is runnable, in which case yields must trap.
     pub(crate) has_runnable_sibling: bool,
+    /// Either 0, [`WAKE_SLOT_OPEN`], or the address of a futex that the thread has asked to wake.
+    pub(crate) wake_slot: u64,
 }
 
-/// Decodes `(local_ns, empty_polls)` from the first 20 bytes of a serialized [`PageState`]. Returns
-/// `None` if `read_bytes` fails to read them.
-pub(crate) fn decode_state(read_bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32)> {
-    let bytes = read_bytes()?;
-    let (time, rest) = bytes.split_first_chunk()?;
-    Some((
-        u64::from_le_bytes(*time),
-        u32::from_le_bytes(*rest.last_chunk()?),
-    ))
+/// Decodes `(local_ns, empty_polls, wake_slot)`, the fields of a serialized [`PageState`] that the
+/// page's code changes.
+pub(crate) fn decode_state(bytes: [u8; STATE_BYTES]) -> (u64, u32, u64) {
+    let word = |at: usize| u64::from_le_bytes(std::array::from_fn(|index| bytes[at + index]));
+    let empty_polls = u32::from_le_bytes(std::array::from_fn(|index| bytes[16 + index]));
+    (word(0), empty_polls, word(32))
 }
 
 /// Size of a serialized [`PageState`].
-pub(crate) const STATE_BYTES: usize = 32;
+pub(crate) const STATE_BYTES: usize = 40;
 
 impl PageState {
     /// Serializes the state in the layout that the page's code expects.
@@ -84,6 +87,7 @@ impl PageState {
         bytes[24..28].copy_from_slice(&self.ids[1].to_le_bytes());
         bytes[28] = u8::from(self.trap_reads);
         bytes[29] = u8::from(self.has_runnable_sibling);
+        bytes[32..].copy_from_slice(&self.wake_slot.to_le_bytes());
         bytes
     }
 }

@@ -4,6 +4,7 @@
 use super::state::{ThreadId, TimerKey, WaitReason};
 use super::{World, executables};
 use crate::command::TimeNs;
+use crate::model::futex::FutexKey;
 use crate::model::go_monitor::{FIRST_SLEEP_NS, GoMonitor};
 use crate::model::timers::Timer;
 
@@ -45,6 +46,25 @@ impl World {
         let now_ns = process.local_ns;
         self.as_go_monitor(id)
             .map_or(deadline_ns, |monitor| monitor.on_sleep(now_ns, deadline_ns))
+    }
+
+    /// Returns whether the thread is the monitor thread of a Go program.
+    pub(super) fn is_go_monitor(&self, id: ThreadId) -> bool {
+        matches!(self.thread_process(id).go_runtime, GoRuntime::Present(thread, _) if thread == id)
+    }
+
+    /// Wakes one waiter of the futex at `address`, as the monitor thread `id` requested in the clock
+    /// page. The delay is invisible, because no other thread has run since the request. Only the
+    /// monitor may defer a wake-up, because it is known to ignore the number of woken threads.
+    pub(super) fn perform_deferred_wake(&mut self, id: ThreadId, address: u64) {
+        let process = self.thread(id).process;
+        let key = FutexKey::Private { process, address };
+        for woken in self.futexes.wake(key, 1, u32::MAX) {
+            self.complete_wait(woken, 0);
+        }
+        if let Some(monitor) = self.as_go_monitor(id) {
+            monitor.on_handoff();
+        }
     }
 
     /// Returns the thread's sleep state if it is the monitor thread of a Go program.

@@ -19,6 +19,10 @@ impl World {
     pub(super) fn maybe_patch_call_site(&mut self, id: ThreadId) {
         let registers = self.thread(id).registers;
         let (call, return_address) = (registers.syscall_number(), registers.instruction_pointer());
+        // The clock page handles futex calls only for the monitor thread of a Go program.
+        if call == libc::SYS_futex && !self.is_go_monitor(id) {
+            return;
+        }
         let is_fair = matches!(self.settings.schedule, SchedulingPolicy::Fair);
         let process = self.thread_process_mut(id);
         if !sites::PATCHABLE_SYSCALLS.contains(&call) || !is_fair || process.page.is_none() {

@@ -4,7 +4,7 @@ use super::World;
 use super::state::{ProcessId, ThreadId, TimerKey, WaitReason};
 use super::syscalls::{fd_probe, injected_io};
 use crate::command::TimeNs;
-use crate::image::page::{self, PageState};
+use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
 use crate::memory::TraceeMemory;
 use crate::model::clock::{CLOCK_READ_COST_NS, ClockKind, NodeClock};
 use crate::model::timers::ExpiredTimer;
@@ -151,15 +151,17 @@ impl World {
         }
     }
 
-    /// Updates the process's local time, CPU time and empty poll count from its clock page.
+    /// Updates the process's local time, CPU time and empty poll count from its clock page, and
+    /// performs the futex wake-up that the thread has deferred, if any.
     pub(super) fn read_clock_page(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
         let clock = self.node_clock(id);
         let process = self.thread_process_mut(id);
         if let Some(page) = &mut process.page
-            && let Some((ns, empty_polls)) =
-                page::decode_state(|| TraceeMemory(tid).read_array(page::LOCAL_TIME))
+            && let Some(bytes) = TraceeMemory(tid).read_array(page::LOCAL_TIME)
         {
+            let (ns, empty_polls, wake_slot) = page::decode_state(bytes);
+            let was_open = std::mem::replace(&mut page.wake_slot, wake_slot) == WAKE_SLOT_OPEN;
             (page.local_ns, page.empty_polls) = (ns, empty_polls);
             process.poll_backoff.set_empty_polls(empty_polls);
             let elapsed_ns = ns.saturating_sub(process.local_ns);
@@ -168,6 +170,9 @@ impl World {
             // time, so that a drifting clock never reads less than a value that the page already
             // returned.
             process.local_ns += clock.to_world_duration_ns(elapsed_ns);
+            if was_open && wake_slot != WAKE_SLOT_OPEN {
+                self.perform_deferred_wake(id, wake_slot);
+            }
         }
     }
 
@@ -194,15 +199,20 @@ impl World {
     pub(super) fn page_state(&self, id: ThreadId) -> PageState {
         let (thread, process) = (self.thread(id), self.thread_process(id));
         let to_virtual = |real| self.ids.to_virtual(real).unwrap_or(real);
-        // Only the trampolines of patched call sites read the IDs.
-        let needs_ids = !process.sites.next_slots.is_empty();
+        // Only the trampolines of patched call sites use the IDs and the wake slot.
+        let has_trampolines = !process.sites.next_slots.is_empty();
         PageState {
             local_ns: process.local_ns,
             limit_ns: self.now_ns + self.settings.lookahead_ns,
             empty_polls: process.poll_backoff.empty_polls(),
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
+            wake_slot: if has_trampolines && self.is_go_monitor(id) {
+                WAKE_SLOT_OPEN
+            } else {
+                0
+            },
             trap_reads: process.needs_injected_polls,
-            ids: if needs_ids {
+            ids: if has_trampolines {
                 [to_virtual(process.tid), to_virtual(thread.tid)]
             } else {
                 [0; 2]

@@ -19,6 +19,7 @@
 .set THREAD_ID, 0x20018
 .set TRAPS_READS, 0x2001c
 .set OTHERS, 0x2001d
+.set WAKE_SLOT, 0x20020
 .set BASES, 0x20040
 .set STEP_NS, 1000
 .set SECOND_NS, 1000000000
@@ -145,6 +146,7 @@ free_call:
 .set GETPID, 39
 .set FCNTL, 72
 .set GETTID, 186
+.set FUTEX, 202
 .set CLOCK_NANOSLEEP, 230
 .set EPOLL_WAIT, 232
 .set PSELECT6, 270
@@ -155,6 +157,8 @@ free_call:
 .set O_NONBLOCK, 0x800
 .set EAGAIN, 11
 .set TIMER_ABSTIME, 1
+.set FUTEX_WAKE_PRIVATE, 129
+.set WAKE_SLOT_OPEN, 1
 
 # struct stat
 .set STAT_BYTES, 144
@@ -211,8 +215,22 @@ free_call:
     when CLOCK_NANOSLEEP, sleep_until
     when SCHED_YIELD, yield
     when NANOSLEEP, sleep
+    when FUTEX, futex
 trap:
     jmp [r11]
+
+# futex(rdi: address, esi: operation, edx: count): if the slot is open, records a wake-up of one
+# waiter, which the tracer performs at the next stop.
+futex:
+    cmp esi, FUTEX_WAKE_PRIVATE
+    jne trap
+    cmp edx, 1
+    jne trap
+    cmp qword ptr [WAKE_SLOT], WAKE_SLOT_OPEN
+    jne trap
+    mov [WAKE_SLOT], rdi
+    mov eax, edx
+    jmp [r11 + 8]
 
 process_id:
     mov eax, [PROCESS_ID]

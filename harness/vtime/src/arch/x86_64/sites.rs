@@ -69,6 +69,7 @@ pub(crate) const PATCHABLE_SYSCALLS: &[i64] = &[
     libc::SYS_sched_yield,
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
+    libc::SYS_futex,
 ];
 
 /// Builds the patch for a site that contains `bytes`, with its trampoline at `trampoline_address`.
