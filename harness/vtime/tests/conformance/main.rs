@@ -8,6 +8,7 @@
 
 mod faults;
 mod files;
+mod go_runtime;
 mod lifecycle;
 mod randomness;
 mod run;

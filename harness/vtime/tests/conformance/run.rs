@@ -29,31 +29,42 @@ impl Program {
     /// Compiles `programs/NAME.c`. Marks the test as skipped and returns `None` if the host has no
     /// C compiler or does not support virtual time.
     pub(crate) fn compile(name: &str) -> Option<Self> {
+        let headers = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/arch");
+        Self::build("cc", |cc, executable| {
+            cc.args(["-O1", "-w", "-pthread", "-I"])
+                .arg(headers.join(ARCH))
+                .arg("-o")
+                .arg(executable)
+                .arg(programs_dir().join(format!("{name}.c")))
+                .arg("-lrt");
+        })
+    }
+
+    /// Compiles `programs/NAME.go`, or skips the test like [`Program::compile`].
+    pub(crate) fn compile_go(name: &str) -> Option<Self> {
+        Self::build("go", |go, executable| {
+            go.args(["build", "-o"])
+                .arg(executable)
+                .arg(programs_dir().join(format!("{name}.go")));
+        })
+    }
+
+    fn build(compiler: &str, add_args: impl FnOnce(&mut process::Command, &Path)) -> Option<Self> {
         if let Err(error) = vtime::probe() {
             skip::report(&error.to_string());
             return None;
         }
         let directory = tempfile::tempdir().expect("a directory");
-        let result = process::Command::new("cc")
-            .args(["-O1", "-w", "-pthread", "-I"])
-            .arg(
-                Path::new(env!("CARGO_MANIFEST_DIR"))
-                    .join("src/arch")
-                    .join(ARCH),
-            )
-            .arg("-o")
-            .arg(directory.path().join("program"))
-            .arg(programs_dir().join(format!("{name}.c")))
-            .arg("-lrt")
-            .output();
-        match result {
+        let mut command = process::Command::new(compiler);
+        add_args(&mut command, &directory.path().join("program"));
+        match command.output() {
             Ok(output) => {
                 let stderr = String::from_utf8_lossy(&output.stderr);
                 assert!(output.status.success(), "{stderr}");
                 Some(Self { directory })
             }
             Err(error) => {
-                skip::report(&format!("cc: {error}"));
+                skip::report(&format!("{compiler}: {error}"));
                 None
             }
         }

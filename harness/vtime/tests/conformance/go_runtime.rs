@@ -1,0 +1,94 @@
+//! Tests that Go programs stay responsive although their monitor thread sleeps longer.
+
+use vtime::{EventKind, Settings};
+
+use crate::run::{NS_PER_MS, Program, collect_output, run_until, start_world};
+
+/// Upper bound for a few checks by the monitor thread. An extended sleep takes 10 ms.
+const PROMPT_NS: u64 = NS_PER_MS / 2;
+
+/// The cost of a series of requests.
+#[derive(Debug, PartialEq, Eq)]
+struct Measurement {
+    latencies_ns: Vec<u64>,
+    traps: u64,
+}
+
+/// Sends each command to the program `goroutines` and allows `interval_ns` for the response.
+fn measure(
+    program: &Program,
+    settings: &Settings,
+    commands: &[&str],
+    interval_ns: u64,
+) -> Measurement {
+    let mut world = start_world(settings, &[program.command(&[])]);
+    run_until(&mut world, &mut Vec::new(), 100 * NS_PER_MS);
+    let startup_traps = world.stats().traps;
+    let mut latencies_ns = Vec::new();
+    for command in commands {
+        let (start_ns, line) = (world.now_ns(), format!("{command}\n"));
+        let mut events = Vec::new();
+        world.send(0, line.as_bytes());
+        run_until(&mut world, &mut events, start_ns + interval_ns);
+        let output = collect_output(&world, events);
+        assert_eq!(output.stdout(0), line, "{output:?}");
+        assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
+        let mut events = output.events.iter();
+        let response = events.find(|event| matches!(event.kind, EventKind::Stdout(_)));
+        latencies_ns.push(response.expect("a response").time_ns - start_ns);
+    }
+    Measurement {
+        latencies_ns,
+        traps: world.stats().traps - startup_traps,
+    }
+}
+
+#[test]
+fn messages_cause_few_traps() {
+    const MESSAGES: usize = 500;
+    let Some(program) = Program::compile_go("goroutines") else {
+        return;
+    };
+    let commands = ["echo"; MESSAGES];
+    let traps = measure(&program, &Settings::default(), &commands, NS_PER_MS).traps;
+    // Without extended sleeps, each message causes at least six traps.
+    assert!(traps < 11 * MESSAGES as u64 / 2, "{traps} traps");
+}
+
+#[test]
+fn goroutines_run_promptly_and_deterministically() {
+    let Some(program) = Program::compile_go("goroutines") else {
+        return;
+    };
+    let commands = ["echo", "block", "echo", "sleep", "collect"].repeat(20);
+    for (force_injected_polls, interval_ms) in [(false, 5), (false, 25), (true, 5)] {
+        let settings = Settings {
+            force_injected_polls,
+            ..Settings::default()
+        };
+        let run = || measure(&program, &settings, &commands, interval_ms * NS_PER_MS);
+        let measurement = run();
+        assert_eq!(measurement, run(), "two runs differ");
+        for (command, latency_ns) in commands.iter().zip(measurement.latencies_ns) {
+            let expected_ns = match *command {
+                "sleep" => 3 * NS_PER_MS..4 * NS_PER_MS + PROMPT_NS,
+                "collect" => 0..2 * NS_PER_MS,
+                _ => 0..PROMPT_NS,
+            };
+            assert!(
+                expected_ns.contains(&latency_ns),
+                "{command}: {latency_ns} ns"
+            );
+        }
+    }
+}
+
+#[test]
+fn busy_goroutines_are_preempted() {
+    let Some(program) = Program::compile_go("goroutines") else {
+        return;
+    };
+    let commands = ["echo", "spin"].repeat(20);
+    // `measure` fails if a response does not arrive within the interval.
+    measure(&program, &Settings::default(), &commands, 50 * NS_PER_MS);
+}
