@@ -3,7 +3,7 @@
 
 use super::state::{ThreadId, TimerKey, WaitReason};
 use super::{World, executables};
-use crate::command::TimeNs;
+use crate::command::{SchedulingPolicy, TimeNs};
 use crate::model::futex::FutexKey;
 use crate::model::go_monitor::{FIRST_SLEEP_NS, GoMonitor};
 use crate::model::timers::Timer;
@@ -31,6 +31,11 @@ impl World {
     /// an idle Go monitor thread.
     pub(super) fn nanosleep_deadline_ns(&mut self, id: ThreadId, duration_ns: u64) -> TimeNs {
         let deadline_ns = self.relative_deadline_ns(id, duration_ns);
+        // Schedule exploration suspends threads that hold the runtime's locks. The monitor then
+        // wakes threads that wait for those locks, which would be mistaken for a handoff.
+        if !matches!(self.settings.schedule, SchedulingPolicy::Fair) {
+            return deadline_ns;
+        }
         let tid = self.thread(id).tid;
         let process = self.thread_process_mut(id);
         // The monitor starts before any of the program's own code, and sleeps immediately.
@@ -53,22 +58,28 @@ impl World {
         matches!(self.thread_process(id).go_runtime, GoRuntime::Present(thread, _) if thread == id)
     }
 
-    /// Wakes one waiter of the futex at `address`, as the monitor thread `id` requested in the clock
-    /// page. The delay is invisible, because no other thread has run since the request. Only the
-    /// monitor may defer a wake-up, because it is known to ignore the number of woken threads.
+    /// Wakes one waiter of the futex at `address`, as the monitor thread `id` requested in the
+    /// clock page. The delay is invisible, because no other thread has run since the request. Only
+    /// the monitor may defer a wake-up, because it is known to ignore the number of woken threads.
     pub(super) fn perform_deferred_wake(&mut self, id: ThreadId, address: u64) {
         let process = self.thread(id).process;
         let key = FutexKey::Private { process, address };
         for woken in self.futexes.wake(key, 1, u32::MAX) {
             self.complete_wait(woken, 0);
+            self.record_go_handoff(id);
         }
+    }
+
+    /// Records that a thread has woken another one. A Go monitor thread does so to hand over a
+    /// processor.
+    pub(super) fn record_go_handoff(&mut self, id: ThreadId) {
         if let Some(monitor) = self.as_go_monitor(id) {
             monitor.on_handoff();
         }
     }
 
     /// Returns the thread's sleep state if it is the monitor thread of a Go program.
-    pub(super) fn as_go_monitor(&mut self, id: ThreadId) -> Option<&mut GoMonitor> {
+    fn as_go_monitor(&mut self, id: ThreadId) -> Option<&mut GoMonitor> {
         match &mut self.thread_process_mut(id).go_runtime {
             GoRuntime::Present(thread, monitor) if *thread == id => Some(monitor),
             _ => None,

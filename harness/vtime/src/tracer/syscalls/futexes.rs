@@ -89,8 +89,8 @@ fn wait(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
 fn wake(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
     let key = key(world, call, call.args[0]);
     let woken = wake_key(world, key, call.args[2] as u32, bits);
-    if let Some(monitor) = world.as_go_monitor(call.thread) {
-        monitor.on_handoff();
+    if woken > 0 {
+        world.record_go_handoff(call.thread);
     }
     SyscallAction::Return(woken)
 }
