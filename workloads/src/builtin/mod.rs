@@ -4,6 +4,7 @@ pub(crate) mod anti_entropy;
 pub(crate) mod cas;
 pub(crate) mod echo;
 pub(crate) mod exercises;
+mod final_state;
 pub(crate) mod kafka;
 pub(crate) mod lin_tso;
 pub(crate) mod lww_kv;

@@ -3,124 +3,91 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::canonical_json;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
-use serde_json::Value;
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::{ModelKind, canonical_json};
 
-use super::elements::BitSet;
 use super::tracker::{SetTracker, parse_elements};
+use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::event::Event;
 use crate::monitor::Monitor;
 
-/// Checks convergence, using the last digest and the last list of elements that each node returned
-/// in the final phase.
-#[derive(Debug, Default)]
+/// The key of the only set.
+const KEY: &str = "";
+
+/// Checks the nodes as an eventually consistent `g-set`, and compares their last digests.
+#[derive(Debug)]
 pub(super) struct ConvergenceCheck {
-    nodes: Vec<String>,
+    state: FinalState<u64>,
     tracker: SetTracker,
+    /// The last final digest request of each node.
     digests: BTreeMap<String, Operation>,
-    lists: BTreeMap<String, Operation>,
     /// Nodes that did not acknowledge the last request that pushed elements to them.
     unmerged: BTreeSet<String>,
+}
+
+impl Version for u64 {
+    const MODEL: ModelKind = ModelKind::GSet;
+
+    fn hint(_: AnomalyKind, _: &[&Self]) -> &'static str {
+        "Keep comparing digests and transferring the differences until both sides match."
+    }
 }
 
 impl ConvergenceCheck {
     pub(super) fn new(nodes: &[String]) -> Self {
         Self {
-            nodes: nodes.to_vec(),
-            ..Self::default()
+            state: FinalState::new(nodes),
+            tracker: SetTracker::default(),
+            digests: BTreeMap::new(),
+            unmerged: BTreeSet::new(),
         }
     }
 
     fn on_final_op(&mut self, op: &Operation) {
-        let node = op.invocation.node.clone();
-        if op.invocation.f == "digest" {
-            self.digests.insert(node, op.clone());
-            return;
-        }
-        let pushed = op.invocation.value["remote_messages"].as_array();
-        if pushed.is_some_and(|list| !list.is_empty()) {
-            self.unmerged.remove(&node);
-            if !op.is_ok() {
-                self.unmerged.insert(node);
+        let node = &op.invocation.node;
+        match op.invocation.value["remote_messages"].as_array() {
+            _ if op.invocation.f == "digest" => _ = self.digests.insert(node.clone(), op.clone()),
+            Some(pushed) if pushed.is_empty() => {
+                // The `sync` check reports duplicates, and elements that no client sent.
+                let listed = op.completion.value.get("local_messages");
+                let elements = listed.filter(|_| op.is_ok()).map(|listed| {
+                    let elements = parse_elements(listed).flatten();
+                    let sent = elements.filter(|e| self.tracker.interner.get(*e).is_some());
+                    Vec::from_iter(BTreeSet::from_iter(sent))
+                });
+                self.state.set_read(KEY, op, elements);
             }
-        } else if pushed.is_some() {
-            self.lists.insert(node, op.clone());
+            Some(_) if op.is_ok() => _ = self.unmerged.remove(node),
+            Some(_) => _ = self.unmerged.insert(node.clone()),
+            None => {}
         }
+        let has_digest = self.digests.get(node).is_some_and(Operation::is_ok);
+        let is_excluded = !has_digest || self.unmerged.contains(node);
+        self.state.set_excluded(node, is_excluded);
     }
 
-    /// Returns the operation in which `node` last listed its elements, and those elements. Returns
-    /// `None` unless the node's last list, digest and push requests all succeeded.
-    fn final_list(&self, node: &str) -> Option<(&Operation, BitSet)> {
-        let op = self.lists.get(node)?;
-        let responded = op.is_ok() && self.digests.get(node)?.is_ok();
-        let listed = op.completion.value.get("local_messages")?;
-        let ids = parse_elements(listed).filter_map(|e| self.tracker.interner.get(e?));
-        (responded && !self.unmerged.contains(node)).then(|| (op, ids.collect()))
-    }
-
-    /// Returns the anomalies, and the nodes that cannot be checked because a final request did not
-    /// succeed.
-    fn check(&self) -> (AnomalyCollector, Vec<&str>) {
-        let mut anomalies = AnomalyCollector::new();
-        let mut undecided = Vec::new();
-        let mut first: Option<(&Operation, BitSet)> = None;
-        for node in &self.nodes {
-            let Some((op, list)) = self.final_list(node) else {
-                undecided.push(node.as_str());
-                continue;
-            };
-            let lost = self.tracker.acknowledged.difference(&list);
-            if !lost.is_empty() {
-                anomalies.push(self.lost_element_anomaly(op, &lost));
-            }
-            match &first {
-                Some(first) => anomalies.extend(self.find_divergence(first, (op, &list))),
-                None => first = Some((op, list)),
-            }
+    fn check(&self) -> Findings {
+        let mut findings = Findings::default();
+        self.state.check(KEY, |e| (*e).into(), &mut findings);
+        let mut reads = self.state.reads(KEY);
+        if let Some((first, set)) = reads.next() {
+            let equal = reads.filter(|(_, other)| other == set);
+            let mismatches = equal.filter_map(|(op, _)| self.find_digest_mismatch(first, op));
+            findings.anomalies.extend(mismatches);
         }
-        (anomalies, undecided)
+        findings
     }
 
-    fn lost_element_anomaly(&self, op: &Operation, lost: &BitSet) -> Anomaly {
-        let summary = format!(
-            "Lost elements: {}'s final set is missing the acknowledged elements {}. Keep \
-             comparing digests and transferring the differences until both sides match.",
-            op.invocation.node,
-            self.tracker.interner.format_set(lost),
-        );
-        Anomaly::new(AnomalyKind::LostElement, summary).with_op(op)
-    }
-
-    fn find_divergence(
-        &self,
-        a: &(&Operation, BitSet),
-        b: (&Operation, &BitSet),
-    ) -> Option<Anomaly> {
-        let (a_node, b_node) = (&a.0.invocation.node, &b.0.invocation.node);
-        let interner = &self.tracker.interner;
-        if a.1 != *b.1 {
-            let summary = format!(
-                "Replicas diverged: {a_node} and {b_node} have different final sets. Only \
-                 {a_node} has {}, and only {b_node} has {}.",
-                interner.format_set(&a.1.difference(b.1)),
-                interner.format_set(&b.1.difference(&a.1)),
-            );
-            return Some(
-                Anomaly::new(AnomalyKind::Diverged, summary)
-                    .with_op(a.0)
-                    .with_op(b.0),
-            );
-        }
+    /// Compares the digests of two nodes, whose reads `a` and `b` returned the same set.
+    fn find_digest_mismatch(&self, a: &Operation, b: &Operation) -> Option<Anomaly> {
+        let (a_node, b_node) = (&a.invocation.node, &b.invocation.node);
         let (a, b) = (self.digests.get(a_node)?, self.digests.get(b_node)?);
-        let digest = |op: &Operation| canonical_json(&op.completion.value["digest"]);
-        (digest(a) != digest(b)).then(|| {
+        let [a_digest, b_digest] = [a, b].map(|op| canonical_json(&op.completion.value["digest"]));
+        (a_digest != b_digest).then(|| {
             let summary = format!(
                 "Digest mismatch: {a_node} and {b_node} have the same final set, but returned \
-                 different digests: {} and {}.",
-                digest(a),
-                digest(b),
+                 different digests: {a_digest} and {b_digest}."
             );
             Anomaly::new(AnomalyKind::DigestMismatch, summary)
                 .with_op(a)
@@ -135,37 +102,34 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn on_event(&mut self, event: &Event) {
+        let Event::Complete(op) = event else {
+            self.tracker.on_event(event);
+            return;
+        };
+        let before = self.tracker.acknowledged.clone();
         self.tracker.on_event(event);
-        if let Event::Complete(op) = event
-            && op.invocation.is_final
-        {
+        let added = self.tracker.acknowledged.difference(&before);
+        for element in self.tracker.interner.elements(&added) {
+            self.state.push_update(KEY, op, element);
+        }
+        if op.invocation.is_final {
             self.on_final_op(op);
         }
     }
 
     fn has_converged(&self) -> bool {
-        let (anomalies, undecided) = self.check();
-        anomalies.is_empty() && undecided.is_empty()
+        self.check().has_converged()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let (anomalies, undecided) = self.check();
         let elements = self.tracker.acknowledged.len();
-        let result = if anomalies.is_empty() && !undecided.is_empty() {
-            let summary = format!(
-                "Could not check convergence: {} did not respond to all final requests.",
-                undecided.join(", ")
-            );
-            CheckResult::unknown(self.name(), summary)
-        } else {
-            let pass_summary = format!(
-                "All nodes converged on the same digest and kept every acknowledged element \
-                 ({elements} in total)."
-            );
-            anomalies.into_result(self.name(), &pass_summary)
-        };
-        result
+        let pass_summary = format!(
+            "All nodes converged on the same digest and kept every acknowledged element \
+             ({elements} in total)."
+        );
+        self.check()
+            .into_result(self.name(), &pass_summary)
             .require_coverage(elements, "no element was acknowledged")
-            .with_stat("elements", Value::from(elements))
+            .with_stat("elements", elements)
     }
 }

@@ -23,11 +23,15 @@ impl ElementInterner {
         self.ids.get(&element).copied()
     }
 
+    /// Iterates over the elements of `set`, in the order of their IDs.
+    pub(super) fn elements(&self, set: &BitSet) -> impl Iterator<Item = u64> {
+        set.iter().filter_map(|n| self.elements.get(n).copied())
+    }
+
     /// Formats a set for a message, such as `{1, 2, 3}`. Only the 12 smallest elements are listed.
     pub(super) fn format_set(&self, set: &BitSet) -> String {
         const MAX_SHOWN: usize = 12;
-        let elements = set.iter().filter_map(|n| self.elements.get(n));
-        let mut elements: Vec<u64> = elements.copied().collect();
+        let mut elements: Vec<u64> = self.elements(set).collect();
         elements.sort_unstable();
         let shown: Vec<String> = elements
             .iter()
@@ -42,10 +46,9 @@ impl ElementInterner {
 
     /// Returns the size in bytes of the set when it is encoded as a compact JSON array.
     pub(super) fn json_bytes(&self, set: &BitSet) -> u64 {
-        let elements = set.iter().filter_map(|n| self.elements.get(n));
         // Each element is followed by a comma or the closing bracket. Add one for the opening
         // bracket.
-        elements
+        self.elements(set)
             .map(|e| e.to_string().len() as u64 + 1)
             .sum::<u64>()
             + 1

@@ -1,152 +1,84 @@
 //! The `convergence` check: at the end of a run, every node must return the write with the greatest
 //! timestamp.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::ops::Range;
 
+use checker::ModelKind;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{AnomalyKind, CheckResult};
+use serde_json::json;
 
 use super::entry::Entry;
 use super::keys::is_tie_key;
 use super::write_tracker::{merge_entries, op_key, response_entry};
+use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::monitor::Monitor;
 
-/// Checks convergence, using the last read of each key on each node in the final phase.
-#[derive(Debug, Default)]
+/// Checks each key that has an acknowledged entry as an eventually consistent `lww-register`.
+#[derive(Debug)]
 pub(super) struct ConvergenceCheck {
-    nodes: Vec<String>,
-    /// The acknowledged entries of each key.
-    acknowledged: BTreeMap<String, Vec<AckedEntry>>,
-    /// The last read of the final phase, by key and then by node.
-    final_reads: BTreeMap<String, BTreeMap<String, Operation>>,
-    /// Nodes that did not acknowledge the last merge of the final phase.
-    unmerged: BTreeSet<String>,
-    writes: u64,
+    state: FinalState<Entry>,
+    /// The acknowledged writes of each checked key, with the history indices that they span. The
+    /// list is empty if only merges wrote the key.
+    writes: BTreeMap<String, Vec<(Entry, Range<u64>)>>,
 }
 
-/// An entry that a node acknowledged.
-#[derive(Debug)]
-struct AckedEntry {
-    entry: Entry,
-    is_write: bool,
-    /// The history index of the invocation.
-    invoke_index: u64,
-    complete_index: u64,
+impl Version for Entry {
+    const MODEL: ModelKind = ModelKind::LwwRegister;
+
+    fn hint(kind: AnomalyKind, returned: &[&Self]) -> &'static str {
+        match (kind, returned) {
+            (AnomalyKind::Diverged, [a, b]) if a.ts == b.ts => {
+                "Break timestamp ties with a rule that is the same on every node, such as keeping \
+                 the greater value."
+            }
+            (AnomalyKind::Diverged, _) => {
+                "When merging, keep the entry with the higher timestamp. If nodes replicate to \
+                 each other, they must resend entries that may have been lost."
+            }
+            _ => "The entry with the highest timestamp must win on every node.",
+        }
+    }
 }
 
 impl ConvergenceCheck {
     pub(super) fn new(nodes: &[String]) -> Self {
         Self {
-            nodes: nodes.to_vec(),
-            ..Self::default()
+            state: FinalState::new(nodes),
+            writes: BTreeMap::new(),
         }
     }
 
-    fn record_ack(&mut self, op: &Operation, key: &str, entry: Entry) {
-        let acknowledged = AckedEntry {
-            entry,
-            is_write: op.invocation.f == "write",
-            invoke_index: op.invocation.index,
-            complete_index: op.completion.index,
-        };
-        self.acknowledged
-            .entry(key.to_owned())
-            .or_default()
-            .push(acknowledged);
-    }
-
-    fn on_write(&mut self, op: &Operation) {
-        let Some(mut entry) = response_entry(op) else {
-            return;
-        };
-        let value = op.invocation.value.clone();
-        entry.fields.insert("value".to_owned(), value);
-        self.writes += 1;
-        self.record_ack(op, op_key(&op.invocation), entry);
-    }
-
-    fn on_merge(&mut self, op: &Operation) {
-        if op.invocation.is_final {
-            self.unmerged.remove(&op.invocation.node);
-            if !op.is_ok() {
-                self.unmerged.insert(op.invocation.node.clone());
-            }
-        }
-        if op.is_ok() {
-            for (key, entry) in merge_entries(&op.invocation) {
-                self.record_ack(op, key, entry);
-            }
-        }
-    }
-
-    /// Checks that every node has the same, newest entry for every key.
-    ///
-    /// For keys that test timestamp ties, values are compared only if `with_ties` is set.
-    /// `has_converged` sets it, so that the final phase continues while nodes disagree. `finish`
-    /// does not, because the `ties` check reports that disagreement.
-    fn check(&self, with_ties: bool) -> ConvergenceReport<'_> {
-        let mut report = ConvergenceReport::default();
-        for (key, acknowledged) in &self.acknowledged {
-            self.check_key(key, acknowledged, with_ties, &mut report);
-        }
-        report
-    }
-
-    fn check_key<'a>(
-        &'a self,
-        key: &str,
-        acknowledged: &[AckedEntry],
-        with_ties: bool,
-        report: &mut ConvergenceReport<'a>,
-    ) {
-        let reads = self.final_reads.get(key);
-        let mut finals: Vec<(&String, &Operation, Option<Entry>)> = Vec::new();
-        for node in &self.nodes {
-            match reads.and_then(|reads| reads.get(node)) {
-                Some(op) if is_conclusive(op) && !self.unmerged.contains(node) => {
-                    finals.push((node, op, response_entry(op)));
-                }
-                _ => _ = report.undecided.insert(node.as_str()),
-            }
-        }
-        let best = acknowledged
-            .iter()
-            .max_by(|a, b| a.entry.ts.cmp(&b.entry.ts));
-        let newest_read = finals
-            .iter()
-            .filter_map(|(_, op, entry)| Some((*op, entry.as_ref()?)))
-            .max_by(|a, b| a.1.ts.cmp(&b.1.ts));
-        let Some(newest) = newest_entry(best, newest_read.map(|(_, entry)| entry)) else {
-            return;
-        };
-        report.lost_later_writes += count_lost_later_writes(acknowledged, &newest);
-        let holder = newest_read.filter(|(_, entry)| entry.ts == newest.ts);
-        let is_compared = with_ties || !is_tie_key(key);
-        for (node, op, entry) in &finals {
-            let current = entry.as_ref();
-            let behind = current.is_none_or(|entry| entry.ts < newest.ts);
-            let anomaly = match (holder, best) {
-                (None, Some(best)) => lost_write_anomaly(op, node, key, current, best),
-                (Some((other, entry)), _)
-                    if behind || is_compared && !is_same_entry(current, entry) =>
-                {
-                    divergence_anomaly(op, key, current, other, entry)
-                }
-                _ => continue,
+    /// Checks all keys. For keys that test timestamp ties, values are compared only if `with_ties`
+    /// is set. `has_converged` sets it, so that the final phase continues while nodes disagree.
+    /// `finish` does not, because the `ties` check reports that disagreement.
+    fn check(&self, with_ties: bool) -> Findings {
+        let mut findings = Findings::default();
+        for key in self.writes.keys() {
+            // Nodes may use any number as a timestamp, but the model has a limited range and
+            // precision. Ranks preserve the exact order.
+            let mut timestamps: Vec<_> = self.state.versions(key).map(|entry| &entry.ts).collect();
+            timestamps.sort_unstable();
+            let encode = |entry: &Entry| {
+                let value = (with_ties || !is_tie_key(key)).then(|| entry.value());
+                json!([value, timestamps.partition_point(|ts| **ts < entry.ts)])
             };
-            report.anomalies.push(anomaly);
-            return;
+            self.state.check(key, encode, &mut findings);
         }
+        findings
     }
-}
 
-/// The result of checking the final reads.
-#[derive(Default)]
-struct ConvergenceReport<'a> {
-    anomalies: AnomalyCollector,
-    /// Nodes that did not respond to all final requests.
-    undecided: BTreeSet<&'a str>,
-    lost_later_writes: u64,
+    /// Counts the acknowledged writes of `key` that lost to the newest entry although they were
+    /// invoked after it had completed. Returns `None` if that entry is not an acknowledged write.
+    fn count_lost_later_writes(&self, key: &str) -> Option<usize> {
+        let winner = self.state.versions(key).max_by_key(|entry| &entry.ts)?;
+        let writes = self.writes.get(key)?.iter();
+        let won = writes.clone().filter(|(it, _)| it.is_same_write(winner));
+        let end = won.map(|(_, span)| span.end).min()?;
+        let lost = writes.filter(|(entry, span)| span.start > end && entry.ts < winner.ts);
+        Some(lost.count())
+    }
 }
 
 impl Monitor for ConvergenceCheck {
@@ -155,128 +87,77 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        match op.invocation.f.as_str() {
-            "write" if op.is_ok() => self.on_write(op),
-            "kv_merge" => self.on_merge(op),
-            "kv_read" if op.invocation.is_final => {
-                self.final_reads
-                    .entry(op_key(&op.invocation).to_owned())
-                    .or_default()
-                    .insert(op.invocation.node.clone(), op.clone());
+        let (invocation, key) = (&op.invocation, op_key(&op.invocation));
+        match (invocation.f.as_str(), response_entry(op)) {
+            ("write", Some(entry)) if op.is_ok() => {
+                let write = (entry.clone(), invocation.index..op.completion.index);
+                self.writes.entry(key.to_owned()).or_default().push(write);
+                self.state.push_update(key, op, entry);
+            }
+            ("kv_merge", _) => {
+                if invocation.is_final {
+                    self.state.set_excluded(&invocation.node, !op.is_ok());
+                }
+                for (key, entry) in merge_entries(invocation).filter(|_| op.is_ok()) {
+                    self.writes.entry(key.to_owned()).or_default();
+                    self.state.push_update(key, op, entry);
+                }
+            }
+            ("kv_read", entry) if invocation.is_final => {
+                // Error 20 (key does not exist) also reveals the node's state.
+                let code = op.completion.error.as_ref().and_then(|error| error.code);
+                let entries = (op.is_ok() || code == Some(20)).then(|| Vec::from_iter(entry));
+                self.state.set_read(key, op, entries);
             }
             _ => {}
         }
     }
 
     fn has_converged(&self) -> bool {
-        let report = self.check(true);
-        report.anomalies.is_empty() && report.undecided.is_empty()
+        self.check(true).has_converged()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let keys = self.acknowledged.len();
-        let report = self.check(false);
-        let lost_later_writes = report.lost_later_writes;
-        let result = if report.anomalies.is_empty() && !report.undecided.is_empty() {
-            let nodes: Vec<&str> = report.undecided.into_iter().collect();
-            let summary = format!(
-                "Could not check convergence: {} did not respond to all final requests.",
-                nodes.join(", ")
-            );
-            CheckResult::unknown(self.name(), summary)
-        } else {
-            let pass_summary =
-                format!("All nodes converged on the newest entry of every key ({keys} in total).");
-            report.anomalies.into_result(self.name(), &pass_summary)
-        };
-        result
+        let keys = self.writes.len();
+        let writes: usize = self.writes.values().map(Vec::len).sum();
+        let lost = self.writes.keys();
+        let lost = lost.filter_map(|key| self.count_lost_later_writes(key));
+        let pass_summary =
+            format!("All nodes converged on the newest entry of every key ({keys} in total).");
+        self.check(false)
+            .into_result(self.name(), &pass_summary)
             .require_coverage(keys as u64, "nothing was written")
             .with_stat("keys", keys)
-            .with_stat("acknowledged_writes", self.writes)
-            .with_stat("lost_later_writes", lost_later_writes)
+            .with_stat("acknowledged_writes", writes)
+            .with_stat("lost_later_writes", lost.sum::<usize>())
     }
 }
 
-/// Returns `true` if a read revealed the node's state: it returned an entry or error 20 (key does
-/// not exist).
-fn is_conclusive(op: &Operation) -> bool {
-    let code = op.completion.error.as_ref().and_then(|error| error.code);
-    op.is_ok() || code == Some(20)
-}
+#[cfg(test)]
+mod tests {
+    use checker::testing::TestHistory;
+    use serde_json::Value;
 
-fn newest_entry(best: Option<&AckedEntry>, newest_read: Option<&Entry>) -> Option<Entry> {
-    let entries = best.map(|best| &best.entry).into_iter().chain(newest_read);
-    entries.max_by(|a, b| a.ts.cmp(&b.ts)).cloned()
-}
+    use super::*;
+    use crate::monitor::run_monitor;
 
-fn is_same_entry(current: Option<&Entry>, other: &Entry) -> bool {
-    current.is_some_and(|entry| entry.is_same_write(other))
-}
-
-/// Counts the acknowledged writes that lost to `winner` although they were invoked after it had
-/// completed.
-fn count_lost_later_writes(acknowledged: &[AckedEntry], winner: &Entry) -> u64 {
-    let won = acknowledged
-        .iter()
-        .filter(|a| a.is_write && a.entry.is_same_write(winner));
-    let Some(end) = won.map(|a| a.complete_index).min() else {
-        return 0;
-    };
-    let later = acknowledged
-        .iter()
-        .filter(|a| a.is_write && a.invoke_index > end && a.entry.ts < winner.ts);
-    later.count() as u64
-}
-
-fn describe(key: &str, current: Option<&Entry>) -> String {
-    current.map_or_else(
-        || format!("no entry for {key:?}"),
-        |entry| format!("{key:?} = {entry}"),
-    )
-}
-
-fn lost_write_anomaly(
-    op: &Operation,
-    node: &str,
-    key: &str,
-    current: Option<&Entry>,
-    best: &AckedEntry,
-) -> Anomaly {
-    let summary = format!(
-        "Lost write on key {key:?}: no final read returned {}, the newest acknowledged entry (op \
-         {}). {node} has {}. The entry with the highest timestamp must win on every node.",
-        best.entry,
-        best.invoke_index + 1,
-        describe(key, current),
-    );
-    let mut anomaly = Anomaly::new(AnomalyKind::LostWrite, summary).with_op(op);
-    anomaly.ops.push(best.invoke_index);
-    anomaly
-}
-
-fn divergence_anomaly(
-    op: &Operation,
-    key: &str,
-    current: Option<&Entry>,
-    other: &Operation,
-    entry: &Entry,
-) -> Anomaly {
-    let tied = current.is_some_and(|current| current.ts == entry.ts);
-    let hint = if tied {
-        "Break timestamp ties with a rule that is the same on every node, such as keeping the \
-         greater value."
-    } else {
-        "When merging, keep the entry with the higher timestamp. If nodes replicate to each other, \
-         they must resend entries that may have been lost."
-    };
-    let summary = format!(
-        "Replicas diverged: in the final reads, {} has {}, but {} has {}. {hint}",
-        op.invocation.node,
-        describe(key, current),
-        other.invocation.node,
-        describe(key, Some(entry)),
-    );
-    Anomaly::new(AnomalyKind::Diverged, summary)
-        .with_op(op)
-        .with_op(other)
+    #[test]
+    fn compares_timestamps_exactly() {
+        for timestamps in [["1.0000000001", "1.0000000002"], ["1e35", "2e35"]] {
+            let entries = timestamps.map(|ts| {
+                let ts: Value = ts.parse().expect("a number");
+                json!({"value": "v", "ts": ts})
+            });
+            for (read, expected) in [(0, Some(AnomalyKind::LostWrite)), (1, None)] {
+                let mut history = TestHistory::new();
+                for entry in &entries {
+                    history.ok("n0", "write", json!("v"), entry.clone());
+                }
+                history.start_final_phase();
+                history.ok("n0", "kv_read", Value::Null, entries[read].clone());
+                let result = run_monitor(&mut ConvergenceCheck::new(&["n0".into()]), history);
+                assert_eq!(result.anomalies.first().map(|it| it.kind), expected);
+            }
+        }
+    }
 }
