@@ -15,6 +15,7 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use results::quote::escape_and_truncate_end;
 
 use super::prepare::{BuildOptions, prepare_program};
 use super::{Program, program_argv};
@@ -194,7 +195,12 @@ impl ModelChannel for ModelProcess {
     fn request(&mut self, line: &str) -> Result<String, String> {
         let problem = match self.exchange(format!("{line}\n").as_bytes()) {
             Ok(end) if end + 1 < self.output.len() => {
-                "printed more than one line for one request. Print logs to stderr".to_owned()
+                let first =
+                    escape_and_truncate_end(&String::from_utf8_lossy(&self.output[..end]), 80);
+                format!(
+                    "printed more than one line for one request, starting with `{first}`. Print \
+                     logs to stderr"
+                )
             }
             Ok(_) => return Ok(String::from_utf8_lossy(&std::mem::take(&mut self.output)).into()),
             Err(error) => match error.kind() {
