@@ -6,7 +6,6 @@
 use std::fs;
 use std::path::Path;
 
-use harness::driver::real_time::tcp_links::ResponseReader;
 use harness::engine::{Engine, HostLimits, Input};
 use harness::plan::Plan;
 use harness::run::recorded_run::RecordedRun;
@@ -54,12 +53,7 @@ fn fuzz_input(input: &[u8]) -> Option<()> {
             let case = Case::parse(parts.next()?, parts.next()?).ok()?;
             drop(case.check(&parts.next()?.lines().collect::<Vec<_>>()));
         }
-        ["http"] => {
-            let mut reader = ResponseReader::default();
-            bytes.chunks(7).for_each(|chunk| reader.feed(chunk));
-            reader.finish();
-            drop(reader.headers());
-        }
+        ["http"] => drop(workloads::http::decode_response(200, &[], bytes)),
         ["bundle"] => {
             let dir = tempfile::tempdir().ok()?;
             fs::write(dir.path().join("packed"), zstd::encode_all(bytes, 1).ok()?).ok()?;

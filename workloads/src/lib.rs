@@ -12,11 +12,12 @@
 //! - `client`: the [`Generator`] of operations, and the [`OpRecorder`] for their outcomes.
 //! - `monitor`: [`Monitor`], which checks events outside the history, such as messages and faults.
 //! - `rules`: invariants over messages, declared in workload files.
-//! - `workload`: [`Workload`], and the [`Variant`] catalog for mutation testing of suites.
+//! - `workload`: [`Workload`], the [`scenario`] of a cluster, and the [`Variant`] catalog for
+//!   mutation testing of suites.
 //! - [`checks`]: runs all checks and computes the statistics of a run.
 //! - [`builtin`]: generators and monitors that a workload file cannot express.
 //! - [`loader`]: parses workload files, and finds workloads by name.
-//! - [`suite`]: grading suites, with their transcripts and cluster scenarios.
+//! - [`suite`]: grading suites, with their transcripts.
 //! - [`campaign`]: campaign files, which describe many runs.
 
 pub mod builtin;
@@ -37,6 +38,7 @@ pub use checks::custom_model::{ModelLauncher, launch_model, set_model_launcher};
 pub use checks::maelstrom::PASS_REASON_KEY as MAELSTROM_PASSES;
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};
+pub use client::http;
 pub use client::operations::{RequiredOp, RpcExample};
 pub use client::recorder::OpRecorder;
 pub use event::Event;

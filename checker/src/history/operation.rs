@@ -46,7 +46,13 @@ impl OpError {
     /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`).
     #[must_use]
     pub fn is_temporary(&self) -> bool {
-        matches!(self.code, Some(0 | 11))
+        matches!(self.code, Some(0 | 11)) || self.name == "status" && self.code >= Some(500)
+    }
+
+    /// Returns whether the request never reached a node.
+    #[must_use]
+    pub fn was_not_sent(&self) -> bool {
+        matches!(self.name.as_str(), "node-down" | "connection-refused")
     }
 }
 

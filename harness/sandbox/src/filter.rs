@@ -111,7 +111,10 @@ fn socket_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
         ));
     }
     if !layers.isolates_named_sockets(policy.has_network) {
-        rules.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
+        // A tracer builds TCP sockets from Unix sockets, and denies the program's own.
+        if !policy.is_traced {
+            rules.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
+        }
         // A datagram socket from `socketpair` can still send to any address.
         let kinds = [libc::SOCK_DGRAM, libc::SOCK_RAW];
         rules.extend(kinds.map(|kind| (libc::SYS_socketpair, vec![(1, MaskedEq(0xf), kind)])));

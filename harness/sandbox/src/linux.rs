@@ -23,6 +23,7 @@ pub struct Sandbox {
     limits: limits::ResourceLimits,
     ruleset: Option<ruleset::Ruleset>,
     filters: Vec<seccompiler::BpfProgram>,
+    allows_unix_sockets: bool,
 }
 
 impl Sandbox {
@@ -43,6 +44,7 @@ impl Sandbox {
             limits: limits::ResourceLimits::new(policy, layers),
             ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
+            allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
         })
     }
 
@@ -50,6 +52,13 @@ impl Sandbox {
     #[must_use]
     pub fn confines_files(&self) -> bool {
         self.namespaces.is_some() || self.ruleset.is_some()
+    }
+
+    /// Returns whether the program may create Unix sockets. If not, a tracer must deny its `socket`
+    /// calls, because they could reach the host's services.
+    #[must_use]
+    pub fn allows_unix_sockets(&self) -> bool {
+        self.allows_unix_sockets
     }
 
     /// Returns the path of the working directory inside the sandbox, if it has its own mounts.

@@ -88,7 +88,7 @@ impl MountPlan {
                 ]
             };
             steps.entry(path).or_default().extend(match access {
-                Access::Read | Access::Device => read_only(path_to_cstring(path)),
+                Access::Read | Access::Device => read_only(path_to_cstring(view.host_path(path))),
                 Access::Write => vec![MountStep::Bind(path_to_cstring(view.host_path(path)))],
                 Access::Private => vec![MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)],
                 Access::Hidden if path.is_dir() => {

@@ -105,17 +105,17 @@ impl View {
         }
     }
 
-    /// Mounts the directory `source` writable at `at`, which need not exist and must be below a
-    /// hidden or private path. Requires namespaces.
+    /// Mounts the directory `source` at `at`, which need not exist and must be below a hidden,
+    /// private or mounted path. Requires namespaces.
     ///
     /// # Errors
     /// Fails if `source` does not exist or `at` contains a symbolic link loop.
-    pub fn mount(&mut self, source: &Path, at: &Path) -> std::io::Result<()> {
+    pub fn mount(&mut self, source: &Path, at: &Path, access: Access) -> std::io::Result<()> {
         let at = self
             .resolve(at, MAX_SYMLINKS)
             .ok_or(std::io::ErrorKind::InvalidInput)?;
         self.sources.insert(at.clone(), source.canonicalize()?);
-        self.access_by_path.insert(at, Access::Write);
+        self.access_by_path.insert(at, access);
         Ok(())
     }
 

@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
 use super::commands::{
-    campaign, check, check_suite, cluster, grade, list, replay, report, schema, serve, shrink, test,
+    campaign, check, check_suite, grade, list, replay, report, schema, serve, shrink, test,
 };
 use super::flags::color_when::ColorWhen;
 use super::store;
@@ -55,7 +55,7 @@ pub(crate) enum Command {
     #[command(hide = true)]
     Variant(check_suite::VariantArgs),
     /// Test programs that communicate over TCP, with fault injection.
-    Cluster(cluster::ClusterArgs),
+    Cluster(Box<test::TestArgs>),
     /// Check a recorded history against a consistency model.
     Check(check::CheckArgs),
     /// Re-run a recorded test and verify that it reproduces exactly.

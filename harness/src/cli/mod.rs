@@ -19,6 +19,7 @@ mod logging;
 mod names;
 mod output;
 mod program;
+mod scenario;
 mod store;
 mod suite;
 mod trial_runner;
@@ -87,10 +88,9 @@ fn record_seed_notation(matches: &ArgMatches) {
 /// Sets up the sandbox, if the command runs programs.
 fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliError> {
     let (limits, out) = match command {
-        Command::Test(args) => (&args.program.limits, &args.program.out),
+        Command::Test(args) | Command::Cluster(args) => (&args.program.limits, &args.program.out),
         Command::Grade(args) => (&args.program.limits, &args.program.out),
         Command::CheckSuite(args) => (&args.limits, &None),
-        Command::Cluster(args) => (&args.limits, &args.out),
         Command::Replay(args) => (&args.limits, &args.out),
         Command::Shrink(args) => (&args.limits, &args.out),
         Command::Campaign(args) => (&args.limits, &args.out),
@@ -126,7 +126,7 @@ fn run(cli: &Cli) -> Result<Exit, CliError> {
         Command::Grade(args) => commands::grade::run(args, &output),
         Command::CheckSuite(args) => commands::check_suite::run(args, &output),
         Command::Variant(args) => commands::check_suite::run_variant(args),
-        Command::Cluster(args) => commands::cluster::run(args, &output),
+        Command::Cluster(args) => commands::test::run_cluster(args, &output),
         Command::Check(args) => commands::check::run(args, &output),
         Command::Replay(args) => commands::replay::run(args, &output),
         Command::Shrink(args) => commands::shrink::run(args, &output),

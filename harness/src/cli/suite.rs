@@ -6,13 +6,11 @@ use std::path::{Path, PathBuf};
 use results::Exit;
 use workloads::options::unknown_name_message;
 use workloads::random::Seed;
-use workloads::scenario::Scenario;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
-use workloads::{loader, workload_by_name, workload_names};
+use workloads::{Workload, loader, workload_by_name, workload_names};
 
-use super::commands::cluster;
 use super::flags::strictness::Strictness;
-use super::{CliError, workload};
+use super::{CliError, scenario, workload};
 use crate::batch::grade::GradeRequest;
 use crate::run::ClockMode;
 use crate::supervisor::Program;
@@ -134,7 +132,10 @@ impl GradeTarget {
     ///
     /// Loads every file that the items refer to, so that errors are reported before anything runs.
     pub(crate) fn build_request(&self, suite: Suite) -> Result<GradeRequest, CliError> {
-        self.dir.as_deref().map(cluster::validate_dir).transpose()?;
+        self.dir
+            .as_deref()
+            .map(scenario::validate_dir)
+            .transpose()?;
         self.build_nested_request(suite, 0)
     }
 
@@ -163,14 +164,13 @@ impl GradeTarget {
                     self.build_sub_suite_request(&suite, item, depth)?,
                 );
             } else if let ItemKind::Cluster(cluster) = &item.kind {
-                let mut scenario = cluster::load_scenario(&cluster.scenario, &cluster.more)?;
-                if let Some(program) = replacement {
-                    cluster::override_background_program(&mut scenario, program)?;
-                }
+                let scenario = scenario::load(Path::new(""), &cluster.scenario, &cluster.more)?;
                 scenarios.insert(item.id.clone(), scenario);
             }
         }
-        let needs_dir = |scenario: &Scenario| replacement.is_none() || scenario.has_foreground();
+        let needs_dir = |it: &&Workload| {
+            replacement.is_none() || it.scenario.is_some_and(|it| it.has_foreground())
+        };
         if self.dir.is_none() && scenarios.values().any(needs_dir) {
             return Err(missing_dir_error(&suite, replacement.is_some()));
         }

@@ -61,13 +61,15 @@ impl<'a> TrialRunner<'a> {
         // line.
         let mut plan = plan.clone();
         let cwd = std::env::current_dir()?;
-        let recorded_program = plan
+        let recorded = plan
             .bin
             .split_first()
             .map(|(bin, args)| Program::new(bin, args));
-        if recorded_program.map(|named| named.to_absolute(&cwd))
-            != Some(self.program.as_given().to_absolute(&cwd))
-        {
+        let recorded = recorded
+            .unwrap_or_default()
+            .with_cluster_dir(plan.dir.clone());
+        if recorded.to_absolute(&cwd) != self.program.as_given().to_absolute(&cwd) {
+            plan.dir.clone_from(&self.program.cluster_dir);
             plan.bin = program_argv(self.program.as_given());
         }
         let location = RunLocation::Exact(dir.to_owned());

@@ -1,8 +1,10 @@
 //! The logic that all drivers share: stepping the engine and executing its outputs.
 
 use tracing::debug;
+use vtime::SocketCommand;
 use workloads::Event;
 
+use super::spec::ClusterFiles;
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::ClockSkew;
 use crate::supervisor::{ExitStatus, ExitSummary};
@@ -19,6 +21,10 @@ pub(super) trait NodeBackend {
     /// node's stdin backlog is found to be full.
     fn send(&mut self, node: usize, line: &[u8], now_ns: TimeNs) -> bool;
 
+    /// Closes a node's stdin after the lines that have been sent.
+    fn close_stdin(&mut self, node: usize);
+    /// Acts on a TCP socket.
+    fn socket(&mut self, command: SocketCommand);
     /// Kills a node's process.
     fn kill(&mut self, node: usize);
 
@@ -39,18 +45,25 @@ pub(super) struct Driver<'a, H> {
     pub(super) now_ns: TimeNs,
     pub(super) is_done: bool,
     engine: Engine<'a>,
+    files: Option<ClusterFiles>,
     sink: &'a mut dyn FnMut(&Event),
     out: Vec<Output>,
 }
 
 impl<'a, H: NodeBackend> Driver<'a, H> {
     /// Starts a run. Every event is passed to `sink`.
-    pub(super) fn start(engine: Engine<'a>, backend: H, sink: &'a mut dyn FnMut(&Event)) -> Self {
+    pub(super) fn start(
+        engine: Engine<'a>,
+        backend: H,
+        files: Option<ClusterFiles>,
+        sink: &'a mut dyn FnMut(&Event),
+    ) -> Self {
         let mut driver = Self {
             backend,
             now_ns: 0,
             is_done: false,
             engine,
+            files,
             sink,
             out: Vec::new(),
         };
@@ -69,10 +82,16 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.has_pending_request(node)
     }
 
-    /// Returns whether a node ended the run early, for example with an infinite loop or a flood of
-    /// messages.
-    pub(super) fn was_aborted(&self) -> bool {
-        self.engine.was_aborted()
+    /// Returns whether the nodes should get time to exit on EOF.
+    pub(super) fn ends_gracefully(&self) -> bool {
+        self.engine.ends_gracefully()
+    }
+
+    /// Appends to the stdout log of a cluster's process. Returns false for any other node, whose
+    /// output is meant for the engine.
+    pub(super) fn log_stdout(&mut self, node: usize, bytes: &[u8]) -> bool {
+        let log = self.files.as_mut().map(|files| &mut files.stdout[node]);
+        log.map(|log| log.append(bytes)).is_some()
     }
 
     /// Passes an input to the engine and executes the resulting outputs.
@@ -82,10 +101,18 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     /// Passes the exit of a node's process to the engine.
-    pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, summary: ExitSummary) {
+    pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, stderr_tail: Vec<String>) {
         debug!(time_ns = self.now_ns, node, ?status, "node exited");
+        let summary = ExitSummary::new(status, &stderr_tail);
         let exit = ExitInfo {
-            is_success: status == ExitStatus::Code(0),
+            code: match status {
+                ExitStatus::Code(code) => Some(code),
+                _ => None,
+            },
+            output: match &self.files {
+                Some(files) if stderr_tail.is_empty() => files.stdout[node].tail(),
+                _ => stderr_tail,
+            },
             description: summary.description,
             error: summary.error,
         };
@@ -98,7 +125,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     fn execute_outputs(&mut self) {
-        let mut not_reading = None;
+        let (mut not_reading, mut file) = (None, None);
         for output in self.out.drain(..) {
             match output {
                 Output::Event(event) => (self.sink)(&event),
@@ -110,6 +137,9 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                         not_reading = Some(node);
                     }
                 }
+                Output::CloseStdin(node) => self.backend.close_stdin(node),
+                Output::Socket(command) => self.backend.socket(command),
+                Output::ReadFile(name) => file = self.files.as_ref().map(|files| files.read(&name)),
                 Output::Kill(node) => self.backend.kill(node),
                 Output::Pause(node) => self.backend.pause(node),
                 Output::Resume(node) => self.backend.resume(node),
@@ -119,6 +149,9 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         }
         if let Some(node) = not_reading {
             self.step(Input::NotReading(node));
+        }
+        if let Some(contents) = file {
+            self.step(Input::File(contents));
         }
     }
 

@@ -1,5 +1,6 @@
 //! Drivers, which feed inputs to the engine and execute its outputs.
 //!
+//! - `spec`: the inputs and results of the drivers that run processes.
 //! - `executor`: the logic that all drivers share.
 //! - [`in_process`]: runs reference nodes in this process under a simulated clock. A one-minute run
 //!   takes milliseconds and is deterministic.
@@ -11,8 +12,10 @@ pub mod cancellation;
 mod executor;
 pub mod in_process;
 pub mod real_time;
+mod spec;
 mod stop_handle;
 pub(crate) mod virtual_time;
 
+pub(crate) use spec::{NodeReport, RunSpec};
 pub(crate) use stop_handle::StopHandle;
 pub(crate) use virtual_time::work_dirs::WorkDirs;

@@ -1,14 +1,19 @@
 //! A run as a sans-I/O state machine: `step(now, input) -> outputs`.
 //!
 //! A driver supplies the time and the events of nodes, and executes the resulting [`Output`]s: it
-//! starts, stops and signals processes, writes lines to them, and consumes [`Event`]s. The engine
+//! starts, stops and signals processes, writes lines to them, moves bytes between their sockets,
+//! and consumes [`Event`]s. The engine
 //! is deterministic. The same plan and the same inputs at the same times produce the same outputs
 //! under any driver.
 //!
 //! - `admin`: the harness's own `init` and setup requests.
 //! - `nodes`: startup, initialization, exit and restart of nodes, and the startup barrier.
+//! - `node_state`: the state of one node.
 //! - `clients`: requests, timeouts and responses, with one outstanding request per client.
 //! - `router`: one queue per directed link, latency, and the effect of faults on messages.
+//! - `connections`: the TCP connections of programs and clients, and their record in the journal.
+//! - `scenario`: the servers, tasks and final checks of a cluster.
+//! - `script`: transcripts.
 //! - `services`: `lin-kv` and the other services that nodes can call.
 //! - `service_memory`: the memory budget of services.
 //! - `nemesis`: starts and ends the planned faults.
@@ -21,33 +26,45 @@
 
 mod admin;
 mod clients;
+mod connections;
 mod diagnose;
 mod lines;
 mod logging;
 mod nemesis;
+mod node_state;
 mod nodes;
 mod phases;
 mod recorder;
 mod router;
+mod scenario;
+mod script;
 mod service_memory;
 mod services;
 mod timers;
 
+use std::sync::Arc;
+
 use bytes::Bytes;
+use vtime::{SocketCommand, SocketEvent};
 use workloads::checks::{RunChecks, RunReport};
+use workloads::suite::transcript::Case;
 use workloads::{Event, Generator, RunSetup, Workload};
 
-use crate::plan::{ClockSkew, Plan};
+use crate::plan::{ClockSkew, PROBE_NAME, Plan};
 use clients::Client;
+pub use connections::TrafficCounts;
 pub use diagnose::infinite_loop::{Computation, ComputeLimits};
 pub use diagnose::language::Language;
+pub use diagnose::output::format_output_tail;
 pub use diagnose::storm::MAX_LINES_PER_VIRTUAL_SECOND;
 use diagnose::storm::StormDetector;
 use nemesis::Nemesis;
-use nodes::Node;
+use node_state::Node;
 use phases::Phase;
 use recorder::Recorder;
 use router::Router;
+pub use scenario::Setup;
+pub use script::{OutputBuffer, ScriptEnd};
 use timers::{Timer, TimerQueue};
 
 /// Nanoseconds since the start of the run.
@@ -77,6 +94,10 @@ pub enum Input<'a> {
     NotReading(usize),
     /// A node has spent CPU time without a single system call.
     Computing(usize, Computation),
+    /// Something happened at one of a node's TCP sockets.
+    Socket(usize, SocketEvent),
+    /// The contents of the file that [`Output::ReadFile`] asked for.
+    File(std::io::Result<Vec<u8>>),
     /// Time has passed without any other event.
     Tick,
     /// The run must stop now, for the given reason. Pending operations become indeterminate.
@@ -86,10 +107,12 @@ pub enum Input<'a> {
 }
 
 /// The exit of a node's process.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct ExitInfo {
-    /// Whether the exit code was 0.
-    pub is_success: bool,
+    /// The exit code, unless a signal ended the process.
+    pub code: Option<i32>,
+    /// The last lines that the process wrote to stderr, or else to its stdout log.
+    pub output: Vec<String>,
     /// A description of the exit status.
     pub description: String,
     /// The error that the node printed, if any.
@@ -103,6 +126,12 @@ pub enum Output {
     Start(usize),
     /// Write this line (with its newline) to a node.
     Send(usize, Bytes),
+    /// Close a node's stdin after the lines that have been sent.
+    CloseStdin(usize),
+    /// Act on a TCP socket.
+    Socket(SocketCommand),
+    /// Read this file from the directory of a cluster's programs, and answer with [`Input::File`].
+    ReadFile(String),
     /// Kill a node's process.
     Kill(usize),
     /// Suspend a node's process.
@@ -141,6 +170,10 @@ pub struct EngineOutcome {
     pub violation_time_ns: Option<TimeNs>,
     /// A description of the engine's resource limit that stopped the run early, if any.
     pub exceeded_limit: Option<String>,
+    /// The totals of a cluster's traffic.
+    pub traffic: TrafficCounts,
+    /// The output of a transcript, and the reason why it ended unless it was interrupted.
+    pub script: Option<(OutputBuffer, Option<ScriptEnd>)>,
 }
 
 /// The state machine of a run. Performs no I/O and reads no clock.
@@ -155,12 +188,17 @@ pub struct Engine<'a> {
     clients: Vec<Client>,
     admin: admin::AdminClient,
     router: Router,
+    /// The names of the router's endpoints, except services.
+    endpoint_names: Vec<Arc<str>>,
+    connections: connections::Connections,
+    scenario: scenario::ScenarioState,
+    script: Option<script::Script<'a>>,
     services: services::ServiceHost,
     recorder: Recorder,
     storm: StormDetector,
     omitted_fields: diagnose::field_encoding::OmittedFields,
     timers: TimerQueue,
-    nemesis: Nemesis,
+    nemesis: Nemesis<'a>,
     phase: Phase,
     /// See [`Workload::converges_without_reads`].
     converges_without_reads: bool,
@@ -186,11 +224,23 @@ impl<'a> Engine<'a> {
             limits,
             checks: RunChecks::new(workload, &setup),
             violation_time_ns: None,
-            nodes: plan.node_ids.iter().map(|id| Node::new(id)).collect(),
+            nodes: (0..)
+                .zip(&plan.node_ids)
+                .map(|(index, id)| Node::new(id, plan.role(index)))
+                .collect(),
             clients: clients::create_clients(plan, &*generator),
             generator,
             admin: admin::AdminClient::new(),
             router: Router::new(plan),
+            endpoint_names: plan
+                .endpoint_names()
+                .into_iter()
+                .chain([PROBE_NAME])
+                .map(Arc::from)
+                .collect(),
+            connections: connections::Connections::default(),
+            scenario: scenario::ScenarioState::new(workload.scenario),
+            script: None,
             services: services::ServiceHost::new(plan),
             recorder: Recorder::new(plan.options.client_count()),
             storm: StormDetector::new(plan, limits.max_lines_per_second),
@@ -206,9 +256,27 @@ impl<'a> Engine<'a> {
         }
     }
 
+    /// Runs the transcript `case` instead of the workload.
+    #[must_use]
+    pub fn with_script(mut self, case: Option<&'a Case>) -> Self {
+        self.script = case.map(|case| script::Script::new(case, self.nodes.len()));
+        self
+    }
+
+    /// Sets the result of preparing the programs of a cluster.
+    #[must_use]
+    pub fn with_setup(mut self, setup: Setup) -> Self {
+        self.scenario.setup = setup;
+        self
+    }
+
     /// Starts the run, and appends the actions that start the first nodes to `out`.
     pub fn start(&mut self, out: &mut Vec<Output>) {
-        self.start_queued_nodes();
+        self.arm_faults();
+        if self.apply_setup() {
+            self.start_queued_nodes();
+        }
+        self.advance_phase();
         out.append(&mut self.outputs);
     }
 
@@ -248,14 +316,17 @@ impl<'a> Engine<'a> {
         (self.phase.as_str(), self.now_ns)
     }
 
-    /// Returns whether the engine aborted the run, because of a misbehaving node or
-    /// `stop_on_violation`.
+    /// Returns whether the nodes should get time to exit on EOF. That does not apply to clusters
+    /// and transcripts, or after a misbehaving node or `stop_on_violation` has aborted the run.
     #[must_use]
-    pub fn was_aborted(&self) -> bool {
-        self.abort_reason.is_some()
+    pub fn ends_gracefully(&self) -> bool {
+        self.abort_reason.is_none() && self.script.is_none() && !self.plan.is_cluster()
     }
 
     fn on_input(&mut self, input: Input<'_>) {
+        let Some(input) = self.on_script_input(input) else {
+            return;
+        };
         match input {
             Input::Started(node) => self.on_node_started(node),
             Input::StartFailed(node, message, hint) => {
@@ -267,6 +338,8 @@ impl<'a> Engine<'a> {
             Input::Exited(node, exit) => self.on_node_exited(node, &exit),
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
+            Input::Socket(node, event) => self.on_socket_event(node, event),
+            Input::File(contents) => self.on_file(&contents),
             Input::Tick => {}
             Input::Interrupt(reason) => {
                 self.checks.on_interrupt();
@@ -288,6 +361,10 @@ impl<'a> Engine<'a> {
                 Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
                 Timer::FaultStart(index) => self.start_fault(index),
                 Timer::FaultEnd(index) => self.stop_fault(index),
+                Timer::Stream(sender) => self.on_stream_timer(sender),
+                Timer::CheckRound => self.start_check_round(),
+                Timer::Probe(connection) => self.on_probe_timeout(connection),
+                Timer::Script => drop(self.advance_script()),
                 Timer::Phase => {}
             }
             self.advance_phase();
@@ -322,6 +399,8 @@ impl<'a> Engine<'a> {
             report: self.checks.finish(),
             violation_time_ns: self.violation_time_ns,
             exceeded_limit: self.services.memory.limit_error(),
+            traffic: self.connections.counts,
+            script: self.script.map(|script| (script.output, script.end)),
         }
     }
 }

@@ -12,157 +12,11 @@ use workloads::event::{DropReason, MessageEventKind, NodeEventKind, Problem};
 use super::admin::PendingRequest;
 use super::diagnose::hints::{describe_exit, describe_setup_timeout, exit_hint};
 use super::lines::quote;
+use super::node_state::{Node, NodeState};
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
 use super::{Engine, ExitInfo, NS_PER_MS, Output, Timer};
-
-/// The engine's state for one node.
-pub(super) struct Node {
-    pub(super) id: Arc<str>,
-    state: NodeState,
-    paused: bool,
-    /// Number of times the node's process has been started.
-    pub(super) incarnation: u32,
-    held: Vec<Message>,
-    held_bytes: usize,
-    /// The first line that the node wrote while `init` was pending, quoted for display.
-    pub(super) first_line: Option<String>,
-    /// The node's output after its last newline, if that output looks like a message.
-    pub(super) unterminated: Option<Vec<u8>>,
-    /// The last message delivered to the node.
-    pub(super) last_message: Option<Message>,
-    /// CPU time used without system calls since the last response, while a request was pending.
-    pub(super) compute_time: Duration,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum NodeState {
-    /// Queued to start, because only a limited number of nodes may start at once.
-    Queued,
-    /// The process is being started.
-    Starting,
-    /// `init` was sent, and the response is pending.
-    Initializing,
-    /// Has responded to `init`, and is waiting for the other nodes or for setup to finish.
-    Initialized,
-    /// Ready to serve requests.
-    Up,
-    /// Missed the `init` timeout, but may still respond.
-    InitTimedOut,
-    /// Killed by the nemesis, which will restart it.
-    Down,
-    /// Failed to start or exited unexpectedly, and will not be restarted.
-    Dead,
-}
-
-/// Maximum number of bytes that are queued for a node that is paused or not ready.
-const MAX_HELD_BYTES: usize = 16 << 20;
-
-impl Node {
-    pub(super) fn new(id: &str) -> Self {
-        Self {
-            id: id.into(),
-            state: NodeState::Queued,
-            paused: false,
-            incarnation: 0,
-            held: Vec::new(),
-            held_bytes: 0,
-            first_line: None,
-            unterminated: None,
-            last_message: None,
-            compute_time: Duration::ZERO,
-        }
-    }
-
-    /// Records a complete stdout line, and keeps the first one that is written during `init`.
-    pub(super) fn record_line(&mut self, line: &[u8]) {
-        self.unterminated = None;
-        if self.state == NodeState::Initializing && self.first_line.is_none() {
-            self.first_line = Some(quote(line));
-        }
-    }
-
-    /// Returns why messages to the node are dropped, or `None` if they are delivered or held.
-    pub(super) fn unreachable_reason(&self) -> Option<DropReason> {
-        match self.state {
-            NodeState::Down => Some(DropReason::NodeDown),
-            NodeState::Dead => Some(DropReason::NodeExited),
-            NodeState::InitTimedOut => Some(DropReason::InitTimedOut),
-            NodeState::Starting | NodeState::Initializing if self.incarnation > 1 => {
-                Some(DropReason::NodeRestarting)
-            }
-            _ => None,
-        }
-    }
-
-    /// Buffers a message for later delivery. Returns false if the buffer is full.
-    pub(super) fn try_hold(&mut self, message: &Message) -> bool {
-        if self.held_bytes >= MAX_HELD_BYTES {
-            return false;
-        }
-        self.held_bytes += message.size_bytes();
-        self.held.push(message.clone());
-        true
-    }
-
-    /// Returns whether the node is queued, starting, initializing or waiting for setup.
-    fn is_starting_up(&self) -> bool {
-        matches!(
-            self.state,
-            NodeState::Queued
-                | NodeState::Starting
-                | NodeState::Initializing
-                | NodeState::Initialized
-        )
-    }
-
-    /// Returns whether the node is dead or has missed its `init` timeout.
-    pub(super) fn has_failed(&self) -> bool {
-        matches!(self.state, NodeState::Dead | NodeState::InitTimedOut)
-    }
-
-    /// Returns whether the node has exited for good or could not be started.
-    pub(super) fn is_dead(&self) -> bool {
-        self.state == NodeState::Dead
-    }
-
-    fn is_running(&self) -> bool {
-        matches!(
-            self.state,
-            NodeState::Initializing
-                | NodeState::Initialized
-                | NodeState::Up
-                | NodeState::InitTimedOut
-        )
-    }
-
-    /// Returns whether the node's process is running and not paused.
-    pub(super) fn can_receive(&self) -> bool {
-        self.is_running() && !self.paused
-    }
-
-    /// Marks the node as killed by the nemesis. Returns false if it has no process.
-    pub(super) fn kill(&mut self) -> bool {
-        let alive = self.is_running() || self.state == NodeState::Starting;
-        if alive {
-            self.state = NodeState::Down;
-            self.paused = false;
-        }
-        alive
-    }
-
-    /// Marks the node as paused. Returns false if it is not running or already paused.
-    pub(super) fn pause(&mut self) -> bool {
-        let can_pause = self.is_running() && !self.paused;
-        self.paused |= can_pause;
-        can_pause
-    }
-
-    /// Marks the node as resumed. Returns false if it was not paused.
-    pub(super) fn resume(&mut self) -> bool {
-        std::mem::take(&mut self.paused)
-    }
-}
+use crate::plan::Role;
 
 impl Engine<'_> {
     /// Starts queued nodes, up to the limit on nodes between spawn and `init_ok`.
@@ -173,14 +27,14 @@ impl Engine<'_> {
             if starting >= self.limits.max_concurrent_starts {
                 return;
             }
-            if self.nodes[node].state == NodeState::Queued {
+            if self.nodes[node].state == NodeState::Queued && self.nodes[node].role != Role::Task {
                 self.start_node(node);
                 starting += 1;
             }
         }
     }
 
-    fn start_node(&mut self, node: usize) {
+    pub(super) fn start_node(&mut self, node: usize) {
         let state = self.nodes[node].state;
         debug_assert!(matches!(state, NodeState::Queued | NodeState::Down));
         self.nodes[node].state = NodeState::Starting;
@@ -189,10 +43,16 @@ impl Engine<'_> {
         self.nodes[node].compute_time = Duration::ZERO;
         self.nodes[node].unterminated = None;
         self.nodes[node].last_message = None;
+        self.nodes[node].listening.clear();
         let incarnation = self.nodes[node].incarnation;
         self.record_node_event(node, NodeEventKind::Starting(incarnation));
         self.outputs.push(Output::Start(node));
-        let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
+        let own_ms = self
+            .plan
+            .processes
+            .get(node)
+            .map(|process| process.timeout_ms);
+        let limit_ns = own_ms.unwrap_or(self.plan.options.init_timeout) * NS_PER_MS;
         self.timers.schedule(
             self.now_ns + limit_ns,
             Timer::ReadyTimeout(node, incarnation),
@@ -209,6 +69,9 @@ impl Engine<'_> {
     pub(super) fn on_node_started(&mut self, node: usize) {
         if self.nodes[node].state == NodeState::Starting {
             self.nodes[node].state = NodeState::Initializing;
+            if self.plan.is_cluster() {
+                return self.on_process_started(node);
+            }
             let mut request = init_request(&self.nodes[node].id, &self.plan.node_ids);
             request.body.extend(self.generator.init_fields(node));
             self.send_admin_request(node, &request, true, "init_ok");
@@ -217,6 +80,9 @@ impl Engine<'_> {
 
     pub(super) fn on_node_start_failed(&mut self, node: usize, error: &str, hint: &str) {
         self.nodes[node].state = NodeState::Dead;
+        if self.plan.is_cluster() {
+            return self.on_process_start_failed(node, error, hint);
+        }
         let id = &self.nodes[node].id;
         let description = format!("{id} could not be started: {error}.");
         let hint = (!hint.is_empty()).then(|| format!("What to do: {hint}"));
@@ -230,11 +96,11 @@ impl Engine<'_> {
     }
 
     pub(super) fn on_node_exited(&mut self, node: usize, exit: &ExitInfo) {
-        if matches!(
-            self.nodes[node].state,
-            NodeState::Down | NodeState::Dead | NodeState::Queued
-        ) {
+        if self.nodes[node].has_stopped() {
             return;
+        }
+        if self.plan.is_cluster() {
+            return self.on_process_exited(node, exit);
         }
         let before_init = matches!(
             self.nodes[node].state,
@@ -272,8 +138,11 @@ impl Engine<'_> {
 
     /// Reports a node that has not responded to `init` or to a setup request in time.
     pub(super) fn on_ready_timeout(&mut self, node: usize, incarnation: u32) {
-        if self.nodes[node].incarnation != incarnation {
+        if self.nodes[node].incarnation != incarnation || self.script.is_some() {
             return;
+        }
+        if self.plan.is_cluster() {
+            return self.on_process_timeout(node);
         }
         let id = Arc::clone(&self.nodes[node].id);
         let limit_s = self.plan.options.init_timeout as f64 / 1000.0;
@@ -401,7 +270,7 @@ impl Engine<'_> {
         self.admin.pending.remove(&only)
     }
 
-    fn on_node_initialized(&mut self, node: usize) {
+    pub(super) fn on_node_initialized(&mut self, node: usize) {
         if matches!(
             self.nodes[node].state,
             NodeState::Initializing | NodeState::InitTimedOut
@@ -417,7 +286,7 @@ impl Engine<'_> {
     /// Sends the workload's setup requests, or marks the node as ready if there are none.
     fn set_up_node(&mut self, node: usize) {
         let requests = self.generator.setup_requests(node);
-        if requests.is_empty() {
+        if requests.is_empty() || self.plan.is_cluster() {
             self.mark_node_ready(node);
             return;
         }
@@ -467,20 +336,27 @@ impl Engine<'_> {
     /// Returns whether every node has either responded to `init` or failed.
     pub(super) fn all_nodes_initialized_or_failed(&self) -> bool {
         let settled = |n: &Node| n.has_failed() || n.state == NodeState::Initialized;
-        self.nodes.iter().all(settled)
+        self.long_running_nodes().all(settled)
     }
 
     /// Returns whether no node is starting up or waiting to be restarted.
     pub(super) fn is_startup_complete(&self) -> bool {
-        !self
-            .nodes
-            .iter()
-            .any(|n| n.is_starting_up() || n.state == NodeState::Down)
+        // A scenario may keep a server killed or paused until the run ends.
+        let is_awaited = |node: &Node| match node.role {
+            Role::Node => node.is_starting_up() || node.state == NodeState::Down,
+            Role::Server | Role::Task => node.is_starting_up() && !node.paused,
+        };
+        !self.long_running_nodes().any(is_awaited)
+    }
+
+    /// Iterates over the nodes that are not tasks.
+    pub(super) fn long_running_nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| node.role != Role::Task)
     }
 
     /// Returns whether every node is dead or has missed its `init` timeout.
     pub(super) fn all_nodes_failed(&self) -> bool {
-        self.nodes.iter().all(Node::has_failed)
+        self.long_running_nodes().all(Node::has_failed)
     }
 
     /// Sends the setup requests and releases held messages, once the `init` barrier is passed.

@@ -1,7 +1,9 @@
 //! The phases of a run and the transitions between them.
 //!
 //! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
-//! → final reads → done. The final reads are repeated in passes until every node has responded and
+//! → final reads → the checks of a scenario → done.
+//!
+//! The final reads are repeated in passes until every node has responded and
 //! the replicas have converged, or until the recovery deadline. An idle network is not taken as a
 //! sign of convergence, because a node may gossip only every few seconds.
 
@@ -10,6 +12,7 @@ use protocol::Service;
 use tracing::debug;
 
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
+use crate::plan::{Role, Trigger};
 
 /// The current phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +36,11 @@ pub(super) enum Phase {
         next: FinalPass,
         /// The start time of the next pass.
         at_ns: TimeNs,
+    },
+    /// The checks of a scenario are evaluated.
+    Checks {
+        /// The time at which the phase started.
+        start_ns: TimeNs,
     },
     /// The run has finished.
     Done,
@@ -62,6 +70,7 @@ impl Phase {
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
             Self::Final(_) | Self::Wait { .. } => "final reads",
+            Self::Checks { .. } => "checking",
             Self::Done => "done",
         }
     }
@@ -75,6 +84,7 @@ impl Phase {
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) => matches!(self, Self::Recovery | Self::Final(_) | Self::Wait { .. }),
             Self::Wait { .. } => matches!(self, Self::Recovery | Self::Final(_)),
+            Self::Checks { .. } => matches!(self, Self::Boot | Self::Final(_)),
             Self::Done => self != Self::Done,
         }
     }
@@ -101,16 +111,20 @@ impl Engine<'_> {
         if self.abort_reason.is_some() && self.phase != Phase::Done {
             return Some(Phase::Done);
         }
+        if let Some(script) = &self.script {
+            return (script.end.is_some() && self.phase != Phase::Done).then_some(Phase::Done);
+        }
         match self.phase {
+            Phase::Boot if self.scenario.has_failed_to_start => Some(self.phase_after_workload()),
             Phase::Boot => self
                 .all_nodes_initialized_or_failed()
                 .then_some(Phase::Setup),
-            Phase::Setup => self.is_startup_complete().then(|| {
-                let length_ns = (self.plan.options.time_limit * 1e9) as TimeNs;
-                Phase::Main {
-                    end_ns: self.now_ns + length_ns,
-                }
+            Phase::Setup => self.is_startup_complete().then(|| Phase::Main {
+                end_ns: self.now_ns + self.main_phase_ns(),
             }),
+            Phase::Main { end_ns } if self.plan.is_cluster() => {
+                (self.advance_tasks() && self.now_ns >= end_ns).then_some(Phase::Recovery)
+            }
             // With no working node left, there is nothing more to test.
             Phase::Main { .. } if self.all_nodes_failed() => Some(Phase::Done),
             Phase::Main { end_ns } => (self.now_ns >= end_ns).then_some(Phase::Recovery),
@@ -132,7 +146,35 @@ impl Engine<'_> {
             }),
             Phase::Final(pass) if self.all_clients_idle() => Some(self.start_next_round(pass)),
             Phase::Wait { next, at_ns } => (self.now_ns >= at_ns).then_some(Phase::Final(next)),
+            Phase::Checks { .. } => self.scenario.is_checked.then_some(Phase::Done),
             Phase::Final(_) | Phase::Done => None,
+        }
+    }
+
+    /// Returns the minimum length of the main phase. A cluster without clients and random faults
+    /// runs until its tasks have ended, or else until the last time in its fault schedule.
+    fn main_phase_ns(&self) -> TimeNs {
+        let plan = self.plan;
+        if !plan.is_cluster() || !plan.clients.is_empty() || !plan.options.nemesis.is_empty() {
+            return (plan.options.time_limit * 1e9) as TimeNs;
+        }
+        let has_tasks = plan
+            .processes
+            .iter()
+            .any(|process| process.role == Role::Task);
+        let timed = plan
+            .faults
+            .iter()
+            .filter(|it| !has_tasks && !matches!(it.trigger, Trigger::After(_)));
+        timed.map(|fault| fault.end_ns).max().unwrap_or(0)
+    }
+
+    fn phase_after_workload(&self) -> Phase {
+        match self.plan.is_cluster() {
+            true => Phase::Checks {
+                start_ns: self.now_ns,
+            },
+            false => Phase::Done,
         }
     }
 
@@ -146,6 +188,7 @@ impl Engine<'_> {
             }
             Phase::Recovery => self.heal_all_faults(),
             Phase::Wait { at_ns, .. } => self.timers.schedule(at_ns, Timer::Phase),
+            Phase::Checks { .. } => self.timers.schedule(self.now_ns, Timer::CheckRound),
             Phase::Done => {
                 if self.abort_reason.is_none() {
                     self.report_missing_fields();
@@ -166,7 +209,10 @@ impl Engine<'_> {
     /// Invokes the next round of final reads. A round without operations ends the pass.
     fn start_next_round(&mut self, mut pass: FinalPass) -> Phase {
         debug_assert!(
-            self.nemesis.active.is_empty(),
+            self.nemesis
+                .active
+                .iter()
+                .all(|index| self.plan.faults[*index].is_scripted()),
             "a fault is active during final reads"
         );
         if pass.round == 0 {
@@ -200,7 +246,7 @@ impl Engine<'_> {
         let is_settled =
             || (pass.round == 0 || has_converged()) && !self.checks.is_awaiting_message();
         if pass.is_last || self.all_nodes_failed() || is_settled() {
-            return Phase::Done;
+            return self.phase_after_workload();
         }
         let backoff_ns = (INITIAL_BACKOFF_NS << pass.pass.min(8)).min(MAX_BACKOFF_NS);
         let at_ns = (self.now_ns + backoff_ns)

@@ -152,12 +152,12 @@ impl Engine<'_> {
 
     /// Records the start or end of a fault.
     pub(super) fn record_fault(&mut self, fault: &PlannedFault, is_start: bool) {
-        let ids = &self.plan.node_ids;
+        let ids = &self.endpoint_names;
         let nodes = fault
             .action
             .nodes()
             .into_iter()
-            .map(|i| ids[i].clone())
+            .map(|i| ids[i].to_string())
             .collect();
         let description = format!("{}: {}", fault.fault, fault.what);
         self.emit(Event::Fault(FaultEvent {

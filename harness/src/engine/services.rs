@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use nodes::{ErrorReply, ServiceReply, Services};
-use protocol::Service;
+use protocol::{RawValue, Service};
 use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem};
 use workloads::random::RandomStream;
 
@@ -50,6 +50,11 @@ impl ServiceHost {
             fault_rng: plan.seed.stream("services/failures"),
             used: Default::default(),
         }
+    }
+
+    /// Executes a request without latency or faults.
+    pub(super) fn execute(&mut self, service: Service, src: &str, body: &RawValue) -> ServiceReply {
+        self.services.execute(service, src, body)
     }
 
     /// Marks a service as used and returns its address.

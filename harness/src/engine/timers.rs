@@ -19,12 +19,20 @@ pub(super) enum Timer {
     LeaseExpiry(usize),
     /// A link has a message to deliver.
     Link(usize),
-    /// The `init` or setup timeout expires for this node and incarnation.
+    /// The time to become ready, or for a task to exit, expires for this node and incarnation.
     ReadyTimeout(usize, u32),
     /// The planned fault with this index starts.
     FaultStart(usize),
     /// The planned fault with this index ends.
     FaultEnd(usize),
+    /// A segment that this end of a connection sent may be due.
+    Stream(vtime::End),
+    /// The checks of a scenario are evaluated again.
+    CheckRound,
+    /// The request of a `get` check on this connection may have timed out.
+    Probe(vtime::ConnectionId),
+    /// A transcript may have reached a deadline.
+    Script,
     /// The current phase may have reached its deadline.
     Phase,
 }

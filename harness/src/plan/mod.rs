@@ -4,17 +4,22 @@ mod names;
 mod nemesis;
 mod omitted_ops;
 mod partition;
+mod processes;
 mod reduce;
+mod scenario;
 mod skew;
 mod validate;
 
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
-use workloads::RunOptions;
 use workloads::options::{Fault, OutOfRangeError};
 use workloads::random::Seed;
+use workloads::{RunOptions, resolve_workload};
 
-pub use nemesis::{FaultAction, LinkEffect, PlannedFault};
+pub use nemesis::{FaultAction, LinkEffect, PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
+pub use processes::{ClientSpec, PROBE_NAME, ProcessSpec, Role, ipv4_address, ipv6_address};
 pub use skew::ClockSkew;
 
 /// The plan of a run: its seed, options and fault schedule.
@@ -27,14 +32,23 @@ pub struct Plan {
     pub schema: String,
     /// The version of Splitbrain that generated the plan.
     pub version: String,
-    /// The program and its arguments.
+    /// The program and its arguments. Empty for a cluster that runs the commands of its scenario.
     pub bin: Vec<String>,
+    /// The directory of a cluster's programs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dir: Option<PathBuf>,
     /// The seed from which all random choices are derived.
     pub seed: Seed,
     /// Options of the run.
     pub options: RunOptions,
     /// Ids of the nodes.
     pub node_ids: Vec<String>,
+    /// The process of each node of a cluster. Empty if all nodes use stdin and stdout.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub processes: Vec<ProcessSpec>,
+    /// The HTTP clients of a cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clients: Vec<ClientSpec>,
     /// All faults, ordered by start time.
     pub faults: Vec<PlannedFault>,
     /// Operations that clients do not issue.
@@ -81,18 +95,33 @@ impl Plan {
     /// Fails if the options are invalid, or request a network fault for a single node.
     pub fn generate(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
         validate_options(&options)?;
-        let node_ids = options.node_ids();
-        let faults = nemesis::generate_schedule(seed, &options);
-        Ok(Self {
+        let scenario = resolve_workload(&options).ok().and_then(|it| it.scenario);
+        let mut plan = Self {
             schema: validate::SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             bin,
+            dir: None,
             seed,
+            node_ids: options.node_ids(),
             options,
-            node_ids,
-            faults,
+            processes: Vec::new(),
+            clients: Vec::new(),
+            faults: Vec::new(),
             left_out: OmittedOps::default(),
-        })
+        };
+        if let Some(scenario) = scenario {
+            plan.set_processes(scenario)?;
+            plan.faults = scenario
+                .faults
+                .iter()
+                .filter_map(|it| plan.compile_fault(it))
+                .collect();
+        }
+        let targets = &plan.node_ids[..plan.options.node_count];
+        plan.faults
+            .extend(nemesis::generate_schedule(seed, &plan.options, targets));
+        plan.faults.sort_by_key(|fault| fault.begin_ns);
+        Ok(plan)
     }
 
     /// Returns the thread scheduling policy for virtual time.

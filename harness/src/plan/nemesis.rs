@@ -4,24 +4,71 @@ use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::options::Fault;
 use workloads::random::{RandomStream, Seed};
+use workloads::scenario::{LinkFault, ResponseCount};
 
 use super::names::{format_links, format_nodes};
 use super::partition;
 use super::skew::ClockSkew;
 
-/// A fault and its time window, in nanoseconds since the start of the main phase.
+/// A fault and its time window, in nanoseconds since its trigger.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PlannedFault {
     /// The time at which the fault is injected.
     pub begin_ns: u64,
     /// The time at which the fault is healed.
     pub end_ns: u64,
+    /// The event from which the times count.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub trigger: Trigger,
+    /// The condition that heals the fault.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub until: Until,
     /// Kind of the fault.
     pub fault: Fault,
     /// Description for reports.
     pub what: String,
     /// The effect of the fault.
     pub action: FaultAction,
+}
+
+impl PlannedFault {
+    /// Returns whether a scenario prescribes the fault. The nemesis draws all others from the seed.
+    #[must_use]
+    pub fn is_scripted(&self) -> bool {
+        self.until != Until::Recovery
+    }
+}
+
+/// The event from which the times of a fault count.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Trigger {
+    /// The start of the main phase.
+    #[default]
+    MainPhase,
+    /// The fault is active before any process starts. Its end counts from the main phase.
+    Boot,
+    /// The delivery of a number of HTTP responses.
+    After(ResponseCount),
+}
+
+/// The condition that heals a fault.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Until {
+    /// Its time window or the main phase ends.
+    #[default]
+    Recovery,
+    /// Its time window ends, even if that is after the main phase.
+    Elapsed,
+    /// A number of further HTTP responses is delivered.
+    After(ResponseCount),
+    /// The fault is never healed.
+    RunEnds,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// The effect of a fault during its time window.
@@ -34,6 +81,15 @@ pub enum FaultAction {
         links: Vec<(usize, usize)>,
         /// Effect on their messages.
         effect: LinkEffect,
+    },
+    /// Applies an effect to both directions of the TCP connections that one endpoint opens to
+    /// another.
+    #[serde(rename = "connections")]
+    Connections {
+        /// The endpoint indexes of the client and of the server.
+        link: (usize, usize),
+        /// Effect on their connections.
+        effect: LinkFault,
     },
     /// Kills these nodes, and restarts them at the end.
     #[serde(rename = "kill")]
@@ -52,11 +108,18 @@ pub enum FaultAction {
 }
 
 impl FaultAction {
+    /// Returns whether the fault affects the network and not a process.
+    #[must_use]
+    pub fn is_on_links(&self) -> bool {
+        matches!(self, Self::Links { .. } | Self::Connections { .. })
+    }
+
     /// Returns the indexes of the affected nodes, in ascending order.
     #[must_use]
     pub fn nodes(&self) -> Vec<usize> {
         let mut nodes: Vec<usize> = match self {
             Self::Links { links, .. } => links.iter().flat_map(|(a, b)| [*a, *b]).collect(),
+            Self::Connections { link, .. } => vec![link.0, link.1],
             Self::Kill(nodes) | Self::Pause(nodes) | Self::Skew { nodes, .. } => nodes.clone(),
         };
         nodes.sort_unstable();
@@ -105,7 +168,11 @@ const NANOS_PER_SEC: f64 = 1e9;
 /// Windows and the gaps between them have a mean length of the nemesis interval, capped at a
 /// quarter of the run. The cap ensures that every kind is injected at least once, and has time to
 /// take effect and to be healed. All windows end by the end of the main phase.
-pub(super) fn generate_schedule(seed: Seed, options: &RunOptions) -> Vec<PlannedFault> {
+pub(super) fn generate_schedule(
+    seed: Seed,
+    options: &RunOptions,
+    ids: &[String],
+) -> Vec<PlannedFault> {
     let end_ns = options.time_limit * NANOS_PER_SEC;
     let mean_ns = (options.nemesis_interval * NANOS_PER_SEC).min(end_ns / 4.0);
     let mut kinds = options.nemesis.clone();
@@ -129,10 +196,12 @@ pub(super) fn generate_schedule(seed: Seed, options: &RunOptions) -> Vec<Planned
                 (0.5 + random.next_f64()) * mean_ns
             };
             let until_ns = (at_ns + length_ns).min(end_ns);
-            let (description, action) = sample_action(fault, options.node_count, &mut random);
+            let (description, action) = sample_action(fault, ids, &mut random);
             all.push(PlannedFault {
                 begin_ns: at_ns as u64,
                 end_ns: until_ns as u64,
+                trigger: Trigger::MainPhase,
+                until: Until::Recovery,
                 fault,
                 what: description,
                 action,
@@ -144,12 +213,13 @@ pub(super) fn generate_schedule(seed: Seed, options: &RunOptions) -> Vec<Planned
     all
 }
 
-fn sample_action(fault: Fault, nodes: usize, random: &mut RandomStream) -> (String, FaultAction) {
+fn sample_action(fault: Fault, ids: &[String], random: &mut RandomStream) -> (String, FaultAction) {
+    let nodes = ids.len();
     match fault {
         Fault::Partition | Fault::Isolate => {
             let sampled = match fault {
-                Fault::Isolate => partition::isolate_one(nodes, random),
-                _ => partition::sample(nodes, random),
+                Fault::Isolate => partition::isolate_one(ids, random),
+                _ => partition::sample(ids, random),
             };
             let effect = LinkEffect {
                 cut: true,
@@ -170,7 +240,7 @@ fn sample_action(fault: Fault, nodes: usize, random: &mut RandomStream) -> (Stri
                 ..LinkEffect::default()
             };
             (
-                format!("nothing passes {}", format_links(&links)),
+                format!("nothing passes {}", format_links(&links, ids)),
                 FaultAction::Links { links, effect },
             )
         }
@@ -195,15 +265,15 @@ fn sample_action(fault: Fault, nodes: usize, random: &mut RandomStream) -> (Stri
         Fault::Delay => sample_delay(nodes, random),
         Fault::Kill => {
             let victims = sample_victims(nodes, random);
-            (format_nodes(&victims), FaultAction::Kill(victims))
+            (format_nodes(&victims, ids), FaultAction::Kill(victims))
         }
         Fault::Pause => {
             let victims = sample_victims(nodes, random);
-            (format_nodes(&victims), FaultAction::Pause(victims))
+            (format_nodes(&victims, ids), FaultAction::Pause(victims))
         }
         Fault::Skew => {
             let (nodes, change) = (sample_victims(nodes, random), ClockSkew::sample(random));
-            let description = change.describe(&nodes);
+            let description = change.describe(&nodes, ids);
             (description, FaultAction::Skew { nodes, change })
         }
     }
@@ -281,6 +351,10 @@ fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn generate_schedule(seed: Seed, options: &RunOptions) -> Vec<PlannedFault> {
+        super::generate_schedule(seed, options, &options.node_ids())
+    }
 
     const KINDS: [Fault; 10] = [
         Fault::Isolate,

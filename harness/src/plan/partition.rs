@@ -3,6 +3,8 @@
 
 use workloads::random::RandomStream;
 
+use super::names::format_nodes;
+
 /// The kinds of partition, each with its minimum number of nodes.
 const KINDS: &[(PartitionKind, usize)] = &[
     (PartitionKind::Halves, 2),
@@ -31,38 +33,39 @@ pub(crate) struct Partition {
     pub(crate) cut_links: Vec<(usize, usize)>,
 }
 
-/// Samples a partition of a random kind for a cluster of `nodes` nodes, which must be at least 2.
-pub(crate) fn sample(nodes: usize, random: &mut RandomStream) -> Partition {
+/// Samples a partition of a random kind for the nodes `ids`, of which there must be at least 2.
+pub(crate) fn sample(ids: &[String], random: &mut RandomStream) -> Partition {
     let possible: Vec<PartitionKind> = KINDS
         .iter()
-        .filter(|(_, min_nodes)| nodes >= *min_nodes)
+        .filter(|(_, min_nodes)| ids.len() >= *min_nodes)
         .map(|(kind, _)| *kind)
         .collect();
     let kind = random
         .choose(&possible)
         .copied()
         .unwrap_or(PartitionKind::One);
-    sample_with_kind(kind, nodes, random)
+    sample_with_kind(kind, ids, random)
 }
 
 /// Samples a partition that isolates one node from the rest.
-pub(crate) fn isolate_one(nodes: usize, random: &mut RandomStream) -> Partition {
-    sample_with_kind(PartitionKind::One, nodes, random)
+pub(crate) fn isolate_one(ids: &[String], random: &mut RandomStream) -> Partition {
+    sample_with_kind(PartitionKind::One, ids, random)
 }
 
-fn sample_with_kind(kind: PartitionKind, nodes: usize, random: &mut RandomStream) -> Partition {
+fn sample_with_kind(kind: PartitionKind, ids: &[String], random: &mut RandomStream) -> Partition {
+    let nodes = ids.len();
     let mut order: Vec<usize> = (0..nodes).collect();
     random.shuffle(&mut order);
     match kind {
-        PartitionKind::Halves => split_at("halves", &order, nodes / 2),
-        PartitionKind::One => split_at("one", &order, 1),
-        PartitionKind::Minority => split_at("minority", &order, (nodes - 1) / 3),
-        PartitionKind::MajoritiesRing => majorities_ring(&order),
+        PartitionKind::Halves => split_at("halves", &order, nodes / 2, ids),
+        PartitionKind::One => split_at("one", &order, 1, ids),
+        PartitionKind::Minority => split_at("minority", &order, (nodes - 1) / 3, ids),
+        PartitionKind::MajoritiesRing => majorities_ring(&order, ids),
     }
 }
 
 /// Cuts all links between the first `size` nodes of `order` and the rest.
-fn split_at(kind: &str, order: &[usize], size: usize) -> Partition {
+fn split_at(kind: &str, order: &[usize], size: usize, ids: &[String]) -> Partition {
     let (mut left, mut right) = (order[..size].to_vec(), order[size..].to_vec());
     left.sort_unstable();
     right.sort_unstable();
@@ -71,7 +74,11 @@ fn split_at(kind: &str, order: &[usize], size: usize) -> Partition {
         .flat_map(|&a| right.iter().flat_map(move |&b| [(a, b), (b, a)]))
         .collect();
     Partition {
-        description: format!("{kind}: {} | {}", format_nodes(&left), format_nodes(&right)),
+        description: format!(
+            "{kind}: {} | {}",
+            format_nodes(&left, ids),
+            format_nodes(&right, ids)
+        ),
         cut_links: cut,
     }
 }
@@ -81,7 +88,7 @@ fn split_at(kind: &str, order: &[usize], size: usize) -> Partition {
 ///
 /// If the size of the majority is odd, a node receives from equally many nodes on each side, and
 /// the partition is symmetric. Otherwise it receives from one more node on its left.
-fn majorities_ring(order: &[usize]) -> Partition {
+fn majorities_ring(order: &[usize], ids: &[String]) -> Partition {
     let n = order.len();
     let majority = n / 2 + 1;
     let left = majority / 2;
@@ -94,24 +101,17 @@ fn majorities_ring(order: &[usize]) -> Partition {
     }
     let mut cycle = order.to_vec();
     cycle.push(order[0]);
-    let path: Vec<String> = cycle.iter().map(|i| format!("n{i}")).collect();
+    let path: Vec<&str> = cycle.iter().map(|node| ids[*node].as_str()).collect();
     Partition {
         description: format!("majorities ring: {}", path.join(" - ")),
         cut_links: cut,
     }
 }
 
-fn format_nodes(nodes: &[usize]) -> String {
-    nodes
-        .iter()
-        .map(|i| format!("n{i}"))
-        .collect::<Vec<_>>()
-        .join(" ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::names::default_ids;
     use workloads::random::Seed;
 
     #[test]
@@ -119,7 +119,7 @@ mod tests {
         for nodes in 2..=9 {
             for seed in 0..200 {
                 let mut random = Seed(seed).stream("test");
-                let partition = sample(nodes, &mut random);
+                let partition = sample(&default_ids(nodes), &mut random);
                 assert!(
                     !partition.cut_links.is_empty(),
                     "{nodes} nodes: {partition:?}"
@@ -138,7 +138,8 @@ mod tests {
     fn ring_gives_each_node_a_distinct_majority() {
         for nodes in 3..=9 {
             let order: Vec<usize> = (0..nodes).collect();
-            let Partition { cut_links: cut, .. } = majorities_ring(&order);
+            let Partition { cut_links: cut, .. } =
+                majorities_ring(&order, &vec![String::new(); nodes]);
             let senders: Vec<Vec<usize>> = (0..nodes)
                 .map(|to| {
                     (0..nodes)

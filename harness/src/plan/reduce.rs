@@ -34,7 +34,11 @@ impl Plan {
     pub fn with_time_limit_ms(&self, limit_ms: u64) -> Self {
         let end_ns = limit_ms * 1_000_000;
         let truncate = |fault: &PlannedFault| PlannedFault {
-            end_ns: fault.end_ns.min(end_ns),
+            end_ns: if fault.is_scripted() {
+                fault.end_ns
+            } else {
+                fault.end_ns.min(end_ns)
+            },
             ..fault.clone()
         };
         let started = self.faults.iter().filter(|f| f.begin_ns < end_ns);
@@ -49,7 +53,7 @@ impl Plan {
         let faults = self
             .faults
             .iter()
-            .filter_map(|f| f.restrict_to_nodes(count));
+            .filter_map(|f| f.restrict_to_nodes(&self.node_ids[..count.min(self.node_ids.len())]));
         let mut plan = self.with_faults(faults.collect());
         plan.node_ids.truncate(count);
         plan.options.node_count = count;
@@ -109,8 +113,9 @@ impl PlannedFault {
         (self.end_ns - self.begin_ns).div_ceil(1_000_000)
     }
 
-    /// Restricts the fault to the first `count` nodes. Returns `None` if it affects none of them.
-    fn restrict_to_nodes(&self, count: usize) -> Option<Self> {
+    /// Restricts the fault to the nodes `ids`. Returns `None` if it affects none of them.
+    fn restrict_to_nodes(&self, ids: &[String]) -> Option<Self> {
+        let count = ids.len();
         let action = match &self.action {
             FaultAction::Links { links, effect } => {
                 let inside = |(from, to): &&(usize, usize)| *from < count && *to < count;
@@ -119,6 +124,7 @@ impl PlannedFault {
                     effect: *effect,
                 }
             }
+            FaultAction::Connections { .. } => self.action.clone(),
             FaultAction::Kill(nodes) => FaultAction::Kill(nodes_below(nodes, count)),
             FaultAction::Pause(nodes) => FaultAction::Pause(nodes_below(nodes, count)),
             FaultAction::Skew { nodes, change } => FaultAction::Skew {
@@ -128,25 +134,25 @@ impl PlannedFault {
         };
         let is_effective = !action.nodes().is_empty();
         is_effective.then(|| Self {
-            what: self.describe_reduced(&action),
+            what: self.describe_reduced(&action, ids),
             action,
             ..self.clone()
         })
     }
 
     /// Returns the description of the fault after its action is reduced to `action`.
-    fn describe_reduced(&self, action: &FaultAction) -> String {
+    fn describe_reduced(&self, action: &FaultAction, ids: &[String]) -> String {
         match action {
             _ if *action == self.action => self.what.clone(),
             FaultAction::Links { links, effect } if effect.cut => {
-                format!("nothing passes {}", names::format_links(links))
+                format!("nothing passes {}", names::format_links(links, ids))
             }
             FaultAction::Links { links, effect } if effect.delay_ms > 0 => {
                 format!("{} links slower by {} ms", links.len(), effect.delay_ms)
             }
-            FaultAction::Links { .. } => self.what.clone(),
-            FaultAction::Kill(nodes) | FaultAction::Pause(nodes) => names::format_nodes(nodes),
-            FaultAction::Skew { nodes, change } => change.describe(nodes),
+            FaultAction::Links { .. } | FaultAction::Connections { .. } => self.what.clone(),
+            FaultAction::Kill(nodes) | FaultAction::Pause(nodes) => names::format_nodes(nodes, ids),
+            FaultAction::Skew { nodes, change } => change.describe(nodes, ids),
         }
     }
 }

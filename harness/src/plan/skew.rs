@@ -37,8 +37,8 @@ impl ClockSkew {
     }
 
     /// Describes this skew on `nodes` for reports.
-    pub(super) fn describe(self, nodes: &[usize]) -> String {
-        let names = format_nodes(nodes);
+    pub(super) fn describe(self, nodes: &[usize], ids: &[String]) -> String {
+        let names = format_nodes(nodes, ids);
         if self.drift_ppm == 0 {
             let ms = self.offset_ns / 1_000_000;
             let how = if ms > 0 { "ahead" } else { "behind" };
@@ -78,7 +78,7 @@ mod tests {
                 offset_ns,
                 drift_ppm,
             };
-            change.describe(&[1, 3])
+            change.describe(&[1, 3], &crate::plan::names::default_ids(9))
         };
         insta::assert_snapshot!(describe(-1_250_000_000, 0), @"wall clock 1250 ms behind at n1 n3");
         insta::assert_snapshot!(describe(0, 12_000), @"all clocks 1.2% too fast at n1 n3");

@@ -1,6 +1,7 @@
 //! Validation of plans that are read from a file, which may have been edited by hand.
 
 use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S};
+use workloads::resolve_workload;
 
 use super::{ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, validate_options};
 
@@ -22,14 +23,32 @@ impl Plan {
         }
         validate_options(&self.options)?;
         let nodes = self.options.node_count;
-        if self.node_ids != self.options.node_ids() {
+        if let Some(scenario) = resolve_workload(&self.options)
+            .ok()
+            .and_then(|it| it.scenario)
+        {
+            let mut compiled = self.clone();
+            compiled.set_processes(scenario)?;
+            if compiled != *self {
+                let message = "the processes and clients do not match the scenario";
+                return Err(PlanError::Invalid(message.to_owned()));
+            }
+        } else if self.is_cluster() || !self.clients.is_empty() {
+            return Err(PlanError::Invalid(
+                "it has processes, but the run has no scenario".to_owned(),
+            ));
+        } else if self.node_ids != self.options.node_ids() {
             let ids = self.node_ids.len();
             return Err(PlanError::Invalid(format!(
                 "node_ids (length {ids}) must be n0, n1, ... and match node_count ({nodes})"
             )));
         }
         for (n, fault) in self.faults.iter().enumerate() {
-            if let Some(problem) = fault.validation_error(nodes) {
+            let targets = match fault.action.is_on_links() {
+                true => self.node_ids.len() + self.clients.len(),
+                false => self.node_ids.len(),
+            };
+            if let Some(problem) = fault.validation_error(targets) {
                 let n = n + 1;
                 return Err(PlanError::Invalid(format!("fault {n} {problem}")));
             }
@@ -56,7 +75,7 @@ impl PlannedFault {
         let is_valid = match &self.action {
             FaultAction::Links { effect, .. } => effect.is_valid(),
             FaultAction::Skew { change, .. } => change.is_valid(),
-            FaultAction::Kill(_) | FaultAction::Pause(_) => true,
+            FaultAction::Connections { .. } | FaultAction::Kill(_) | FaultAction::Pause(_) => true,
         };
         (!is_valid).then(|| format!("has a value that is out of range: {}", self.what))
     }

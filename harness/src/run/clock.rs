@@ -6,6 +6,10 @@ use vtime::{Settings, World};
 use super::RunError;
 use crate::plan::{Plan, validate_for_real_time};
 
+/// The warning for a cluster in real time.
+const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
+                              machine's network to bypass faults and reach other runs";
+
 /// The requested clock for a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
 pub enum ClockMode {
@@ -61,12 +65,12 @@ fn select_real_time(reason: String, plan: &Plan) -> Result<SelectedClock, RunErr
 
 impl Reproducibility {
     /// Describes a real-time run. `reason` explains why virtual time is not used.
-    pub(super) fn for_real_time(reason: String) -> Self {
+    pub(super) fn for_real_time(reason: String, plan: &Plan) -> Self {
         Self {
             mode: TimeMode::Real,
             level: DeterminismLevel::Real,
             level_reasons: vec![reason],
-            warnings: Vec::new(),
+            warnings: Vec::from_iter(plan.is_cluster().then(|| WEAK_ISOLATION.to_owned())),
             virtual_s: None,
         }
     }

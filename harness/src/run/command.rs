@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use results::quote::shell_quote;
-use results::run_dir::WORKLOAD_FILE;
+use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use serde_json::Value;
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_workload};
@@ -73,18 +73,30 @@ pub fn replay_command(directory: &Path) -> String {
 /// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default
 /// option.
 ///
-/// For a workload file, the command refers to the copy in the run directory `run`. That copy
-/// includes any rules that a suite added to the workload.
+/// For a workload or scenario file, the command refers to the copy in the run directory `run`. That
+/// copy includes any rules that a suite added to the workload.
 #[must_use]
 pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
     let program = program.as_given();
-    let mut words = vec!["splitbrain".to_owned(), "test".to_owned(), "-w".to_owned()];
-    words.push(match options.workload_text {
-        Some(_) => shell_quote(&run.join(WORKLOAD_FILE).to_string_lossy()),
-        None => options.workload.clone(),
-    });
-    words.push("--bin".to_owned());
-    words.push(shell_quote(&program.bin.to_string_lossy()));
+    let quote = |path: &Path| shell_quote(&path.to_string_lossy());
+    let mut words = vec![match options.workload_text.as_deref() {
+        Some(text) if workloads::loader::is_scenario_file(text) => {
+            format!("splitbrain cluster {}", quote(&run.join(SCENARIO_FILE)))
+        }
+        Some(_) => format!("splitbrain test -w {}", quote(&run.join(WORKLOAD_FILE))),
+        None => format!("splitbrain test -w {}", options.workload),
+    }];
+    words.extend(
+        program
+            .has_bin()
+            .then(|| format!("--bin {}", quote(&program.bin))),
+    );
+    words.extend(
+        program
+            .cluster_dir
+            .iter()
+            .map(|dir| format!("--dir {}", quote(dir))),
+    );
     words.extend(non_default_flags(options));
     words.push("--seed".to_owned());
     words.push(results::seed::display(&seed) + &sandbox_policy::format_flags());

@@ -2,22 +2,24 @@
 
 use checker::Verdict;
 use checker::report::CheckResult;
-use results::document::{DeterminismLevel, Evidence, NodeReport, Stats};
+use results::document::{
+    DeterminismLevel, Evidence, LinkCounts, NodeExit, NodeReport, Stats, TimeMode,
+};
 use results::run_dir::EvidenceQuery;
 use results::{RunDir, VerdictDocument};
-use workloads::checks;
+use workloads::{Workload, checks};
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
 use super::recorder::RecordingSummary;
-use crate::driver::real_time;
-use crate::engine::EngineOutcome;
+use crate::driver;
+use crate::engine::{EngineOutcome, TrafficCounts};
 use crate::plan::Plan;
-use crate::supervisor::{Program, StopReason};
+use crate::supervisor::{ExitStatus, Program, StopReason};
 
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
-    pub(super) nodes: Vec<real_time::NodeReport>,
+    pub(super) nodes: Vec<driver::NodeReport>,
     pub(super) outcome: EngineOutcome,
     pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
@@ -30,6 +32,7 @@ pub(super) struct FinishedRun {
 /// document's `error` field.
 pub(super) fn write_verdict(
     plan: &Plan,
+    workload: &Workload,
     directory: &RunDir,
     program: &Program,
     run: FinishedRun,
@@ -38,22 +41,31 @@ pub(super) fn write_verdict(
         report,
         violation_time_ns,
         exceeded_limit: limit,
+        traffic,
+        ..
     } = run.outcome;
     let limit = limit.map(StopReason::Limit);
     let cause = run.stop_reason.as_ref().or(limit.as_ref());
     let base = base_verdict(directory, report.checks, run.recording, cause);
     let is_complete = base.is_complete() && base.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
+    let has_network = plan.is_cluster() && run.reproducibility.mode == TimeMode::Real;
     let mut document = VerdictDocument {
         summary: base.summary.clone() + &early_stop_suffix(plan, violation_time_ns),
-        workload: plan.options.workload.clone(),
-        bin: plan.bin.clone(),
+        workload: workload
+            .scenario
+            .map_or(&plan.options.workload, |it| &it.name)
+            .clone(),
+        bin: match (&plan.bin[..], &plan.dir) {
+            ([], Some(dir)) => vec![dir.to_string_lossy().into_owned()],
+            (bin, _) => bin.to_vec(),
+        },
         seed: plan.seed.to_string(),
         time_mode: run.reproducibility.mode,
         level: run.reproducibility.level,
         level_why: run.reproducibility.level_reasons,
         remarks: run.reproducibility.warnings,
-        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(false),
+        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(has_network),
         replayable,
         replay: if replayable {
             replay_command(directory.path())
@@ -61,7 +73,12 @@ pub(super) fn write_verdict(
             test_command(program, plan.seed, &plan.options, directory.path())
         },
         options: serde_json::to_value(&plan.options).unwrap_or_default(),
-        stats: build_stats(report.stats, run.wall_s, run.reproducibility.virtual_s),
+        stats: build_stats(
+            report.stats,
+            plan.is_cluster().then_some(traffic),
+            run.wall_s,
+            run.reproducibility.virtual_s,
+        ),
         nodes: node_reports(plan, run.nodes),
         ..base
     };
@@ -71,7 +88,7 @@ pub(super) fn write_verdict(
 
 /// Builds a verdict document from check results. The fields that describe the workload, program and
 /// options keep their defaults.
-pub(crate) fn base_verdict(
+fn base_verdict(
     directory: &RunDir,
     checks: Vec<CheckResult>,
     recording: RecordingSummary,
@@ -113,7 +130,7 @@ pub(crate) fn base_verdict(
 
 /// Writes the verdict to the run directory. On failure, stores the error in `document` so that the
 /// verdict can still be reported.
-pub(crate) fn save_verdict(document: &mut VerdictDocument, directory: &RunDir) {
+pub(super) fn save_verdict(document: &mut VerdictDocument, directory: &RunDir) {
     if let Err(error) = directory.write_verdict(document) {
         document.error = Some(error.to_string());
     }
@@ -149,10 +166,10 @@ fn early_stop_suffix(plan: &Plan, stopped_ns: Option<u64>) -> String {
     })
 }
 
-fn node_reports(plan: &Plan, reports: Vec<real_time::NodeReport>) -> Vec<NodeReport> {
-    let report = |(id, node): (&String, real_time::NodeReport)| NodeReport {
+fn node_reports(plan: &Plan, reports: Vec<driver::NodeReport>) -> Vec<NodeReport> {
+    let report = |(id, node): (&String, driver::NodeReport)| NodeReport {
         id: id.clone(),
-        exit: node.exit,
+        exit: node.exit.map(to_node_exit),
         starts: node.starts,
         stderr: RunDir::relative_stderr_path(id),
         stderr_truncated: node.stderr_truncated,
@@ -161,14 +178,36 @@ fn node_reports(plan: &Plan, reports: Vec<real_time::NodeReport>) -> Vec<NodeRep
     plan.node_ids.iter().zip(reports).map(report).collect()
 }
 
+/// Converts an exit status to its form in the verdict document.
+fn to_node_exit(status: ExitStatus) -> NodeExit {
+    let (code, signal) = match status {
+        ExitStatus::Code(code) => (Some(code), None),
+        ExitStatus::Signal(signal) => (None, Some(signal)),
+        ExitStatus::Unknown | ExitStatus::LimitExceeded(_) => (None, None),
+    };
+    NodeExit { code, signal }
+}
+
 /// Combines the checkers' statistics with the wall-clock and virtual durations of the run.
-pub(crate) fn build_stats(stats: checks::Stats, wall_s: f64, virtual_s: Option<f64>) -> Stats {
+fn build_stats(
+    stats: checks::Stats,
+    traffic: Option<TrafficCounts>,
+    wall_s: f64,
+    virtual_s: Option<f64>,
+) -> Stats {
     Stats {
         ops: stats.ops,
         by_f: stats.by_f,
         during_faults: stats.during_faults,
         messages: stats.messages,
-        links: None,
+        links: traffic.map(|traffic| LinkCounts {
+            connections: traffic.connections,
+            broken: traffic.broken,
+            requests: traffic.requests,
+            answers: traffic.responses,
+            lost: traffic.lost,
+            bytes: traffic.bytes,
+        }),
         latency_ms: stats.latency_ms,
         virtual_s,
         wall_s,

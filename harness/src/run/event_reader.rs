@@ -13,7 +13,8 @@ use results::run_dir::{
 use serde::Deserialize;
 use workloads::Event;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemEvent,
+    CheckEvent, FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem,
+    ProblemEvent,
 };
 
 use super::recorder::{KILLED_TEXT, PAUSED_TEXT, READY_TEXT, RESUMED_TEXT};
@@ -185,6 +186,12 @@ impl JournalDecoder<'_> {
     /// Decodes a node event. Returns `None` for process starts and exits, which no check needs.
     fn decode_node_event(&self, line: &JournalLine<'_>, text: &str) -> Option<Event> {
         let kind = match line.body {
+            Some(body) if body.get().starts_with("{\"check\"") => {
+                NodeEventKind::Checked(CheckEvent {
+                    summary: text.to_owned(),
+                    ..serde_json::from_str(body.get()).ok()?
+                })
+            }
             Some(body) => {
                 let details: ProblemDetails = serde_json::from_str(body.get()).ok()?;
                 let mut known = Problem::ALL.iter();

@@ -9,11 +9,13 @@
 //!   before.
 //! - `verify`: checks determinism with a second run.
 //! - `journal_diff`, `diff_summary`, `describe`: compare journals and format their lines.
-//! - [`cluster`], [`transcript`]: scenarios and transcripts, which have their own event loops.
+//! - `host`: runs the driver for the selected clock.
+//! - `cluster`: builds and copies the programs of a scenario.
+//! - [`transcript`]: runs a transcript and compares its output.
 
 mod auth_tag;
 mod clock;
-pub mod cluster;
+mod cluster;
 mod command;
 pub(crate) mod custom_model;
 pub(crate) mod describe;
@@ -21,6 +23,7 @@ pub(crate) mod diff_summary;
 mod document;
 pub mod environment;
 mod event_reader;
+mod host;
 mod journal_diff;
 mod recheck;
 pub mod recorded_run;
@@ -29,37 +32,37 @@ pub mod report;
 pub mod transcript;
 mod verify;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use checker::Verdict;
-use results::run_dir::{NODES_DIR, RunDirError, WORKLOAD_FILE};
+use results::document::EnvironmentDocument;
+use results::run_dir::{NODES_DIR, RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
 use results::{RunDir, VerdictDocument};
 use workloads::checks::RunReport;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload, resolve_workload};
 
 use crate::driver::cancellation::Cancellation;
-use crate::driver::{StopHandle, WorkDirs, in_process, real_time, virtual_time};
-use crate::engine::{EngineOutcome, HostLimits};
+use crate::driver::{RunSpec, StopHandle, in_process};
 use crate::plan::{Plan, PlanError};
-use crate::supervisor::{Program, StopReason, program_argv};
+use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
 pub use clock::ClockMode;
-use clock::{Reproducibility, SelectedClock, select_clock};
+use clock::{SelectedClock, select_clock};
+use cluster::ClusterBuild;
 pub use command::{grade_command, replay_command, rerun_command, test_command};
 pub use describe::DescribedLine;
-pub(crate) use document::{base_verdict, build_stats, save_verdict};
+use host::Host;
 pub use journal_diff::{Comparison, Divergence, compare_journals};
 pub use recheck::recheck;
 use recorder::RunRecorder;
-pub(crate) use recorder::{RecordingSummary, write_operation};
 pub use verify::REPLAY_CHECK_NAME;
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]
 pub struct RunRequest {
-    /// The program that every node runs.
+    /// The program that every node runs, or the programs of a scenario.
     pub program: Program,
     /// The seed from which the plan is generated.
     pub seed: Seed,
@@ -100,6 +103,14 @@ pub enum RunError {
     /// Virtual time was requested but is not available on this machine.
     #[error("{0}")]
     Clock(vtime::Error),
+    /// The programs of a scenario cannot be copied.
+    #[error("cannot copy the programs in {}: {source}", dir.display())]
+    Copy {
+        /// The directory of the programs.
+        dir: PathBuf,
+        /// The underlying I/O error.
+        source: std::io::Error,
+    },
     /// The node directories cannot be created.
     #[error("cannot create the node directories: {0}")]
     Nodes(#[from] std::io::Error),
@@ -120,7 +131,8 @@ pub async fn run(
         .and_then(|workload| workload.validate_check_names(&request.options.without))
         .map_err(RunError::Workload)?;
     let bin = program_argv(request.program.as_given());
-    let plan = Plan::generate(bin, request.seed, request.options.clone())?;
+    let mut plan = Plan::generate(bin, request.seed, request.options.clone())?;
+    plan.dir.clone_from(&request.program.cluster_dir);
     let RunRequest {
         program,
         location,
@@ -141,7 +153,7 @@ pub async fn run(
 /// See [`run`].
 #[expect(
     clippy::disallowed_methods,
-    reason = "the directory name contains the date, and the verdict contains the wall time"
+    reason = "the verdict contains the wall time"
 )]
 pub async fn run_plan(
     plan: &Plan,
@@ -152,7 +164,98 @@ pub async fn run_plan(
     stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
     let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
+    let length_s = match plan.is_cluster() {
+        true => plan.options.time_limit.max(cluster::NOMINAL_DURATION_S),
+        false => plan.options.time_limit,
+    };
+    let started = Instant::now();
+    stop.start_run(length_s);
+    // Builds come first, because selecting virtual time ties this process to one CPU.
+    let build = match workload.scenario {
+        Some(scenario) => Some(ClusterBuild::run(scenario, program, stop).await?),
+        None => None,
+    };
+    let mut cause = build.as_ref().and_then(ClusterBuild::stop_reason);
     let selected_clock = select_clock(clock, plan)?;
+    let directory = create_run_dir(plan, workload, location)?;
+    let nodes_dir = directory.path().join(NODES_DIR);
+    directory.write_environment(&capture_environment(
+        &selected_clock,
+        workload,
+        program,
+        &nodes_dir,
+    ))?;
+    let mut recorder = RunRecorder::create(&directory)?;
+    let mut host = Host::open(selected_clock, plan, workload, &nodes_dir).await?;
+    let mut spec = RunSpec {
+        plan,
+        workload,
+        programs: vec![program.clone(); plan.node_ids.len()],
+        nodes_dir: &nodes_dir,
+        limits: NodeLimits {
+            max_cpu_time: stop.limits.cpu_limit(length_s),
+            ..NodeLimits::default()
+        },
+        script: None,
+        cluster: None,
+    };
+    if let Some(build) = build {
+        build.install(&mut spec, &host)?;
+    }
+    let mut sink = |event: &Event| {
+        recorder.on_event(event);
+        watcher(event);
+    };
+    let stop = StopHandle {
+        cancellation: stop,
+        reason: &mut cause,
+    };
+    let (nodes, outcome) = host.drive(&spec, &mut sink, stop).await?;
+    let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
+    if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
+        cause = StopReason::detect_full_disk(host.work_dir().unwrap_or(&nodes_dir));
+    }
+    let result = document::FinishedRun {
+        nodes,
+        outcome,
+        recording: recorder.finish(),
+        wall_s: started.elapsed().as_secs_f64(),
+        stop_reason: cause,
+        reproducibility: host.reproducibility(plan),
+    };
+    let mut verdict = document::write_verdict(plan, workload, &directory, program, result);
+    // The verdict is already written, so failing to move the nodes' files is only a warning.
+    if let Err(error) = host.close() {
+        let warning = format!("some node files could not be moved to the run directory: {error}");
+        verdict.remarks.push(warning);
+        document::save_verdict(&mut verdict, &directory);
+    }
+    Ok(verdict)
+}
+
+fn capture_environment(
+    clock: &SelectedClock,
+    workload: &Workload,
+    program: &Program,
+    nodes_dir: &Path,
+) -> EnvironmentDocument {
+    let mut document = match clock {
+        SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
+        SelectedClock::Real(_) => environment::capture_real_time(program, nodes_dir),
+    };
+    if workload.scenario.is_some() {
+        document.seal = auth_tag::program_mac(program, &document.variables, Some(workload.text));
+    }
+    document
+}
+
+/// Creates the run directory, and stores the plan and its workload or scenario file.
+#[expect(clippy::disallowed_methods, reason = "the name contains the date")]
+fn create_run_dir(
+    plan: &Plan,
+    workload: &Workload,
+    location: &RunLocation,
+) -> Result<RunDir, RunDirError> {
     let directory = match location {
         RunLocation::Exact(path) => RunDir::create_at(path)?,
         RunLocation::UnderRoot(root) => {
@@ -162,125 +265,14 @@ pub async fn run_plan(
     };
     directory.write_plan(plan)?;
     if let Some(text) = &plan.options.workload_text {
-        directory.write_file(WORKLOAD_FILE, text)?;
-    }
-    let nodes_dir = directory.path().join(NODES_DIR);
-    directory.write_environment(&match &selected_clock {
-        SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
-        SelectedClock::Real(_) => environment::capture_real_time(program, &nodes_dir),
-    })?;
-    let mut recorder = RunRecorder::create(&directory)?;
-    let started = Instant::now();
-    stop.start_run(plan.options.time_limit);
-    let mut cause = None;
-    let output = {
-        let mut sink = |event: &Event| {
-            recorder.on_event(event);
-            watcher(event);
+        let name = if plan.is_cluster() {
+            SCENARIO_FILE
+        } else {
+            WORKLOAD_FILE
         };
-        let stop = StopHandle {
-            cancellation: stop,
-            reason: &mut cause,
-        };
-        let params = DriveParams {
-            plan,
-            workload,
-            program,
-            nodes_dir: &nodes_dir,
-            selected_clock,
-        };
-        drive(params, &mut sink, stop).await?
-    };
-    let DriveOutput {
-        nodes,
-        outcome,
-        reproducibility,
-        work_dirs,
-    } = output;
-    let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
-    if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
-        let work_dir = work_dirs.as_ref().map(|dirs| dirs.directory(0));
-        cause = StopReason::detect_full_disk(work_dir.unwrap_or(&nodes_dir));
+        directory.write_file(name, text)?;
     }
-    let finished = recorder.finish();
-    let wall_s = started.elapsed().as_secs_f64();
-    let result = document::FinishedRun {
-        nodes,
-        outcome,
-        recording: finished,
-        wall_s,
-        stop_reason: cause,
-        reproducibility,
-    };
-    let mut verdict = document::write_verdict(plan, &directory, program, result);
-    // The verdict is already written, so failing to move the nodes' files is only a warning.
-    if let Some(Err(error)) = work_dirs.map(WorkDirs::persist) {
-        let warning = format!("some node files could not be moved to the run directory: {error}");
-        verdict.remarks.push(warning);
-        document::save_verdict(&mut verdict, &directory);
-    }
-    Ok(verdict)
-}
-
-/// The inputs to `drive`.
-struct DriveParams<'a> {
-    plan: &'a Plan,
-    workload: &'static Workload,
-    program: &'a Program,
-    nodes_dir: &'a std::path::Path,
-    selected_clock: SelectedClock,
-}
-
-/// The results of `drive`, available after all nodes have exited.
-struct DriveOutput {
-    nodes: Vec<real_time::NodeReport>,
-    outcome: EngineOutcome,
-    reproducibility: Reproducibility,
-    /// The nodes' working directories, if their files still have to be moved to the run directory.
-    work_dirs: Option<WorkDirs>,
-}
-
-async fn drive(
-    params: DriveParams<'_>,
-    sink: &mut dyn FnMut(&Event),
-    mut stop: StopHandle<'_>,
-) -> Result<DriveOutput, RunError> {
-    let DriveParams {
-        plan,
-        workload,
-        program,
-        nodes_dir,
-        selected_clock,
-    } = params;
-    match selected_clock {
-        SelectedClock::Virtual(world) => {
-            let run =
-                virtual_time::run(*world, plan, workload, program, nodes_dir, sink, &mut stop);
-            let (ended, checked) = run.await?;
-            Ok(DriveOutput {
-                outcome: checked,
-                reproducibility: Reproducibility::for_virtual_time(&ended.world, plan),
-                nodes: ended.nodes,
-                work_dirs: Some(ended.work_dirs),
-            })
-        }
-        SelectedClock::Real(reason) => {
-            let limits = HostLimits {
-                max_concurrent_starts: std::thread::available_parallelism()
-                    .map_or(2, |n| n.get().max(2)),
-                language: program.language(),
-                max_lines_per_second: None,
-            };
-            let run = real_time::run(plan, workload, program, nodes_dir, limits, sink, &mut stop);
-            let (nodes, checked) = run.await?;
-            Ok(DriveOutput {
-                nodes,
-                outcome: checked,
-                reproducibility: Reproducibility::for_real_time(reason),
-                work_dirs: None,
-            })
-        }
-    }
+    Ok(directory)
 }
 
 /// Runs a reference node in this process under a simulated clock, and checks the history. If `bug`

@@ -38,10 +38,10 @@ pub enum OpenRunError {
     /// The workload file is invalid, for example because it was edited.
     #[error("invalid workload file:\n\n{0}")]
     Workload(#[from] FileErrors),
-    /// The run is a cluster run, which uses real time and cannot be replayed.
+    /// The run is a cluster run from a version that stored no plan for it.
     #[error(
-        "cannot replay {}: cluster runs use real time and are not deterministic. To start a new \
-         run, use `{rerun_command}`",
+        "cannot replay {}: an older version recorded this cluster run without a plan. To start a \
+         new run, use `{rerun_command}`",
         path.display()
     )]
     Cluster {
@@ -92,7 +92,7 @@ impl RecordedRun {
     ///
     /// # Errors
     ///
-    /// Fails if the run does not exist, is a cluster run, or has unreadable or invalid files.
+    /// Fails if the run does not exist, is an old cluster run, or has unreadable or invalid files.
     pub fn open(path: &Path) -> Result<Self, OpenRunError> {
         // Resolve symlinks now: `latest` may point to another run by the time of the comparison.
         let Ok(real) = path.canonicalize() else {
@@ -107,18 +107,18 @@ impl RecordedRun {
             true => Some(directory.read_verdict()?),
             false => None,
         };
-        if directory.path().join(SCENARIO_FILE).exists() {
-            return Err(OpenRunError::Cluster {
-                path: directory.path().to_owned(),
-                rerun_command: verdict
-                    .map_or("splitbrain cluster".to_owned(), |verdict| verdict.replay),
-            });
-        }
-        let mut plan = load_plan(&directory)?;
-        if let Some(text) = directory.read_workload()? {
-            workloads::load_workload(&plan.options.workload, &text)?;
-            plan.options.workload_text = Some(text.into());
-        }
+        let scenario = std::fs::read_to_string(directory.path().join(SCENARIO_FILE)).ok();
+        let plan = match load_plan(&directory, scenario.as_deref()) {
+            Err(OpenRunError::MalformedPlan { .. })
+                if scenario.is_some() && !has_schema(&directory) =>
+            {
+                return Err(OpenRunError::Cluster {
+                    path: directory.path().to_owned(),
+                    rerun_command: verdict.map_or("splitbrain cluster".to_owned(), |it| it.replay),
+                });
+            }
+            plan => plan?,
+        };
         Ok(Self {
             plan,
             verdict,
@@ -150,6 +150,7 @@ impl RecordedRun {
         let mut program = Program {
             bin: words.next().unwrap_or_default().into(),
             args: words.collect(),
+            cluster_dir: self.plan.dir.clone(),
             ..Default::default()
         };
         // For a bare program name, use the path that it resolved to in the run, because `PATH` may
@@ -164,9 +165,13 @@ impl RecordedRun {
         {
             program.bin = found.path.clone().into();
         }
+        let is_present = |program: &Program| {
+            (!program.has_bin() || program.bin.exists())
+                && program.cluster_dir.iter().all(|dir| dir.exists())
+        };
         let original_dir = self.environment.as_ref().map(|e| Path::new(&e.directory));
         match original_dir.map(|directory| program.to_absolute(directory)) {
-            Some(anchored) if anchored.bin.exists() => anchored,
+            Some(anchored) if is_present(&anchored) => anchored,
             _ => program,
         }
     }
@@ -175,10 +180,16 @@ impl RecordedRun {
     /// these environment variables.
     #[must_use]
     pub fn is_recorded_by_current_user(&self) -> bool {
+        let scenario = self.plan.options.workload_text.as_deref();
+        let scenario = scenario.filter(|text| workloads::loader::is_scenario_file(text));
         self.environment.as_ref().is_some_and(|environment| {
             environment.seal.is_some()
                 && environment.seal
-                    == super::auth_tag::program_mac(&self.program(), &environment.variables)
+                    == super::auth_tag::program_mac(
+                        &self.program(),
+                        &environment.variables,
+                        scenario,
+                    )
         })
     }
 
@@ -208,14 +219,25 @@ impl RecordedRun {
     }
 }
 
-/// Reads the plan of a run and validates it, because the file may have been edited.
-fn load_plan(directory: &RunDir) -> Result<Plan, OpenRunError> {
+fn has_schema(directory: &RunDir) -> bool {
+    let plan =
+        serde_json::from_str::<serde_json::Value>(&directory.read_plan().unwrap_or_default());
+    plan.is_ok_and(|plan| plan.get("schema").is_some())
+}
+
+/// Reads the plan of a run with its workload or scenario, and validates it, because the files may
+/// have been edited.
+fn load_plan(directory: &RunDir, scenario: Option<&str>) -> Result<Plan, OpenRunError> {
     let path = || directory.path().join(PLAN_FILE);
     let plan = serde_json::from_str::<Plan>(&directory.read_plan()?);
-    let plan = plan.map_err(|source| OpenRunError::MalformedPlan {
+    let mut plan = plan.map_err(|source| OpenRunError::MalformedPlan {
         path: path(),
         source,
     })?;
+    if let Some(text) = scenario.map(str::to_owned).or(directory.read_workload()?) {
+        workloads::load_workload(&plan.options.workload, &text)?;
+        plan.options.workload_text = Some(text.into());
+    }
     match plan.validate() {
         Ok(()) => Ok(plan),
         Err(source) => Err(OpenRunError::InvalidPlan {

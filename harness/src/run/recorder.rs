@@ -112,10 +112,7 @@ impl RunRecorder {
 }
 
 /// Writes an invocation or a completion to the history. Other events are ignored.
-pub(crate) fn write_operation(
-    writer: &mut HistoryWriter,
-    event: &Event,
-) -> Result<(), RunDirError> {
+fn write_operation(writer: &mut HistoryWriter, event: &Event) -> Result<(), RunDirError> {
     match event {
         Event::Invoke(invocation) => writer.write(&HistoryLine::from(&**invocation)),
         Event::Complete(operation) => writer.write(&HistoryLine::from(&**operation)),
@@ -151,6 +148,11 @@ fn node_line(kind: &NodeEventKind) -> (Cow<'_, str>, Option<Box<RawValue>>) {
         NodeEventKind::Killed => plain(KILLED_TEXT),
         NodeEventKind::Paused => plain(PAUSED_TEXT),
         NodeEventKind::Resumed => plain(RESUMED_TEXT),
+        NodeEventKind::Exited(status) => (Cow::Owned(format!("it exited with {status}")), None),
+        NodeEventKind::Checked(outcome) => (
+            Cow::Borrowed(&outcome.summary),
+            serde_json::value::to_raw_value(outcome).ok(),
+        ),
         NodeEventKind::Problem(problem) => {
             let details = json!({
                 "problem": problem.problem, "hint": problem.hint,

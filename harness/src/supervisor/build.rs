@@ -113,7 +113,7 @@ pub(crate) async fn run_to_completion(
     );
     let mut stdout = log.map_err(failed)?;
     let names = [name.to_owned()];
-    let supervisor = Supervisor::new(program, logs, &names, limits, sender);
+    let supervisor = Supervisor::new(std::slice::from_ref(program), logs, &names, limits, sender);
     let mut supervisor = supervisor.map_err(failed)?;
     supervisor.start(0);
     let mut host_failure = None;

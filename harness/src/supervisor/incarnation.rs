@@ -26,7 +26,7 @@ use tracing::{debug, trace};
 const CPU_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const DISK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
-const BUILD_DISK_FACTOR: u64 = 8;
+pub(crate) const BUILD_DISK_FACTOR: u64 = 8;
 
 /// The signal that is reported for a process that was killed before it was spawned.
 const KILL_SIGNAL: i32 = Signal::SIGKILL as i32;
@@ -126,7 +126,7 @@ impl Incarnation {
 
     /// Waits until this incarnation of `node` reaches its CPU time limit or its disk limit.
     async fn wait_for_limit(&self, shared: &SharedState, node: usize) -> ResourceLimit {
-        let (home, dir) = (shared.home_dir(node), shared.program.dir.as_deref());
+        let (home, dir) = (shared.home_dir(node), shared.program(node).dir.as_deref());
         // Builds and cluster servers also write to their source directory, which is slower to walk.
         let (interval, max_bytes) = match dir {
             Some(_) => (CPU_POLL_INTERVAL, BUILD_DISK_FACTOR * disk_limit_bytes()),
@@ -253,7 +253,7 @@ async fn spawn_serially(
 }
 
 fn spawn(shared: &SharedState, node: usize) -> Result<(Child, Pid), StartError> {
-    let program = &shared.program;
+    let program = shared.program(node);
     program.validate()?;
     let spawned = build_command(shared, node)
         .and_then(|mut command| command.spawn())
@@ -267,7 +267,7 @@ fn spawn(shared: &SharedState, node: usize) -> Result<(Child, Pid), StartError> 
 }
 
 fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
-    let (program, home) = (&shared.program, shared.home_dir(node));
+    let (program, home) = (shared.program(node), shared.home_dir(node));
     let directory = program.dir.as_ref().unwrap_or(&home);
     std::fs::create_dir_all(&home)?;
     std::fs::create_dir_all(directory)?;
@@ -282,7 +282,7 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     child::configure_pre_exec(command.as_std_mut());
-    if let Some(sandbox) = shared.sandboxes.create(&home)? {
+    if let Some(sandbox) = shared.sandboxes[node].create(&home)? {
         sandbox.wrap_command(command.as_std_mut());
     }
     Ok(command)

@@ -43,6 +43,7 @@ pub(crate) use build::{CommandError, CommandFailure, copy_tree, run_to_completio
 pub use diagnose::stack_trace::{CrashInfo, ExitSummary};
 pub(crate) use disk::{discard_large_dir, exceeds_disk_limit};
 pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};
+pub(crate) use incarnation::BUILD_DISK_FACTOR;
 pub use lifecycle::{ProcessState, Transition};
 pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
@@ -57,7 +58,6 @@ pub use stop_reason::StopReason;
 
 use event::EventSender;
 use incarnation::Incarnation;
-use nix::unistd::Pid;
 use process_cache::ProcessTableCache;
 use process_table::ProcessTable;
 use sandbox_policy::SandboxFactory;
@@ -78,8 +78,8 @@ pub struct Supervisor {
 
 /// State that is shared by all incarnations of all nodes.
 struct SharedState {
-    program: Program,
-    sandboxes: SandboxFactory,
+    /// The program and the sandbox of each node.
+    sandboxes: Vec<Arc<SandboxFactory>>,
     nodes_dir: PathBuf,
     limits: NodeLimits,
     /// A prefix for process markers that is unique among all running supervisors on this host.
@@ -103,13 +103,14 @@ struct NodeHandle {
 }
 
 impl Supervisor {
-    /// Creates a supervisor without starting any process.
+    /// Creates a supervisor without starting any process. Each node runs the program with its
+    /// index.
     ///
     /// Creates the log `nodes_dir/ID.stderr.log` for each node, and the directory `nodes_dir/ID/`
-    /// unless the program has its own working directory. Paths in `program` are relative to the
+    /// unless the program has its own working directory. Paths in `programs` are relative to the
     /// current directory. Fails if a directory or log cannot be created.
     pub fn new(
-        program: &Program,
+        programs: &[Program],
         nodes_dir: &Path,
         node_ids: &[String],
         limits: NodeLimits,
@@ -122,14 +123,17 @@ impl Supervisor {
         let nodes_dir = cwd.join(nodes_dir);
         let nodes = node_ids
             .iter()
-            .map(|id| {
+            .zip(programs)
+            .map(|(id, program)| {
                 if program.dir.is_none() {
                     std::fs::create_dir_all(nodes_dir.join(id))?;
                 }
                 NodeFiles::create(&nodes_dir, id, &limits)
             })
             .collect::<io::Result<Vec<_>>>()?;
-        let program = program.to_absolute(&cwd);
+        debug_assert_eq!(programs.len(), node_ids.len());
+        let create =
+            |program: &Program| SandboxFactory::new(&program.to_absolute(&cwd), &nodes_dir);
         let credit = || Arc::new(Semaphore::new(limits.max_unread_bytes));
         let handles = node_ids.iter().map(|_| NodeHandle {
             credit: credit(),
@@ -141,8 +145,7 @@ impl Supervisor {
             events,
             closing: watch::channel(false).0,
             shared: Arc::new(SharedState {
-                sandboxes: SandboxFactory::new(&program, &nodes_dir),
-                program,
+                sandboxes: SandboxFactory::per_node(programs, create),
                 nodes_dir,
                 limits,
                 token: unique_token(),
@@ -235,15 +238,6 @@ impl Supervisor {
             .map(|incarnation| incarnation.lifecycle())
     }
 
-    /// Returns the pids of the node's process and its live descendants.
-    #[must_use]
-    pub fn processes(&self, node: usize) -> Vec<Pid> {
-        let current = self.nodes[node].current.as_ref();
-        current.map_or(Vec::new(), |incarnation| {
-            incarnation.pids(&ProcessTable::read())
-        })
-    }
-
     /// Returns the CPU time that the node's current process and its descendants have used.
     fn cpu_time(&self, node: usize) -> std::time::Duration {
         let current = self.nodes[node].current.as_ref();
@@ -308,8 +302,9 @@ impl Drop for Supervisor {
                 task.abort();
             }
         }
-        for home in (0..self.nodes.len()).map(|node| self.shared.home_dir(node)) {
-            match self.shared.program.dir {
+        for node in 0..self.nodes.len() {
+            let home = self.shared.home_dir(node);
+            match self.shared.program(node).dir {
                 // The program has its own working directory, so `home` holds only temporary files.
                 Some(_) => drop(results::run_dir::remove_tree(&home)),
                 None => drop(discard_large_dir(&home)),
@@ -327,6 +322,10 @@ impl NodeHandle {
 }
 
 impl SharedState {
+    fn program(&self, node: usize) -> &Program {
+        &self.sandboxes[node].program
+    }
+
     /// Returns the node's private directory.
     fn home_dir(&self, node: usize) -> PathBuf {
         self.nodes_dir.join(&self.nodes[node].id)

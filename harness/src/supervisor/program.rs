@@ -18,6 +18,13 @@ pub struct Program {
     /// The submission directory, which the program may read. Defaults to the directory that
     /// contains the program.
     pub folder: Option<PathBuf>,
+    /// Further directories that the program may read.
+    #[serde(default)]
+    pub readable_dirs: Vec<PathBuf>,
+    /// The directory of the programs that a scenario runs. If `bin` is not empty, it replaces the
+    /// scenario's background processes.
+    #[serde(default)]
+    pub cluster_dir: Option<PathBuf>,
     /// The program's access to the shared Go caches.
     pub go_cache: GoCacheAccess,
     /// The source file, directory or archive that this program was prepared from, with the user's
@@ -32,8 +39,6 @@ pub enum GoCacheAccess {
     /// No access. The program uses private caches.
     #[default]
     Own,
-    /// Read-only access, for `go run` after a build.
-    Reads,
     /// Write access, for `go build`, which does not execute the code that it builds.
     Fills,
 }
@@ -47,6 +52,22 @@ impl Program {
             args: args.to_vec(),
             ..Default::default()
         }
+    }
+
+    /// Sets the directory of a scenario's programs.
+    #[must_use]
+    pub fn with_cluster_dir(mut self, dir: Option<PathBuf>) -> Self {
+        if let Some(source) = &mut self.source {
+            source.cluster_dir.clone_from(&dir);
+        }
+        self.cluster_dir = dir;
+        self
+    }
+
+    /// Returns whether there is an executable, and not only the directory of a scenario's programs.
+    #[must_use]
+    pub fn has_bin(&self) -> bool {
+        !self.bin.as_os_str().is_empty()
     }
 
     /// Returns the program as the user named it. Plans and commands record this form, so that a
@@ -102,6 +123,7 @@ impl Program {
                 .map(|arg| absolute_arg(arg, base))
                 .collect(),
             folder,
+            cluster_dir: (self.cluster_dir.as_ref()).map(|dir| normalize(base.join(dir))),
             ..self.clone()
         }
     }
@@ -114,14 +136,14 @@ impl Program {
 
     fn resolve_bin(&self, base: &Path) -> PathBuf {
         let file = || normalize(base.join(&self.bin));
+        if !self.has_bin() {
+            return PathBuf::new();
+        }
         if !self.is_bare_name() {
             return file();
         }
         // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
         let is_file = || self.bin.extension().is_some() || base.join(&self.bin).exists();
-        if self.bin.as_os_str().is_empty() {
-            return self.bin.clone();
-        }
         find_in_path(&self.bin, base)
             .or_else(|| is_file().then(file))
             .unwrap_or_else(|| self.bin.clone())
@@ -165,7 +187,7 @@ fn normalize(path: PathBuf) -> PathBuf {
 #[must_use]
 pub fn program_argv(program: &Program) -> Vec<String> {
     let bin = program.bin.to_string_lossy().into_owned();
-    std::iter::once(bin)
+    (program.has_bin().then_some(bin).into_iter())
         .chain(program.args.iter().cloned())
         .collect()
 }

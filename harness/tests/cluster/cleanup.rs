@@ -1,4 +1,5 @@
 //! Tests that a cluster leaves no processes or listening ports behind, regardless of how it stops.
+//! They use real time, in which the programs have ports on the host.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -71,7 +72,7 @@ impl LeakyCluster {
              {env}timeout_s = 20\n\
              [[check]]\nname = 'ends'\nprocess = 'client'\nexit = 0\nwithin_s = 0\n"
         );
-        let mut scene = ClusterFixture::from_scenario(name, &scenario);
+        let mut scene = ClusterFixture::from_scenario(name, &scenario).with_clock("real");
         scene.write("server/main.py", SERVER);
         scene.write("client/main.py", CLIENT);
         Self { scene, marker }
@@ -132,6 +133,17 @@ fn cleans_up_after_passing_run() {
     }
     let verdict = LeakyCluster::new("right", "left-right").run();
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+}
+
+#[test]
+fn cleans_up_in_virtual_time() {
+    if !has_procfs() {
+        return;
+    }
+    let mut cluster = LeakyCluster::new("right", "left-virtual");
+    cluster.scene = cluster.scene.with_clock("auto");
+    assert_eq!(cluster.scene.run()["verdict"], "valid");
+    assert_eq!(cluster.processes(), [0; 0], "processes are left");
 }
 
 #[test]

@@ -15,6 +15,8 @@ const CLIENT: &str = include_str!("programs/client.py");
 pub(crate) struct ClusterFixture {
     directory: tempfile::TempDir,
     scenario: String,
+    /// The value of `--time`.
+    clock: &'static str,
 }
 
 impl ClusterFixture {
@@ -58,6 +60,7 @@ impl ClusterFixture {
         let scene = Self {
             directory,
             scenario: scenario.to_owned(),
+            clock: "auto",
         };
         for program in ["peer0", "peer1", "peer2", "client"] {
             fs::create_dir_all(scene.programs_dir().join(program)).expect("made");
@@ -69,6 +72,12 @@ impl ClusterFixture {
     pub(crate) fn with_toml(mut self, more: &str) -> Self {
         self.scenario += more;
         fs::write(self.scenario_path(), &self.scenario).expect("written");
+        self
+    }
+
+    /// Sets the value of `--time`.
+    pub(crate) fn with_clock(mut self, clock: &'static str) -> Self {
+        self.clock = clock;
         self
     }
 
@@ -113,7 +122,7 @@ impl ClusterFixture {
         ]);
         command
             .arg(self.programs_dir())
-            .arg("--out")
+            .args(["--time", self.clock, "--out"])
             .arg(self.run_dir())
             .arg(self.scenario_path());
         command.stdout(Stdio::piped()).spawn().expect("a process")

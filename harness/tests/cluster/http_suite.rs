@@ -10,9 +10,6 @@ use workloads::suite::{ItemKind, built_in};
 
 use crate::support::{BINARY, CommandExt, skip, splitbrain};
 
-/// Number of attempts to catch a bug. Real-time runs on a busy machine can occasionally miss it.
-const MAX_ATTEMPTS: u64 = 4;
-
 /// Writes a copy of the suite that has only these items, and returns its path.
 fn write_suite(dir: &Path, items: &[&str]) -> std::path::PathBuf {
     let text = built_in("quorum-kv-http").expect("a suite").text;
@@ -99,7 +96,10 @@ fn suite_totals_100_points_and_has_listed_items() {
 }
 
 #[test]
-fn each_bug_is_caught_by_its_items() {
+fn each_bug_is_caught_by_its_items_in_the_first_run() {
+    if !vtime::IS_SUPPORTED {
+        return skip::report("this build has no virtual time");
+    }
     // Two threads keep the test fast without overloading the machine.
     let (first, second) = QUORUM_BUGS.split_at(QUORUM_BUGS.len() / 2);
     std::thread::scope(|scope| {
@@ -111,24 +111,15 @@ fn each_bug_is_caught_by_its_items() {
 
 fn assert_caught(bug: &nodes::quorum::QuorumBug) {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut remaining: Vec<&str> = bug.items.to_vec();
-    for seed in 1..=MAX_ATTEMPTS {
-        let rows = grade(&write_suite(dir.path(), &remaining), seed, Some(bug.name));
-        remaining.retain(|item| {
-            let row = rows.iter().find(|row| row["id"] == *item).expect("a row");
-            let found = anomaly_kinds(row);
-            for kind in &found {
-                assert!(
-                    bug.anomalies.contains(&kind.as_str()),
-                    "{}: {kind}",
-                    bug.name
-                );
-            }
-            found.is_empty()
-        });
-        if remaining.is_empty() {
-            return;
+    for row in grade(&write_suite(dir.path(), bug.items), 1, Some(bug.name)) {
+        let found = anomaly_kinds(&row);
+        assert!(!found.is_empty(), "{} escapes {}", bug.name, row["id"]);
+        for kind in &found {
+            assert!(
+                bug.anomalies.contains(&kind.as_str()),
+                "{}: {kind}",
+                bug.name
+            );
         }
     }
-    panic!("{} escapes {remaining:?}", bug.name);
 }

@@ -3,9 +3,11 @@
 
 mod builtin_suites;
 mod cleanup;
+mod commands;
+mod conformance;
 mod fixture;
 mod http_suite;
-mod listening;
+mod network;
 mod suite;
 #[path = "../support/mod.rs"]
 mod support;
@@ -26,10 +28,9 @@ fn quorum_read_sees_writes_to_other_replicas() {
             "both writes are read valid 10/10"
         ]
     );
-    // The rerun command refers to a copy of the scenario that was run.
-    let rerun_command = verdict["replay"].as_str().expect("a command");
-    let scenario = rerun_command.split(' ').nth(2).expect("a scenario");
-    let text = std::fs::read_to_string(scenario).expect("a file");
+    // The run directory has a copy of the scenario that was run.
+    let run_dir = verdict["run_dir"].as_str().expect("a directory");
+    let text = std::fs::read_to_string(format!("{run_dir}/scenario.toml")).expect("a file");
     assert!(text.contains("[[cut]]"), "{text}");
     // The submission directory is not modified.
     assert!(!scene.programs_dir().join("client/result.txt").exists());
@@ -160,9 +161,9 @@ fn build_failure_quotes_output() {
 }
 
 #[test]
-fn concurrent_clusters_are_isolated() {
-    let scenes: Vec<ClusterFixture> = (0..8)
-        .map(|n| ClusterFixture::new(&format!("eight-{n}"), &[]))
+fn concurrent_clusters_in_real_time_get_different_ports() {
+    let scenes: Vec<ClusterFixture> = (0..4)
+        .map(|n| ClusterFixture::new(&format!("four-{n}"), &[]).with_clock("real"))
         .collect();
     let runs: Vec<_> = scenes.iter().map(ClusterFixture::start).collect();
     for (scene, run) in scenes.iter().zip(runs) {
@@ -177,7 +178,7 @@ fn interrupted_cluster_leaves_no_processes() {
         return;
     }
     // This client blocks forever.
-    let mut scene = ClusterFixture::new("interrupted", &[]);
+    let mut scene = ClusterFixture::new("interrupted", &[]).with_clock("real");
     scene.write(
         "client/main.py",
         "import threading\nthreading.Event().wait()\n",

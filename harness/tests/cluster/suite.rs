@@ -61,9 +61,6 @@ fn reference_passes_every_item() {
     }
 }
 
-/// Number of attempts to catch a bug. Real-time runs on a busy machine can occasionally miss it.
-const MAX_ATTEMPTS: usize = 5;
-
 #[test]
 fn detects_buggy_replicas() {
     let items = items();
@@ -75,7 +72,7 @@ fn detects_buggy_replicas() {
         ("ack-before-replication", "coordinator-dies"),
     ] {
         let item = items.iter().find(|(id, _)| id == item_id).expect("an item");
-        let is_caught = (0..MAX_ATTEMPTS).any(|_| run_item(item, Some(bug)) == "invalid");
+        let is_caught = run_item(item, Some(bug)) == "invalid";
         assert!(is_caught, "{bug} was not caught by {item_id}");
     }
 }

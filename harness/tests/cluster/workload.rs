@@ -82,7 +82,8 @@ fn reference_is_linearizable_and_check_agrees() {
             "crash valid",
             "the replicas exchanged data valid 0/0",
             "progress valid",
-            "consistency valid 10/10"
+            "consistency valid 10/10",
+            "side-channel valid"
         ],
         "{verdict:#}"
     );
@@ -92,19 +93,19 @@ fn reference_is_linearizable_and_check_agrees() {
     let ops = &verdict["stats"]["ops"];
     assert!(ops["ok"].as_u64() > Some(20), "{ops}");
     assert_eq!(ops["ok"], ops["invoked"]);
-    // Each operation has one request and one response.
-    let client_messages = verdict["stats"]["messages"]["clients"].as_u64();
-    assert_eq!(client_messages, ops["invoked"].as_u64().map(|ops| 2 * ops));
-    // The rerun command includes the `--bin` override.
-    let rerun_command = verdict["replay"].as_str().expect("a command");
-    assert!(
-        rerun_command.contains(&format!("--bin {BINARY}")),
-        "{rerun_command}"
-    );
-    assert!(
-        rerun_command.ends_with("-- node quorum-kv"),
-        "{rerun_command}"
-    );
+    // Each operation has one request.
+    let is_from_client = |line: &&Value| {
+        line["event"] == "send"
+            && !line["src"]
+                .as_str()
+                .is_some_and(|src| src.starts_with("peer"))
+    };
+    let journal = read_journal(&verdict);
+    let requests = journal
+        .iter()
+        .filter(is_from_client)
+        .filter(|line| line["body"]["type"] == "request");
+    assert_eq!(Some(requests.count() as u64), ops["invoked"].as_u64());
 }
 
 #[test]
@@ -188,8 +189,8 @@ fn cut_applies_to_client_links() {
         "{verdict:#}"
     );
     let by_f = &verdict["stats"]["by_f"];
-    // The partitioned client's writes are indeterminate, and its reads fail.
-    assert!(by_f["write"]["info"].as_u64() > Some(5), "{by_f}");
+    // The partitioned client cannot connect, so its operations definitely fail.
+    assert!(by_f["write"]["fail"].as_u64() > Some(5), "{by_f}");
     assert!(by_f["read"]["fail"].as_u64() > Some(5), "{by_f}");
     assert!(by_f["write"]["ok"].as_u64() > Some(5), "{by_f}");
 }

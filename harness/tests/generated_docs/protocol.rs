@@ -116,6 +116,7 @@ fn problems_section() -> String {
     let rows = Problem::ALL.iter().map(|problem| {
         let check = match problem.category() {
             ProblemCategory::Protocol => "protocol",
+            ProblemCategory::Start => "start",
             ProblemCategory::Crash => "crash",
             ProblemCategory::Progress => "progress",
             ProblemCategory::Note => "none (warning)",

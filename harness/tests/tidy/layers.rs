@@ -35,8 +35,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness/vtime",
-        "capabilities command host_time stubs sys memory arch model image time_slice tracer probe \
-         unsupported",
+        "capabilities socket command host_time stubs sys memory arch model image time_slice \
+         tracer probe unsupported",
     ),
 ];
 

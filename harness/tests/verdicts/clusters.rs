@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
-use workloads::suite::{ItemKind, Suite, built_in, scenario};
+use workloads::scenario;
+use workloads::suite::{ItemKind, Suite, built_in};
 
 use super::PROGRAMS_DIR;
 use crate::support::test_env::TestEnv;
@@ -83,7 +84,7 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
         return;
     };
     let count = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(1, |_| SUITES.len());
-    let bugs = load_bugs();
+    let (bugs, mut escaped) = (load_bugs(), Vec::new());
     for suite in SUITES.into_iter().take(count).map(load_suite) {
         for item in &suite.items {
             let actual = run_item(&env, &suite, &item.id, &[]);
@@ -95,10 +96,12 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
             let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(bug.name)) else {
                 continue;
             };
-            let actual = run_item(&env, &suite, requirement.check, bug);
-            assert_eq!(actual, "invalid", "{}/{}", suite.name, requirement.name);
+            if run_item(&env, &suite, requirement.check, bug) != "invalid" {
+                escaped.push(format!("{}/{}", suite.name, requirement.name));
+            }
         }
     }
+    assert_eq!(escaped, [""; 0]);
 }
 
 fn assert_no_traffic(env: &TestEnv, args: &str) {

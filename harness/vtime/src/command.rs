@@ -7,6 +7,8 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 
+use crate::socket::SocketEvent;
+
 /// Virtual time in nanoseconds since the world started.
 pub type TimeNs = u64;
 
@@ -71,7 +73,8 @@ pub struct Command {
     pub directory: PathBuf,
     /// Destination for stderr. If `None`, stderr is reported as [`EventKind::Stderr`].
     pub stderr: Option<File>,
-    /// Sandbox for the program. Must allow read access to [`crate::World::stub_directory`].
+    /// Sandbox for the program. Must allow read access to [`crate::World::stub_directory`], and
+    /// connections to [`crate::World::socket_hub`].
     pub sandbox: Option<sandbox::Sandbox>,
 }
 
@@ -103,6 +106,8 @@ pub enum EventKind {
     Stdout(Bytes),
     /// The node wrote these bytes to stderr.
     Stderr(Bytes),
+    /// Something happened at one of the node's TCP sockets.
+    Socket(SocketEvent),
     /// The node's initial process exited. The rest of its process tree is killed.
     Exited(ExitStatus),
 }

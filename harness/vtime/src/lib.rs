@@ -7,6 +7,7 @@
 //!
 //! Each of the main modules imports only from those listed above it:
 //!
+//! - `socket`: the events and commands through which the caller simulates a network.
 //! - `sys`: wrappers for ptrace, seccomp, fork and file descriptors.
 //! - `memory`: typed access to a tracee's memory.
 //! - `arch`: architecture-specific code, one directory per architecture.
@@ -22,6 +23,7 @@
 
 mod capabilities;
 mod command;
+mod socket;
 
 cfg_if::cfg_if! {
     if #[cfg(virtual_time)] {
@@ -55,6 +57,7 @@ pub use command::{
     TimeNs,
 };
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics};
+pub use socket::{ConnectError, ConnectionId, End, Host, Side, SocketCommand, SocketEvent};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
 pub const IS_SUPPORTED: bool = cfg!(virtual_time);

@@ -1,6 +1,7 @@
 //! Stub files with deterministic contents, which tracees open in place of host files such as
 //! `/proc/cpuinfo`.
 
+use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,6 +12,8 @@ use std::{fs, io};
 pub(crate) struct StubDir {
     directory: Option<PathBuf>,
     file_count: u32,
+    /// The paths that [`Self::shared_file`] has returned, by content.
+    shared_files: BTreeMap<Vec<u8>, Vec<u8>>,
 }
 
 impl StubDir {
@@ -27,6 +30,15 @@ impl StubDir {
         self.file_count += 1;
         fs::write(&path, content).ok()?;
         Some(path.into_os_string().into_vec())
+    }
+
+    /// Like [`Self::create_file`], but creates only one file for each content.
+    pub(crate) fn shared_file(&mut self, content: &[u8]) -> Option<Vec<u8>> {
+        if !self.shared_files.contains_key(content) {
+            let path = self.create_file(content)?;
+            self.shared_files.insert(content.to_vec(), path);
+        }
+        self.shared_files.get(content).cloned()
     }
 }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use crate::capabilities::HostCapabilities;
 use crate::command::{ClockSkew, Command, Error, Event, Progress, Settings, TimeNs};
 use crate::model::determinism::{Determinism, Diagnostics};
+use crate::socket::{Host, SocketCommand};
 
 /// Reports that virtual time is unavailable.
 ///
@@ -73,6 +74,8 @@ impl World {
         mut
         fn advance_to(TimeNs);
         fn close_stdin(usize);
+        fn execute(SocketCommand);
+        fn set_hosts(Vec<Host>);
         fn kill(usize);
         fn pause(usize);
         fn resume(usize);
@@ -81,6 +84,7 @@ impl World {
         fn set_awaited(usize, bool);
         fn shut_down(Duration, impl FnMut(Event));
         fn set_clock_skew(usize, ClockSkew, TimeNs);
+        fn socket_hub() -> Option<PathBuf>;
         fn stub_directory() -> Option<PathBuf>;
         fn start(usize, &Command) -> Result<(), Error>;
         fn take_compute_time(usize) -> Duration;

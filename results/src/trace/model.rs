@@ -18,8 +18,6 @@ pub struct Trace {
     /// Maps each name to its index in `names`. Used only while the trace is loaded.
     pub(crate) name_indices: BTreeMap<String, usize>,
     pub(crate) node_count: usize,
-    /// Whether the run was a cluster scenario.
-    pub(crate) is_cluster: bool,
     /// The messages, sorted by ID.
     pub(crate) messages: Vec<Message>,
     /// The events, in journal order.

@@ -151,7 +151,6 @@ impl Trace {
                 }
             }
         }
-        trace.is_cluster = run.stats.links.is_some();
         let failed = run.failed_checks().into_iter();
         trace.anomalies = failed.flat_map(|check| check.anomalies.clone()).collect();
         Ok(trace)
@@ -159,18 +158,14 @@ impl Trace {
 
     /// Returns the indices in `events` of the node events that report `anomaly`.
     pub(crate) fn find_node_events(&self, anomaly: &Anomaly) -> Vec<usize> {
-        // A cluster run records only failures as node events, and does not name their kind. In
-        // other runs, an anomaly describes the first occurrence of a problem.
-        let (problem, limit) = match self.is_cluster {
-            true => (None, usize::MAX),
-            false => (Some(anomaly.kind.to_string()), 1),
-        };
+        // An anomaly describes the first occurrence of a problem.
+        let problem = Some(anomaly.kind.to_string());
         let nodes = anomaly
             .nodes
             .iter()
             .filter_map(|node| self.name_indices.get(node));
         let events = nodes.filter_map(|node| self.node_events.get(&(*node, problem.clone())));
-        let events = events.flat_map(|positions| positions.iter().take(limit));
+        let events = events.flat_map(|positions| positions.first());
         events.copied().collect()
     }
 

@@ -23,6 +23,7 @@ pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
     ProgramSpec {
         name: bug.unwrap_or("reference").to_owned(),
         bin: "splitbrain".to_owned(),
+        dir: None,
         args: args.map(str::to_owned).collect(),
         workloads: Vec::new(),
         max_failure_rate: None,

@@ -166,12 +166,6 @@ impl RunMatrix {
             let workload = find(&given.workload)
                 .map_err(|error| at.error("workload", error))
                 .ok()?;
-            if workload.is_http() {
-                at.error(
-                    "workload",
-                    "campaigns do not support HTTP cluster workloads",
-                );
-            }
             workload
                 .validate_check_names(&given.without)
                 .unwrap_or_else(|error| at.error("without", error));
@@ -215,6 +209,12 @@ impl CampaignFile {
             .collect();
         for (number, program) in self.program.iter().enumerate() {
             let at = &mut file.cursor(&format!("program.{number}"));
+            if program.bin.is_empty() && program.dir.is_none() {
+                at.error(
+                    "",
+                    "missing key `bin`, or `dir` for the programs of a scenario",
+                );
+            }
             if !names.insert(program.name.as_str()) {
                 at.error("name", format!("duplicate program name `{}`", program.name));
             }

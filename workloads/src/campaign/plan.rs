@@ -35,7 +35,10 @@ pub struct ProgramSpec {
     /// A path relative to this file, or a command in `PATH`. "splitbrain" refers to the running
     /// binary.
     #[schemars(example = "./node.py")]
+    #[serde(default)]
     pub bin: String,
+    /// The directory of the programs that a scenario runs, relative to this file.
+    pub dir: Option<String>,
     /// The program's command-line arguments.
     #[serde(default)]
     pub args: Vec<String>,

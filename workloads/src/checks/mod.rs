@@ -3,7 +3,6 @@
 
 pub(crate) mod custom_model;
 pub(crate) mod maelstrom;
-pub mod register;
 pub(crate) mod side_channel;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -16,6 +15,7 @@ use crate::event::{Event, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::rules::RulesMonitor;
+use crate::workload::scenario::Scenario;
 use crate::workload::{self, Workload};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 
@@ -26,11 +26,16 @@ mod limits;
 mod panic_guard;
 mod problems;
 mod progress;
+mod register;
 mod root_cause;
+mod scenario;
 mod stale_responses;
 mod stats;
 
-pub use stats::{Stats, StatsCollector};
+use scenario::ScenarioResults;
+pub use scenario::cluster_score;
+pub use stats::Stats;
+use stats::StatsCollector;
 
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
@@ -47,6 +52,9 @@ pub struct RunChecks {
     checks: Vec<PanicGuard>,
     availability: Option<PanicGuard>,
     rules: PanicGuard<Vec<CheckResult>>,
+    /// The checks of a scenario's `quorum-kv` workload.
+    register: Option<PanicGuard<Vec<CheckResult>>>,
+    scenario: Option<ScenarioResults>,
     side_channel: Option<PanicGuard<SideChannelResult>>,
     causes: Option<CauseAnalyzer>,
     stale_responses: StaleResponses,
@@ -61,7 +69,8 @@ pub struct RunChecks {
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunReport {
     /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
-    /// `availability` if it failed or was requested, and `limits` if any were set.
+    /// `availability` if it failed or was requested, and `limits` if any were set. A cluster starts
+    /// with `start`, `crash` and the checks of its scenario.
     pub checks: Vec<CheckResult>,
     /// Counts and latencies.
     pub stats: Stats,
@@ -72,14 +81,12 @@ impl RunChecks {
     #[must_use]
     pub fn new(workload: &Workload, setup: &RunSetup<'_>) -> Self {
         let options = setup.options;
-        let mut checks: Vec<Box<dyn Monitor>> = vec![
-            Box::new(problems::ProblemCheck::new(
-                "protocol",
-                ProblemCategory::Protocol,
-            )),
-            Box::new(problems::ProblemCheck::new("crash", ProblemCategory::Crash)),
-            Box::new(progress::ProgressCheck::new(workload, options)),
-        ];
+        // Clients only talk to the servers of a cluster, but all its processes exchange messages.
+        let all_ids = setup.node_ids;
+        let setup = &setup.without_tasks();
+        let mut checks = standard_checks(workload, options);
+        let register = workload.scenario.and_then(Scenario::register_settings);
+        let has_clients = workload.scenario.is_none_or(|it| it.workload.is_some());
         let maelstrom = workload.base.filter(|_| maelstrom::has_workload(workload));
         let mut rules = Vec::new();
         for check in workload
@@ -105,11 +112,15 @@ impl RunChecks {
         Self {
             checks: checks.into_iter().map(PanicGuard::new).collect(),
             availability: availability::new_monitor(workload, options).map(PanicGuard::new),
-            rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
-            side_channel: SideChannelMonitor::new(workload, setup.node_ids)
-                .filter(|_| options.is_check_enabled(SIDE_CHANNEL))
+            rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, all_ids))),
+            register: register.map(|settings| {
+                PanicGuard::new(Box::new(register::RegisterMonitor::new(settings, options)))
+            }),
+            scenario: workload.scenario.map(ScenarioResults::new),
+            side_channel: SideChannelMonitor::new(workload, all_ids)
+                .filter(|_| has_clients && options.is_check_enabled(SIDE_CHANNEL))
                 .map(|monitor| PanicGuard::new(Box::new(monitor))),
-            causes: CauseAnalyzer::new(workload, setup),
+            causes: CauseAnalyzer::new(workload, setup).filter(|_| workload.scenario.is_none()),
             stale_responses: StaleResponses::default(),
             deadline: RecoveryDeadline::new(options),
             stats: StatsCollector::default(),
@@ -125,6 +136,12 @@ impl RunChecks {
         self.deadline.on_event(event);
         if let Some(causes) = &mut self.causes {
             causes.on_event(event);
+        }
+        if let Some(scenario) = &mut self.scenario {
+            scenario.on_event(event);
+        }
+        if let Some(register) = &mut self.register {
+            register.on_event(event);
         }
         self.rules.on_event(event);
         if let Some(monitor) = &mut self.side_channel {
@@ -163,6 +180,7 @@ impl RunChecks {
     /// Notifies the checks that the run was stopped early. Call this before [`Self::finish`].
     pub fn on_interrupt(&mut self) {
         self.rules.on_interrupt();
+        self.register.iter_mut().for_each(PanicGuard::on_interrupt);
         for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.on_interrupt();
         }
@@ -174,7 +192,9 @@ impl RunChecks {
         let stats = self.stats.finish();
         let finish = |check: PanicGuard| check.finish().unwrap_or_else(|unknown| unknown);
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
-        checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
+        for group in self.register.into_iter().chain([self.rules]) {
+            checks.extend(group.finish().unwrap_or_else(|unknown| vec![unknown]));
+        }
         let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
         let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
         checks.extend(self.side_channel.and_then(|monitor| {
@@ -189,7 +209,7 @@ impl RunChecks {
             let _ = catch_unwind(AssertUnwindSafe(|| causes.explain(&mut checks)));
         }
         // Skip `protocol`, `crash` and `progress`, whose failures a stale response cannot explain.
-        for check in &mut checks[3..] {
+        for check in checks.iter_mut().skip(3) {
             self.stale_responses.explain(check);
         }
         for check in &mut checks {
@@ -204,7 +224,26 @@ impl RunChecks {
         }
         // A skipped `progress` check still reports a run that tested nothing.
         checks.retain(|check| self.options.is_check_enabled(&check.name) || !is_valid(check));
+        if let Some(scenario) = self.scenario {
+            scenario.complete(&mut checks);
+        }
         RunReport { checks, stats }
+    }
+}
+
+/// Returns the checks that come before the workload's own.
+fn standard_checks(workload: &Workload, options: &RunOptions) -> Vec<Box<dyn Monitor>> {
+    let problems = |name, category| -> Box<dyn Monitor> {
+        Box::new(problems::ProblemCheck::new(name, category))
+    };
+    let protocol = problems("protocol", ProblemCategory::Protocol);
+    let crash = problems("crash", ProblemCategory::Crash);
+    let progress = Box::new(progress::ProgressCheck::new(workload, options));
+    let start = problems("start", ProblemCategory::Start);
+    match workload.scenario {
+        None => vec![protocol, crash, progress],
+        Some(scenario) if scenario.template.is_some() => vec![start, crash, protocol, progress],
+        Some(_) => vec![start, crash],
     }
 }
 

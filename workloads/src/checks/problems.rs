@@ -130,6 +130,7 @@ impl ProblemCheck {
     fn pass_summary(&self) -> String {
         let mut text = match self.log.category {
             ProblemCategory::Crash => "No crashes.",
+            ProblemCategory::Start => "All programs started.",
             _ => "No protocol violations.",
         }
         .to_owned();

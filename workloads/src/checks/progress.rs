@@ -117,6 +117,9 @@ impl ProgressCheck {
             "temporarily-unavailable",
             "node-down",
             "node-lost",
+            "connection-refused",
+            "connection-reset",
+            "status",
         ];
         let mut errors = tally.errors.keys();
         self.any_fault && tally.ok == 0 && errors.all(|name| unavailable.contains(&name.as_str()))

@@ -31,7 +31,7 @@ pub struct Stats {
 /// Accumulates statistics from a stream of events. Memory use does not grow with the length of the
 /// run.
 #[derive(Debug)]
-pub struct StatsCollector {
+pub(super) struct StatsCollector {
     ops: OpCounts,
     by_f: FxHashMap<String, OpCounts>,
     messages: MessageCounts,
@@ -61,7 +61,7 @@ impl Default for StatsCollector {
 
 impl StatsCollector {
     /// Updates the statistics with the next event.
-    pub fn on_event(&mut self, event: &Event) {
+    pub(super) fn on_event(&mut self, event: &Event) {
         match event {
             Event::Invoke(invocation) => {
                 self.count(&invocation.f, EventKind::Invoke);
@@ -122,7 +122,7 @@ impl StatsCollector {
 
     /// Returns the statistics of all recorded events.
     #[must_use]
-    pub fn finish(self) -> Stats {
+    pub(super) fn finish(self) -> Stats {
         let messages = MessageCounts {
             per_op: self.messages.servers as f64 / self.ops.invoked.max(1) as f64,
             ..self.messages

@@ -21,6 +21,16 @@ pub struct RunSetup<'a> {
 }
 
 impl RunSetup<'_> {
+    /// Returns the setup without the foreground processes of a cluster, which come last.
+    #[must_use]
+    pub fn without_tasks(&self) -> Self {
+        let count = self.options.node_count.min(self.node_ids.len());
+        Self {
+            node_ids: &self.node_ids[..count],
+            ..*self
+        }
+    }
+
     /// Returns the number of clients that read in the final phase: one for each node that has a
     /// client.
     #[must_use]

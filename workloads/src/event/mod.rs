@@ -11,8 +11,9 @@ use std::sync::Arc;
 
 use checker::canonical_json;
 use checker::history::{Invocation, Operation};
+use checker::report::AnomalyKind;
 use protocol::RawValue;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::options::Fault;
@@ -137,7 +138,7 @@ pub struct NodeEvent {
 pub enum NodeEventKind {
     /// The node's process is starting. Holds the number of starts so far, including this one.
     Starting(u32),
-    /// The node responded to `init`.
+    /// The node responded to `init`, or listens on all its ports.
     Ready,
     /// The nemesis killed the node.
     Killed,
@@ -145,8 +146,24 @@ pub enum NodeEventKind {
     Paused,
     /// The node was resumed after a pause.
     Resumed,
+    /// A foreground process of a cluster exited. Holds a description of its status.
+    Exited(String),
     /// The node misbehaved, for example by violating the protocol.
     Problem(ProblemEvent),
+    /// The engine evaluated a check of the scenario.
+    Checked(CheckEvent),
+}
+
+/// The final outcome of a scenario's check.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct CheckEvent {
+    /// The index of the `[[check]]`, or `None` for the report that some faults never started.
+    pub check: Option<usize>,
+    /// The kind of failure, or `None` unless the check failed.
+    pub anomaly: Option<AnomalyKind>,
+    /// A description of the outcome.
+    #[serde(skip)]
+    pub summary: String,
 }
 
 /// One occurrence of a problem.

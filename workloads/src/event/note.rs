@@ -25,13 +25,28 @@ pub enum MessageNote {
     },
     /// The message was dropped for another reason.
     Dropped(DropReason),
+    /// A connection ended, after delivering this many bytes from the client and from the server.
+    Closed {
+        /// The reason if it did not close normally.
+        reason: Option<DropReason>,
+        /// The bytes from the client and from the server.
+        bytes: [u64; 2],
+    },
 }
 
 impl MessageNote {
     /// Returns whether the note explains why a message was dropped.
     #[must_use]
     pub fn is_drop(&self) -> bool {
-        matches!(self, Self::LinkCut { .. } | Self::Dropped(_))
+        matches!(
+            self,
+            Self::LinkCut { .. }
+                | Self::Dropped(_)
+                | Self::Closed {
+                    reason: Some(_),
+                    ..
+                }
+        )
     }
 }
 
@@ -48,6 +63,13 @@ impl fmt::Display for MessageNote {
             Self::Stale(current) => write!(f, "stale: the key holds {current}"),
             Self::LinkCut { src, dest } => write!(f, "the link {src} > {dest} is cut"),
             Self::Dropped(reason) => reason.fmt(f),
+            Self::Closed {
+                reason,
+                bytes: [sent, received],
+            } => {
+                reason.map_or(Ok(()), |reason| write!(f, "{reason}: "))?;
+                write!(f, "{sent} bytes sent, {received} received")
+            }
         }
     }
 }
@@ -70,6 +92,16 @@ impl FromStr for MessageNote {
         {
             let (src, dest) = (src.into(), dest.into());
             return Ok(Self::LinkCut { src, dest });
+        }
+        if let Some((sent, received)) = text.split_once(" bytes sent, ") {
+            let (reason, sent) = sent
+                .rsplit_once(": ")
+                .map_or((None, sent), |(a, b)| (Some(a), b));
+            let count = |text: &str| text.parse().map_err(|_| ParseError::VariantNotFound);
+            return Ok(Self::Closed {
+                reason: reason.map(str::parse).transpose()?,
+                bytes: [count(sent)?, count(received.trim_end_matches(" received"))?],
+            });
         }
         text.parse().map(Self::Dropped)
     }
@@ -117,6 +149,27 @@ pub enum DropReason {
     /// A service responded to a `src` that is neither a node nor a client.
     #[strum(serialize = "services answer nodes and clients")]
     InvalidServiceClient,
+    /// Nothing listens on the port.
+    #[strum(serialize = "connection refused")]
+    ConnectionRefused,
+    /// The scenario has no link between the two processes.
+    #[strum(serialize = "no such link in the scenario")]
+    NoLink,
+    /// The handshake got no response.
+    #[strum(serialize = "connection timed out")]
+    ConnectionTimedOut,
+    /// One of the two programs reset the connection, or was killed.
+    #[strum(serialize = "connection reset by peer")]
+    ResetByPeer,
+    /// A fault reset the connection.
+    #[strum(serialize = "connection reset by a fault")]
+    ResetByFault,
+    /// A fault closed the connection early.
+    #[strum(serialize = "connection closed by a fault")]
+    ClosedByFault,
+    /// A fault discards everything that is sent on the connection.
+    #[strum(serialize = "connection black-holed by a fault")]
+    BlackHoled,
 }
 
 /// The start of a line or value from a program. It is displayed in backticks, followed by the
@@ -181,6 +234,10 @@ mod tests {
     fn notes_round_trip_through_their_frozen_journal_text() {
         let stale = |value: &str| MessageNote::Stale(Excerpt::new(value.as_bytes()));
         let long = format!("stale: the key holds `{}...` (200 bytes)", "7".repeat(160));
+        let closed = |reason| MessageNote::Closed {
+            reason,
+            bytes: [3, 0],
+        };
         let (src, dest) = ("a > b".into(), "n1".into());
         for (note, text) in [
             (MessageNote::WrittenBy("n2".into()), "written by n2"),
@@ -192,6 +249,11 @@ mod tests {
             ),
             (DropReason::RandomLoss.into(), "lost"),
             (DropReason::NodeDown.into(), "the node is down"),
+            (closed(None), "3 bytes sent, 0 received"),
+            (
+                closed(Some(DropReason::ConnectionRefused)),
+                "connection refused: 3 bytes sent, 0 received",
+            ),
         ] {
             assert_eq!(note.to_string(), text);
             assert_eq!(text.parse(), Ok(note));

@@ -11,6 +11,8 @@ pub enum ProblemCategory {
     Protocol,
     /// The node exited unexpectedly or could not be started.
     Crash,
+    /// A program of a cluster could not be built or did not become ready.
+    Start,
     /// The node does not respond.
     Progress,
     /// A warning that does not fail any check.
@@ -75,6 +77,11 @@ problems! {
     NoSetupOk: Progress,
     EndlessLoop: Progress,
     InitRefused: Progress,
+    NoProgram: Start,
+    BuildFailed: Start,
+    NeverReady: Start,
+    ExitedEarly: Crash,
+    TimedOut: Crash,
 }
 
 impl Serialize for Problem {

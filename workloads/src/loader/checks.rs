@@ -6,19 +6,9 @@ use super::raw::WorkloadFile;
 use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, txn, vector_kv};
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
-use crate::rules::{Rule, parse_allowlist_rule};
+use crate::rules::parse_allowlist_rule;
 use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
 use crate::workload::{CheckDef, CheckKind, CustomModelSpec, GuaranteeSpec};
-
-/// The names of the checks that are available for every workload.
-pub(super) const COMMON_CHECKS: [&str; 6] = [
-    "protocol",
-    "crash",
-    "progress",
-    crate::checks::side_channel::SIDE_CHANNEL,
-    "availability",
-    "limits",
-];
 
 /// Returns a guarantee check for each model of the operations, followed by the monitors of the
 /// `[check.NAME]` tables.
@@ -155,25 +145,9 @@ fn parse_level(at: &mut TableCursor<'_, '_>, name: Option<&str>, model: ModelKin
 
 /// Adds a check for `between_nodes` and for each `[rule.NAME]` table.
 pub(super) fn add_rules(file: &mut TomlFile<'_>, raw: &WorkloadFile, checks: &mut Vec<CheckDef>) {
-    let check = |name: &str, rule: Rule| CheckDef {
-        name: leak_single_line(name),
-        doc: leak_single_line(&format!("{}.", rule.title)),
-        kind: CheckKind::Rule(Box::leak(Box::new(rule))),
-    };
     if let Some(messages) = &raw.workload.between_nodes {
-        checks.push(check(
-            "messages",
-            parse_allowlist_rule(&mut file.cursor("workload"), "between_nodes", messages),
-        ));
+        let rule = parse_allowlist_rule(&mut file.cursor("workload"), "between_nodes", messages);
+        checks.push(CheckDef::from_rule("messages", rule));
     }
-    for (name, rule) in file.tables_in_order("rule", &raw.rule) {
-        let at = &mut file.cursor(&format!("rule.{name}"));
-        if COMMON_CHECKS.contains(&name) || checks.iter().any(|check| check.name == name) {
-            at.error(
-                "",
-                format!("a check named `{name}` already exists: rename this rule"),
-            );
-        }
-        checks.extend(rule.parse(at, name).map(|rule| check(name, rule)));
-    }
+    CheckDef::add_rules(file, &raw.rule, checks);
 }

@@ -21,6 +21,7 @@ use crate::client::generator::GeneratorFactory;
 use crate::client::operations::{Operations, is_model_path};
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, strict_schema};
+use crate::workload::scenario::Scenario;
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Workload, variant};
 use raw::WorkloadFile;
@@ -41,6 +42,27 @@ pub fn is_workload_file(text: &str) -> bool {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
     let has = |name: &str| sections.get_ref().contains_key(name);
     (has("workload") || has("op")) && !["suite", "scenario", "process"].into_iter().any(has)
+}
+
+/// Returns whether `text` is a scenario file.
+#[must_use]
+pub fn is_scenario_file(text: &str) -> bool {
+    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
+    let has = |name: &str| sections.get_ref().contains_key(name);
+    has("scenario") || has("process")
+}
+
+/// Returns the path of the workload file that a scenario names, and the embedded copy of that file
+/// if it has one.
+#[must_use]
+pub fn find_scenario_workload(text: &str) -> (Option<String>, Option<String>) {
+    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
+    let workload = |table: &str| {
+        let value = sections.get_ref().get(table)?.get_ref().get("workload")?;
+        value.get_ref().as_str().map(str::to_owned)
+    };
+    let path = workload("scenario").filter(|name| name.ends_with(".toml"));
+    (path, workload("embedded"))
 }
 
 /// Returns the path of the custom model that a workload file names, with the byte range of its TOML
@@ -101,7 +123,7 @@ pub(crate) fn parse(
             let fails = bug
                 .fails
                 .clone()
-                .filter(|check| !checks::COMMON_CHECKS.contains(&check.as_str()));
+                .filter(|check| !crate::workload::COMMON_CHECKS.contains(&check.as_str()));
             if let Err(error) = workload.validate_check_names(fails.as_slice()) {
                 file.cursor(&format!("bug.{name}")).error("fails", error);
             }
@@ -205,25 +227,51 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
         requirements: Vec::new(),
         variants: VariantTables::new(),
         availability: availability::default_rule(&operations),
+        scenario: None,
         base: None,
         operations: Box::leak(Box::new(operations)),
         custom_generator: clients.or(transactions),
     }
 }
 
-/// Validates an HTTP workload. Cluster clients can only read and write registers.
+/// Validates an HTTP workload, whose operations must all use HTTP.
 fn validate_http(file: &mut TomlFile<'_>, workload: &Workload) {
-    let ops = &workload.operations.ops;
-    let has = |f| {
-        let mut registers = ops
-            .iter()
-            .filter(|op| op.model.is_some_and(|model| model.is_plain_register()));
-        registers.any(|op| op.f == f && op.exchange.is_http() && op.has_key())
-    };
-    if !(has("write") && has("read") && ops.len() == 2) || file.cursor("").contains_key("rule") {
-        let error = "an HTTP workload must use model = \"register\" and cannot have rules. It \
-            needs an [op.write] and an [op.read], each with a `path` and a {key}";
-        file.cursor(&format!("op.{}", ops[0].name))
+    let sent = workload.operations.ops.iter().filter(|op| op.is_sent());
+    for op in sent.filter(|op| !op.exchange.is_http()) {
+        let error = format!(
+            "this workload uses HTTP, so `{}` needs an `invoke` with a `method` and a `path`",
+            op.name
+        );
+        file.cursor(&format!("op.{}", op.name))
             .error("invoke", error);
     }
+}
+
+/// Parses a scenario file, and returns the workload that runs it.
+///
+/// # Errors
+///
+/// Returns all errors in the file, in line order.
+pub(crate) fn parse_scenario(
+    text: &str,
+    find: WorkloadResolver<'_>,
+) -> Result<Workload, FileErrors> {
+    let scenario: &Scenario = Box::leak(Box::new(Scenario::parse_with(text, find)?));
+    let mut workload = scenario.template.cloned().unwrap_or_else(|| {
+        // The side-channel check takes the meaning of `read` and `write` from these operations.
+        let mut registers = registry::workload_by_name("lin-kv")
+            .expect("built in")
+            .clone();
+        registers.availability.threshold = 0.0;
+        registers
+    });
+    workload.name = &scenario.name;
+    workload.title = &scenario.title;
+    workload.text = &scenario.text;
+    workload.options = scenario.options.clone();
+    workload.checks.clone_from(&scenario.workload_checks);
+    workload.bugs.clear();
+    workload.requirements.clear();
+    (workload.scenario, workload.base) = (Some(scenario), None);
+    Ok(workload)
 }

@@ -94,8 +94,8 @@ pub fn resolve_workload(options: &RunOptions) -> Result<&'static Workload, Strin
     }
 }
 
-/// Parses the workload file at `path`, whose contents are `text`. The result is cached for the life
-/// of the process.
+/// Parses the workload or scenario file at `path`, whose contents are `text`. The result is
+/// cached for the life of the process.
 ///
 /// # Errors
 ///
@@ -114,7 +114,10 @@ pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileEr
         .next()
         .unwrap_or(path)
         .trim_end_matches(".toml");
-    let mut workload = loader::parse(name, text, &workload_by_name)?;
+    let mut workload = match loader::is_scenario_file(text) {
+        true => loader::parse_scenario(text, &|name| find_embedded(name, text))?,
+        false => loader::parse(name, text, &workload_by_name)?,
+    };
     workload.base = workload
         .base
         .or(workload_names().find(|name| *name == path));
@@ -123,4 +126,16 @@ pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileEr
     let workload = &*Box::leak(Box::new(workload));
     cache().push(workload);
     Ok(workload)
+}
+
+/// Resolves the workload that the scenario `text` names: its embedded copy, or a built-in one.
+fn find_embedded(name: &str, text: &str) -> Result<&'static Workload, String> {
+    match loader::find_scenario_workload(text) {
+        (_, Some(file)) if loader::is_scenario_file(&file) => {
+            Err(format!("{name} is a scenario, expected a workload file"))
+        }
+        (_, Some(file)) => load_workload(name, &file).map_err(|errors| errors.to_string()),
+        (Some(_), None) => Err(format!("{name}: no such workload file")),
+        (None, None) => workload_by_name(name),
+    }
 }

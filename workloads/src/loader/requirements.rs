@@ -1,9 +1,9 @@
 //! The requirements of a workload file. Each names the check that enforces it and, optionally, a
 //! bug that violates it.
 
-use super::checks::COMMON_CHECKS;
 use super::raw::WorkloadFile;
 use crate::syntax::toml_file::{TomlFile, leak_single_line};
+use crate::workload::COMMON_CHECKS;
 use crate::workload::{Requirement, Workload};
 
 /// Adds the `[requirement.NAME]` tables to a workload whose checks and bugs are complete. A

@@ -110,8 +110,8 @@ fn rejects_files_that_would_fail_silently() {
     let rule = "[op.a]\n[rule.r]\nwhen = { type = 'a', x = '{x}' }\n";
     assert_errors(&[
         (
-            "[op.get]\ninvoke = { method = 'GET', path = '/x' }".to_owned(),
-            "an HTTP workload must use",
+            "[op.get]\ninvoke = { method = 'GET', path = '/x' }\n[op.put]".to_owned(),
+            "this workload uses HTTP, so `put` needs",
         ),
         (
             "[op.a]\ninvoke = { \"type\": \"a\" }".to_owned(),

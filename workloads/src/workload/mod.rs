@@ -12,16 +12,28 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
-use crate::client::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
+use crate::client::operations::{OpDef, Operations, RequiredOp, RpcExample, TemplateGenerator};
 use crate::monitor::MonitorFactory;
 use crate::options::{Fault, RunOptions, unknown_name_message};
-use crate::rules::Rule;
-use crate::syntax::toml_file::number;
+use crate::rules::{RawRule, Rule};
+use crate::syntax::toml_file::{TomlFile, leak_single_line, number};
+use scenario::Scenario;
+use scenario::register::RegisterGenerator;
 use variant::VariantTables;
 
 /// A function that resolves a workload by name or path. Its error lists the known workloads or
 /// describes the problems in the file.
 pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
+
+/// The names of the checks that are available for every workload.
+pub(crate) const COMMON_CHECKS: [&str; 6] = [
+    "protocol",
+    "crash",
+    "progress",
+    "side-channel",
+    "availability",
+    "limits",
+];
 
 /// A workload, as parsed from its file.
 #[derive(Debug, Clone)]
@@ -48,6 +60,8 @@ pub struct Workload {
     pub variants: VariantTables,
     /// The requests that nodes must complete.
     pub availability: AvailabilityRule,
+    /// The cluster that the workload runs against. `None` for nodes that use stdin and stdout.
+    pub scenario: Option<&'static Scenario>,
     /// The built-in workload whose messages this one uses: the one that it extends, or itself.
     pub(crate) base: Option<&'static str>,
     pub(crate) operations: &'static Operations,
@@ -60,6 +74,13 @@ impl Workload {
     /// Creates the operation generator for a run.
     #[must_use]
     pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator> {
+        let setup = &setup.without_tasks();
+        if let Some(scenario) = self.scenario
+            && let Some(settings) = scenario.register_settings()
+        {
+            let clients = scenario.clients_for(setup.options);
+            return Box::new(RegisterGenerator::new(settings, clients, setup.options));
+        }
         match self.custom_generator {
             Some(new_generator) => new_generator(setup),
             None => Box::new(TemplateGenerator::new(self.operations, setup)),
@@ -101,6 +122,19 @@ impl Workload {
     #[must_use]
     pub fn is_http(&self) -> bool {
         self.operations.ops.iter().any(|op| op.exchange.is_http())
+    }
+
+    /// Returns whether the workload only describes the HTTP API of a store of registers. The
+    /// clients and checks of `quorum-kv` then apply to it.
+    pub(crate) fn is_register_api(&self) -> bool {
+        let ops = &self.operations.ops;
+        let has = |f| {
+            let is_register = |op: &&OpDef| op.model.is_some_and(|model| model.is_plain_register());
+            ops.iter()
+                .filter(is_register)
+                .any(|op| op.f == f && op.has_key())
+        };
+        has("write") && has("read") && ops.len() == 2 && self.checks.len() == 1
     }
 
     /// Returns whether the operations are transactions.
@@ -219,6 +253,30 @@ pub struct CheckDef {
 }
 
 impl CheckDef {
+    pub(crate) fn from_rule(name: &str, rule: Rule) -> Self {
+        Self {
+            name: leak_single_line(name),
+            doc: leak_single_line(&format!("{}.", rule.title)),
+            kind: CheckKind::Rule(Box::leak(Box::new(rule))),
+        }
+    }
+
+    /// Appends a check for each `[rule.NAME]` table to `checks`.
+    pub(crate) fn add_rules(
+        file: &mut TomlFile<'_>,
+        rules: &BTreeMap<String, RawRule>,
+        checks: &mut Vec<Self>,
+    ) {
+        for (name, rule) in file.tables_in_order("rule", rules) {
+            let at = &mut file.cursor(&format!("rule.{name}"));
+            if COMMON_CHECKS.contains(&name) || checks.iter().any(|check| check.name == name) {
+                let error = format!("a check named `{name}` already exists: rename this rule");
+                at.error("", error);
+            }
+            checks.extend(rule.parse(at, name).map(|rule| Self::from_rule(name, rule)));
+        }
+    }
+
     /// Returns the message patterns that the check refers to. Empty unless the check is a rule.
     #[must_use]
     pub fn message_patterns(&self) -> Vec<String> {

@@ -1,9 +1,8 @@
 //! Grades a program against a suite: runs every item and awards points for each result.
 //!
 //! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
-//! two at a time, because they are quick and the most basic. Runs and clusters then execute one at
-//! a time, so that they do not compete for CPU time. `points` converts results to points and has no
-//! side effects.
+//! because they are quick and the most basic, and then runs and clusters. `points` converts results
+//! to points and has no side effects.
 
 mod partial;
 mod points;
@@ -13,30 +12,24 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use checker::Verdict;
 use checker::report::AnomalyKind;
-use results::document::{GradeDocument, ItemResult};
+use results::document::{GradeDocument, ItemResult, TimeMode};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
-use workloads::Event;
 use workloads::random::Seed;
-use workloads::scenario::Scenario;
 use workloads::suite::transcript::Case;
-use workloads::suite::{ClusterItem, Item, ItemKind, RunItem, Suite};
+use workloads::suite::{Item, ItemKind, RunItem, Suite};
+use workloads::{Event, Workload};
 
 use crate::driver::cancellation::Cancellation;
-use crate::run::cluster::{ClusterRequest, run_cluster};
-use crate::run::transcript::run_transcript;
+use crate::run::transcript::{Termination, run_transcript};
 use crate::run::{ClockMode, RunLocation, RunRequest, run};
 use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
 pub use partial::{check_start, grade_item};
 pub use points::{placeholder_grade, unprepared_grade};
-
-/// Nominal duration of a transcript, used to compute its limits. Its own timeout is shorter.
-const TRANSCRIPT_DURATION_S: f64 = 60.0;
 
 /// The suite, program and settings for one grading.
 #[derive(Debug, Clone)]
@@ -45,19 +38,18 @@ pub struct GradeRequest {
     pub suite: Suite,
     /// The program, for items that run one program.
     pub program: Option<Program>,
-    /// Whether `program` is run in place of the background processes of each cluster. If so,
-    /// `scenarios` has already been rewritten to use it.
+    /// Whether `program` is run in place of the background processes of each cluster.
     pub replaces_cluster_programs: bool,
     /// The directory that contains the cluster programs, or `None` if `program` is run in place of
     /// all of them.
     pub programs_dir: Option<PathBuf>,
     /// Scenarios of the clusters, by item id.
-    pub scenarios: BTreeMap<String, Scenario>,
+    pub scenarios: BTreeMap<String, &'static Workload>,
     /// Requests for the items that are nested suites or have their own program, by item id.
     pub sub_suites: BTreeMap<String, Self>,
     /// The seed of the first run of every item that does not list its own.
     pub seed: Seed,
-    /// The clock for runs. Transcripts always use real time.
+    /// The clock for all items.
     pub clock: ClockMode,
     /// The output directory, which gets a subdirectory for each item.
     pub dir: PathBuf,
@@ -69,7 +61,7 @@ pub struct GradeRequest {
 
 /// Receives progress notifications during grading. The default methods do nothing.
 pub trait GradeObserver {
-    /// Called when an item starts. Two transcripts may run at once.
+    /// Called when an item starts.
     fn on_item_start(&mut self, item: &Item) {
         let _ = item;
     }
@@ -121,7 +113,12 @@ pub async fn grade(
         (None, Some(start)) => points::start_failure_result(item, start),
         (None, None) => points::unknown_result(item, "not run".to_owned()),
     });
-    let items = items.collect();
+    let items: Vec<ItemResult> = items.collect();
+    let mut runs = items
+        .iter()
+        .flat_map(ItemResult::leaves)
+        .flat_map(|item| &item.runs);
+    let has_network = runs.any(|run| run.stats.links.is_some() && run.time_mode == TimeMode::Real);
     let dir = request
         .programs_dir
         .as_ref()
@@ -133,12 +130,7 @@ pub async fn grade(
     let bin = argv.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
-        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(
-            suite
-                .items
-                .iter()
-                .any(|item| matches!(item.kind, ItemKind::Cluster(_))),
-        ),
+        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(has_network),
         interrupted,
         start: start.map(Box::new),
         ..GradeDocument::new(&suite.name, &suite.title, &bin, items)
@@ -195,51 +187,39 @@ impl<'a> Grader<'a> {
         }
     }
 
-    /// Runs all transcripts, two at a time.
+    /// Runs all transcripts.
     async fn grade_transcripts(&mut self) {
-        let request = self.request;
-        let cpu = self.stop.limits.cpu_limit(TRANSCRIPT_DURATION_S);
-        let items = request.suite.items.iter().enumerate();
-        let cases: Vec<(usize, &Item, &Case)> = items
-            .filter_map(|(i, item)| match &item.kind {
-                ItemKind::Transcript(case) if !item.is_sub_suite() => Some((i, item, &**case)),
-                _ => None,
-            })
-            .collect();
-        for pair in cases.chunks(2) {
-            for (_, item, _) in pair {
+        for (i, item) in self.request.suite.items.iter().enumerate() {
+            if let ItemKind::Transcript(case) = &item.kind
+                && !item.is_sub_suite()
+            {
                 self.observer.on_item_start(item);
-            }
-            let both = async {
-                match pair {
-                    [(_, a, case_a), (_, b, case_b)] => {
-                        let both = tokio::join!(
-                            grade_transcript(request, a, case_a, cpu),
-                            grade_transcript(request, b, case_b, cpu)
-                        );
-                        vec![both.0, both.1]
-                    }
-                    [(_, a, case_a)] => vec![grade_transcript(request, a, case_a, cpu).await],
-                    _ => Vec::new(),
+                let result = self.grade_transcript(item, case).await;
+                if self.interrupted {
+                    return;
                 }
-            };
-            self.stop.start_run(TRANSCRIPT_DURATION_S);
-            let done = tokio::select! {
-                done = both => done,
-                cause = self.stop.cancelled() => match cause {
-                    StopReason::Interrupt(_) => {
-                        self.interrupted = true;
-                        return;
-                    }
-                    _ => {
-                        let undecided = |item| points::machine_failure(item, cause.to_string());
-                        pair.iter().map(|(_, item, _)| undecided(item)).collect()
-                    }
-                },
-            };
-            for ((i, ..), result) in pair.iter().zip(done) {
-                self.record_result(*i, result);
+                self.record_result(i, result);
             }
+        }
+    }
+
+    /// Runs a transcript in the item's own directory and scores it.
+    async fn grade_transcript(&mut self, item: &Item, case: &Case) -> ItemResult {
+        let (request, dir) = (self.request, self.request.dir.join(&item.id));
+        let Some(program) = &request.program else {
+            return points::unknown_result(item, "no program given (use --bin)".to_owned());
+        };
+        let program = program.for_item(&item.id, &request.suite.name);
+        let result = run_transcript(case, &program, &dir, request.clock, self.stop).await;
+        match result.as_ref().map(|run| &run.termination) {
+            Ok(Termination::Cancelled(cause)) if !matches!(cause, StopReason::Limit(_)) => {
+                self.interrupted = cause.is_interrupt();
+                points::machine_failure(item, cause.to_string())
+            }
+            _ => points::score_transcript(
+                item,
+                result.map_err(|error| format!("{}: {error}", dir.display())),
+            ),
         }
     }
 
@@ -256,9 +236,9 @@ impl<'a> Grader<'a> {
                     self.observer.on_item_start(item);
                     self.grade_runs(item, run_item).await
                 }
-                ItemKind::Cluster(cluster) => {
+                ItemKind::Cluster(_) => {
                     self.observer.on_item_start(item);
-                    self.grade_cluster(item, cluster).await
+                    self.grade_cluster(item).await
                 }
             };
             self.record_result(i, result);
@@ -272,16 +252,11 @@ impl<'a> Grader<'a> {
         };
         part.dir = self.request.dir.join(&item.id);
         if let Some(given) = part.program.take_if(|_| item.program.is_some()) {
-            let is_replacement = part.replaces_cluster_programs;
             match prepare_program(given, &item.id, &BuildOptions::default()).await {
                 Ok(program) => part.program = Some(program),
                 Err(error) => {
                     return points::score_sub_suite(item, &unprepared_grade(&part.suite, &error));
                 }
-            }
-            if let Some(program) = part.program.as_ref().filter(|it| it.source.is_some()) {
-                let scenarios = part.scenarios.values_mut().filter(|_| is_replacement);
-                scenarios.for_each(|scenario| scenario.override_command(&program_argv(program)));
             }
         }
         let document = Box::pin(grade(&part, &mut NestedObserver(self.observer), self.stop)).await;
@@ -333,7 +308,7 @@ impl<'a> Grader<'a> {
     }
 
     /// Runs a cluster of programs.
-    async fn grade_cluster(&mut self, item: &Item, cluster: &ClusterItem) -> ItemResult {
+    async fn grade_cluster(&mut self, item: &Item) -> ItemResult {
         #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
         let start_time = Instant::now();
         let request = self.request;
@@ -341,18 +316,22 @@ impl<'a> Grader<'a> {
         let Some(scenario) = scenario else {
             return points::unknown_result(item, "the scenario was not loaded".to_owned());
         };
-        let cluster = ClusterRequest {
-            scenario,
-            scenario_file: cluster.scenario.clone(),
-            dir: request.programs_dir.clone(),
-            program: request
-                .program
-                .clone()
-                .filter(|_| request.replaces_cluster_programs),
+        let program = request
+            .program
+            .clone()
+            .filter(|_| request.replaces_cluster_programs);
+        let cluster = RunRequest {
+            program: program
+                .unwrap_or_default()
+                .with_cluster_dir(request.programs_dir.clone()),
             seed: request.seed,
+            options: scenario.options.clone(),
             location: RunLocation::Exact(request.dir.join(&item.id)),
+            verify: request.verify,
+            clock: request.clock,
         };
-        let result = run_cluster(&cluster, self.stop).await;
+        let observer = &mut *self.observer;
+        let result = run(&cluster, &mut |event| observer.on_event(event), self.stop).await;
         self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
         ItemResult {
             time_s: start_time.elapsed().as_secs_f64(),
@@ -369,21 +348,4 @@ impl<'a> Grader<'a> {
 fn has_infinite_loop(run: &VerdictDocument) -> bool {
     let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
     anomalies.any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
-}
-
-/// Runs a transcript in the item's own directory and scores it.
-async fn grade_transcript(
-    request: &GradeRequest,
-    item: &Item,
-    case: &Case,
-    cpu: Duration,
-) -> ItemResult {
-    let dir = request.dir.join(&item.id);
-    let Some(program) = &request.program else {
-        return points::unknown_result(item, "no program given (use --bin)".to_owned());
-    };
-    let program = program.for_item(&item.id, &request.suite.name);
-    let result = run_transcript(case, &program, &dir, cpu).await;
-    let result = result.map_err(|error| format!("{}: {error}", dir.display()));
-    points::score_transcript(item, result)
 }

@@ -7,10 +7,10 @@ use results::document::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch, Nod
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
-use crate::run::cluster::cluster_score;
 use crate::run::transcript::{Termination, TranscriptRun};
 use crate::supervisor::CrashInfo;
 use crate::supervisor::prepare::PrepareError;
+use workloads::checks::cluster_score;
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
@@ -23,7 +23,7 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
         Ok(run) => run,
         Err(error) => return machine_failure(item, format!("could not be run: {error}")),
     };
-    if matches!(run.termination, Termination::StartFailed(_)) {
+    if matches!(run.termination, Termination::StartFailed(..)) {
         // The program never started, so do not report its missing output.
         return ItemResult {
             cause: "start-failed".to_owned(),
@@ -201,7 +201,7 @@ pub(super) fn score_cluster(item: &Item, run: Result<VerdictDocument, String>) -
         Ok(run) => run,
         Err(error) => return machine_failure(item, format!("could not be run: {error}")),
     };
-    let (points, max_points) = cluster_score(&run);
+    let (points, max_points) = cluster_score(&run.checks);
     let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
     let is_valid = run.verdict == Verdict::Valid;
     let mut result = ItemResult {

@@ -1,7 +1,6 @@
 //! Derives variants of clusters, by adding permanent faults to the links of their scenarios.
 
-use workloads::Variant;
-use workloads::scenario::{FailureMode, FaultTrigger, LinkFault, ScenarioFault, ScheduledFault};
+use workloads::{Variant, load_workload};
 
 use super::MutationTarget;
 use crate::batch::grade::GradeRequest;
@@ -20,7 +19,8 @@ pub(super) const VARIANTS: [Variant; 3] = [
 /// affected.
 pub(super) fn derive(variant: Variant, target: &MutationTarget) -> Option<GradeRequest> {
     let mut request = target.request.clone();
-    let scenario = request.scenarios.get_mut(&target.item().id)?;
+    let workload = request.scenarios.get_mut(&target.item().id)?;
+    let scenario = workload.scenario?;
     let is_peer = |name: &str| scenario.process(name).is_some_and(|p| p.is_background);
     let last_peer = scenario.processes.iter().rfind(|p| p.is_background)?;
     let links = scenario.links().filter(|(from, _)| match variant {
@@ -35,31 +35,14 @@ pub(super) fn derive(variant: Variant, target: &MutationTarget) -> Option<GradeR
     let delay_ms = target
         .delay_ms(variant.as_str())
         .unwrap_or(DEFAULT_DELAY_MS);
-    let latency_ms = delay_ms as f64;
-    let (link_fault, keys) = match variant {
-        Variant::DropPeerMessages => (
-            LinkFault::Cut {
-                how: FailureMode::Reset,
-            },
-            "kind = 'cut'".into(),
-        ),
-        _ => (
-            LinkFault::Delay { latency_ms },
-            format!("kind = 'delay'\nlatency_ms = {delay_ms}"),
-        ),
+    let keys = match variant {
+        Variant::DropPeerMessages => "kind = 'cut'".to_owned(),
+        _ => format!("kind = 'delay'\nlatency_ms = {delay_ms}"),
     };
+    let mut text = scenario.text.clone();
     for (from, to) in links {
-        // Also update the scenario's text, which is saved in the run directory for reruns.
-        scenario.text += &format!("\n[[fault]]\n{keys}\nfrom = '{from}'\nto = '{to}'\n");
-        scenario.faults.push(ScheduledFault {
-            fault: ScenarioFault::Link {
-                from,
-                to,
-                flaw: link_fault,
-            },
-            trigger: FaultTrigger::AtStart,
-            duration_s: None,
-        });
+        text += &format!("\n[[fault]]\n{keys}\nfrom = '{from}'\nto = '{to}'\n");
     }
+    *workload = load_workload(&workload.options.workload, &text).ok()?;
     Some(request)
 }

@@ -3,7 +3,6 @@
 pub(super) mod campaign;
 pub(super) mod check;
 pub(super) mod check_suite;
-pub(super) mod cluster;
 pub(super) mod doctor;
 pub(super) mod explain;
 pub(super) mod grade;

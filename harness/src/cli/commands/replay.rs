@@ -1,20 +1,18 @@
 //! `splitbrain replay`: re-runs a recorded test and compares the result with the original.
 
 use std::collections::BTreeSet;
-use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use checker::Verdict;
 use checker::report::CheckResult;
 use clap::Args;
 use results::document::{EnvironmentDocument, TimeMode};
-use results::quote::shell_quote;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
-use workloads::resolve_workload;
 
 use crate::cli::flags::clock_choice::ClockChoice;
 use crate::cli::flags::limit_flags::LimitFlags;
+use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::trial_runner::TrialRunner;
 use crate::cli::{CliError, store};
@@ -22,7 +20,6 @@ use crate::explore::replay;
 use crate::explore::replay::{ReplayContext, RetestOutcome};
 use crate::run::recorded_run::{OpenRunError, RecordedRun};
 use crate::run::{Comparison, REPLAY_CHECK_NAME};
-use crate::supervisor::{Program, program_argv};
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]
@@ -32,15 +29,8 @@ pub(crate) struct ReplayArgs {
     /// RUN can be a run directory, its verdict.json, or a bundle from `report --bundle`.
     pub(crate) run: Option<PathBuf>,
 
-    /// Run this program instead of the recorded one.
-    ///
-    /// Use this option to replay a bundle or a run whose program has moved.
-    #[arg(long, value_name = "PATH")]
-    pub(crate) bin: Option<PathBuf>,
-
-    /// Arguments for the --bin program.
-    #[arg(last = true, value_name = "ARGS", requires = "bin")]
-    pub(crate) args: Vec<String>,
+    #[command(flatten)]
+    pub(crate) program: RerunProgram,
 
     /// Write the replay to DIR and keep it.
     ///
@@ -61,8 +51,7 @@ pub(crate) struct ReplayArgs {
 pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> {
     let run = store::run_or_latest(args.run.as_deref(), "replay", output)?;
     let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
-    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    let program = resolve_program(&recorded, given, "replay", &run)?;
+    let program = args.program.resolve(&recorded, "replay", &run)?;
     recorded.verify_journal()?;
     let dir = output_dir(args, &recorded);
     let (clock, budget) = (args.time.to_clock_mode(), args.limits.to_run_limits());
@@ -92,73 +81,6 @@ pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> 
         (None, true) => Exit::Valid,
         (None, false) => Exit::Invalid,
     })
-}
-
-/// Returns the program to run, built if necessary: `given` if present, and otherwise the recorded
-/// program.
-///
-/// If the current user recorded the run, also restores its environment variables. A program
-/// recorded by someone else runs only after interactive confirmation.
-pub(crate) fn resolve_program(
-    recorded: &RecordedRun,
-    given: Option<Program>,
-    command: &str,
-    run: &Path,
-) -> Result<Program, CliError> {
-    let program = choose_program(recorded, given, command, run)?;
-    let exercise = resolve_workload(&recorded.plan.options).map_or("", |workload| workload.name);
-    crate::cli::program::prepare(program, exercise)
-}
-
-fn choose_program(
-    recorded: &RecordedRun,
-    given: Option<Program>,
-    command: &str,
-    run: &Path,
-) -> Result<Program, CliError> {
-    if let Some(environment) = recorded
-        .environment
-        .as_ref()
-        .filter(|_| recorded.is_recorded_by_current_user())
-    {
-        // Resolve a bare program name in the current `PATH`, before the recorded environment
-        // replaces it.
-        let cwd = std::env::current_dir()?;
-        let given = given.map(|program| {
-            if program.is_bare_name() {
-                program.to_absolute(&cwd)
-            } else {
-                program
-            }
-        });
-        crate::supervisor::sandbox_policy::restore_environment(&environment.variables);
-        return Ok(given.unwrap_or_else(|| recorded.program()));
-    }
-    if let Some(program) = given {
-        return Ok(program);
-    }
-    let words: Vec<String> = program_argv(&recorded.program())
-        .iter()
-        .map(|word| shell_quote(&results::quote::escape_control(word)))
-        .collect();
-    let (run, words) = (shell_quote(&run.to_string_lossy()), words.join(" "));
-    let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {words}");
-    if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-        anstream::eprint!("{warning}\nRun it? [y/N] ");
-        let answer = std::io::stdin().lines().next().transpose()?;
-        if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
-            return Ok(recorded.program());
-        }
-    }
-    let args = if recorded.plan.bin.len() > 1 {
-        " -- ARGS"
-    } else {
-        ""
-    };
-    Err(CliError::usage(format!(
-        "{warning}\nTo continue, specify the program explicitly:\n  \
-         splitbrain {command} {run} --bin PATH{args}"
-    )))
 }
 
 /// Returns a message if the runs cannot be compared because one of them used real time.

@@ -1,6 +1,7 @@
-//! `splitbrain test`: runs one workload against one program, once or with several seeds.
+//! `splitbrain test`: runs one workload or scenario, once or with several seeds. `splitbrain
+//! cluster` is the same command, but requires a scenario.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use clap::Args;
@@ -8,9 +9,10 @@ use results::document::{MultiRunDocument, TimeMode};
 use results::outcome::CommandOutcome;
 use results::run_dir::DirLock;
 use results::{Exit, VerdictDocument, render};
-use workloads::Event;
+use workloads::checks::cluster_score;
 use workloads::event::{MessageEvent, MessageEventKind};
 use workloads::random::Seed;
+use workloads::{Event, Workload};
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::ProgramArgs;
@@ -19,7 +21,7 @@ use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::store::DEFAULT_STORE_DIR;
-use crate::cli::{CliError, workload};
+use crate::cli::{CliError, names, scenario, workload};
 use crate::run::{self, RunError, RunLocation, RunRequest};
 use crate::supervisor::Program;
 
@@ -29,6 +31,19 @@ const DEFAULT_WORKLOAD: &str = "lin-kv";
 /// Arguments for `splitbrain test`.
 #[derive(Debug, Args)]
 pub(crate) struct TestArgs {
+    /// A scenario name or file, for programs that use TCP.
+    ///
+    /// Run `splitbrain list scenarios` to see the built-in scenarios.
+    #[arg(conflicts_with = "workload")]
+    pub(crate) scenario: Option<String>,
+
+    /// Directory of the scenario's programs [default: .]
+    ///
+    /// The scenario specifies a subdirectory for each program. The programs run in a copy of DIR,
+    /// so the original is never modified. --bin replaces every background process.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
+
     /// Workload, network and fault options.
     #[command(flatten)]
     pub(crate) run: RunFlags,
@@ -55,29 +70,65 @@ pub(crate) struct TestArgs {
     pub(crate) program: ProgramArgs,
 }
 
-/// Runs `splitbrain test`. Stops at the first run that does not pass.
-pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
-    let workload = workload::from_argument(args.run.workload().unwrap_or(DEFAULT_WORKLOAD))?;
-    let name = &workload.options.workload;
-    let Some(program) = program_from_args(&args.program) else {
-        return match workload.options.workload_text {
-            Some(_) => workload::print_spec(workload, output),
-            None => Err(missing_bin_error().with_hint(&format!(
-                "Run `splitbrain explain {name}` to see the messages that it must handle."
-            ))),
-        };
-    };
-    if workload.is_http() {
-        let error = format!(
-            "{name} is an HTTP workload. Run it with `splitbrain cluster {name} --bin PATH`."
-        );
-        return Err(CliError::usage(error));
+/// Runs `splitbrain cluster`.
+pub(crate) fn run_cluster(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
+    if args.scenario.is_none() {
+        let error = CliError::usage("missing SCENARIO: specify a scenario name or file");
+        return Err(error.with_hint("Run `splitbrain list scenarios` to see the built-in ones."));
     }
-    if args.run.workload().is_none() {
+    run(args, output)
+}
+
+/// Runs `splitbrain test`.
+pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
+    let (name, base) = (
+        args.run.workload().unwrap_or(DEFAULT_WORKLOAD),
+        Path::new(""),
+    );
+    let program = program_from_args(&args.program);
+    let has_programs = program.is_some() || args.dir.is_some();
+    let workload = match &args.scenario {
+        Some(name) => scenario::load(base, name, "")?,
+        None if has_programs => scenario::load_runnable(base, name)
+            .map_err(|error| names::wrong_kind_error(name, "workload").unwrap_or(error))?,
+        None => workload::from_argument(name)?,
+    };
+    let name = &workload.options.workload;
+    let program = match (workload.scenario, program) {
+        (Some(scenario), program) => {
+            scenario::select_programs(scenario, program, args.dir.clone())?
+        }
+        (None, _) if args.dir.is_some() => {
+            let error = format!("--dir applies only to scenarios, but {name} is a workload");
+            return Err(
+                CliError::usage(error).with_hint("Use --bin PATH to specify the node program.")
+            );
+        }
+        (None, Some(program)) => program,
+        (None, None) if workload.options.workload_text.is_some() => {
+            return workload::print_spec(workload, output);
+        }
+        (None, None) => {
+            let hint =
+                format!("Run `splitbrain explain {name}` to see the messages that it must handle.");
+            return Err(missing_bin_error().with_hint(&hint));
+        }
+    };
+    if args.run.workload().is_none() && args.scenario.is_none() {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."
         ));
     }
+    run_seeds(args, workload, program, output)
+}
+
+/// Runs the test with each seed. Stops at the first run that does not pass.
+fn run_seeds(
+    args: &TestArgs,
+    workload: &Workload,
+    program: Program,
+    output: &Output,
+) -> Result<Exit, CliError> {
     let options = args.run.to_options(Some(&workload.options));
     let program = crate::cli::program::prepare(program, workload.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
@@ -172,6 +223,11 @@ fn print_result(
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.test_count > 1 => {}
         Format::Json => output.print(&render::to_json(verdict)?)?,
+        Format::Human if verdict.stats.links.is_some() => {
+            let (points, max_points) = cluster_score(&verdict.checks);
+            let report = output.render_run_report(verdict);
+            output.print(&format!("{report}Points:   {points} of {max_points}\n"))?;
+        }
         Format::Human => output.print(&output.render_run_report(verdict))?,
     }
     args.program.reports.publish(
@@ -254,6 +310,7 @@ impl From<RunError> for CliError {
             RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
             RunError::Directory(error) => error.exit_code(),
             RunError::Clock(_) => Exit::Usage,
+            RunError::Copy { .. } => Exit::NoInput,
             RunError::Nodes(_) => Exit::CannotCreate,
         };
         let hint = match &error {

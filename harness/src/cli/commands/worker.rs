@@ -7,7 +7,9 @@ use checker::Verdict;
 use results::campaign::RunRecord;
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
-use results::run_dir::{VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json};
+use results::run_dir::{
+    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
+};
 use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
@@ -129,7 +131,11 @@ impl Job {
             write_json(&self.dir.join(VERDICT_FILE), &run)?;
             let files = self.dir.read_dir()?.flatten().map(|entry| entry.path());
             files
-                .filter(|file| !file.ends_with(VERDICT_FILE) && !file.ends_with(WORKLOAD_FILE))
+                .filter(|file| {
+                    ![VERDICT_FILE, WORKLOAD_FILE, SCENARIO_FILE]
+                        .iter()
+                        .any(|name| file.ends_with(name))
+                })
                 .try_for_each(|file| remove_tree(&file))?;
         } else if !task.must_fail {
             // Best effort: `splitbrain report` can regenerate the HTML report.

@@ -8,5 +8,6 @@ pub(super) mod limit_flags;
 pub(super) mod model_name;
 pub(super) mod program_args;
 pub(super) mod report_flags;
+pub(super) mod rerun_program;
 pub(super) mod run_flags;
 pub(super) mod strictness;

@@ -38,7 +38,7 @@ pub(crate) struct ProgramArgs {
     pub(crate) format: Format,
 
     /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
-    /// time if it is available. Transcript items always run in real time.
+    /// time if it is available.
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
     pub(crate) time: ClockChoice,
 

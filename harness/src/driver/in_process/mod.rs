@@ -47,7 +47,7 @@ pub fn run(
         deadlines: BTreeSet::new(),
     };
     let engine = Engine::new(plan, workload, limits);
-    let mut driver = Driver::start(engine, simulation, sink);
+    let mut driver = Driver::start(engine, simulation, None, sink);
     while !driver.is_done {
         let pending = driver.backend.inputs.pop_front();
         let input = match &pending {
@@ -188,6 +188,12 @@ impl NodeBackend for Simulation<'_> {
         }
         true
     }
+
+    /// Does nothing, because transcripts do not run in this process.
+    fn close_stdin(&mut self, _node: usize) {}
+
+    /// Does nothing, because reference nodes in this process have no sockets.
+    fn socket(&mut self, _command: vtime::SocketCommand) {}
 
     fn kill(&mut self, node: usize) {
         self.hosts[node].instance = None;

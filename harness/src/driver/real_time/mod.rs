@@ -1,24 +1,25 @@
 //! Runs real processes in real time.
 
-pub mod tcp_links;
+mod ports;
+mod proxy;
+mod relay;
 
 use std::io;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
-use results::document::NodeExit;
 use tokio::sync::mpsc;
-use workloads::{Event, Workload};
+use vtime::SocketCommand;
+use workloads::Event;
 
-use super::StopHandle;
 use super::executor::{Driver, NodeBackend};
+use super::{NodeReport, RunSpec, StopHandle};
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
-use crate::engine::{Engine, EngineOutcome, HostLimits, Input, TimeNs};
-use crate::plan::{ClockSkew, Plan};
+use crate::engine::{EngineOutcome, Input, TimeNs};
+use crate::plan::ClockSkew;
 use crate::supervisor::{
-    ExitStatus, ExitSummary, NodeEvent, NodeEventKind, NodeLimits, ProcessExit, ProcessState,
-    Program, SendError, StopReason, Supervisor,
+    NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StopReason, Supervisor,
 };
+pub(crate) use proxy::Proxy;
 
 /// Capacity of the channel from the supervisor to the engine, in events.
 const EVENT_CHANNEL_CAPACITY: usize = 1024;
@@ -26,56 +27,42 @@ const EVENT_CHANNEL_CAPACITY: usize = 1024;
 /// Maximum number of events to receive in one batch.
 const MAX_EVENT_BATCH: usize = 64;
 
-/// A node's exit status, start count and stderr at the end of a run.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct NodeReport {
-    /// The exit status of the node's last process. `None` if the process was still running or the
-    /// harness killed it.
-    pub(crate) exit: Option<NodeExit>,
-    /// Number of times the node was started.
-    pub(crate) starts: u32,
-    /// The last lines of the node's stderr.
-    pub(crate) stderr_tail: Vec<String>,
-    /// Whether the node's stderr exceeded the size limit.
-    pub(crate) stderr_truncated: bool,
-}
-
-/// Runs a plan with `program` in real time, and passes each event to `sink` as it happens. A stop
-/// request ends the run early. Returns after all processes have exited.
+/// Executes a run in real time, and passes each event to `sink` as it happens. A stop request ends
+/// the run early. Returns after all processes have exited.
 ///
 /// # Errors
 ///
 /// Fails if the nodes' directories cannot be created.
 #[expect(clippy::disallowed_methods, reason = "this driver runs in real time")]
 pub(crate) async fn run(
-    plan: &Plan,
-    workload: &'static Workload,
-    program: &Program,
-    nodes_dir: &Path,
-    limits: HostLimits,
+    spec: &RunSpec<'_>,
+    proxy: Proxy,
     sink: &mut dyn FnMut(&Event),
     stop: &mut StopHandle<'_>,
 ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
     let (sender, mut events) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
-    let ids = &plan.node_ids;
-    let node_limits = NodeLimits {
-        max_cpu_time: stop.cancellation.limits.cpu_limit(plan.options.time_limit),
-        ..NodeLimits::default()
-    };
-    let cpu_limit = node_limits.max_cpu_time;
-    tracing::debug!(bin = ?program.bin, ?cpu_limit, "running in real time");
+    let (ids, limits) = (&spec.plan.node_ids, spec.limits.clone());
+    tracing::debug!(bin = ?spec.plan.bin, cpu_limit = ?limits.max_cpu_time, "running in real time");
     let processes = ProcessBackend {
-        supervisor: Supervisor::new(program, nodes_dir, ids, node_limits, sender)?,
+        supervisor: Supervisor::new(&spec.programs, spec.nodes_dir, ids, limits, sender)?,
         nodes: vec![NodeState::default(); ids.len()],
+        proxy,
         ids,
     };
+    let cpus = std::thread::available_parallelism().map_or(2, |count| count.get().max(2));
     let start_time = Instant::now();
     processes
         .supervisor
         .enable_stderr_timestamps(start_time.into());
-    let mut driver = Driver::start(Engine::new(plan, workload, limits), processes, sink);
+    let mut driver = Driver::start(
+        spec.engine(cpus, None),
+        processes,
+        spec.open_cluster_files()?,
+        sink,
+    );
     let mut batch = Vec::new();
     while !driver.is_done {
+        let deadline_ns = driver.next_deadline_ns();
         tokio::select! {
             reason = stop.wait() => {
                 driver.now_ns = elapsed_ns(start_time);
@@ -91,18 +78,22 @@ pub(crate) async fn run(
                     driver.on_node_event(event);
                 }
             }
-            () = sleep_until_deadline(start_time, driver.next_deadline_ns()) => {
+            (node, event) = driver.backend.proxy.next_event() => {
+                driver.now_ns = elapsed_ns(start_time);
+                driver.step(Input::Socket(node, event));
+            }
+            () = sleep_until_deadline(start_time, deadline_ns) => {
                 driver.now_ns = elapsed_ns(start_time);
                 driver.step(Input::Tick);
             }
         }
     }
-    let is_graceful = stop.reason.is_none() && !driver.was_aborted();
+    let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
     let (mut processes, checked_run) = driver.finish();
     let reports = processes.reports();
     if is_graceful {
         let _expired =
-            tokio::time::timeout(EXIT_GRACE_PERIOD, processes.close_stdin(&mut events)).await;
+            tokio::time::timeout(EXIT_GRACE_PERIOD, processes.wait_for_exits(&mut events)).await;
     }
     processes.supervisor.shutdown().await;
     Ok((reports, checked_run))
@@ -125,6 +116,7 @@ struct NodeState {
 struct ProcessBackend<'a> {
     supervisor: Supervisor,
     nodes: Vec<NodeState>,
+    proxy: Proxy,
     ids: &'a [String],
 }
 
@@ -143,16 +135,23 @@ impl Driver<'_, ProcessBackend<'_>> {
             return;
         }
         match kind {
-            NodeEventKind::Started { .. } => self.step(Input::Started(node)),
+            NodeEventKind::Started { .. } => {
+                self.backend.proxy.watch_ports(node);
+                self.step(Input::Started(node));
+            }
             NodeEventKind::StartFailed(error) => {
                 let hint = error.hint().unwrap_or_default();
                 self.step(Input::StartFailed(node, error.to_string(), hint));
             }
             NodeEventKind::Lines(batch) => {
                 for line in batch.iter() {
-                    self.step(Input::Line(node, line));
+                    if !(self.log_stdout(node, line) && self.log_stdout(node, b"\n")) {
+                        self.step(Input::Line(node, line));
+                    }
                 }
             }
+            NodeEventKind::LineTooLong { prefix: text, .. } | NodeEventKind::PartialLine(text)
+                if self.log_stdout(node, &text) => {}
             NodeEventKind::LineTooLong {
                 prefix,
                 limit_bytes,
@@ -160,8 +159,8 @@ impl Driver<'_, ProcessBackend<'_>> {
             NodeEventKind::Unterminated(text) => self.record_unterminated(node, &text),
             NodeEventKind::PartialLine(partial) => self.step(Input::PartialLine(node, &partial)),
             NodeEventKind::Exited(exit) => {
-                let summary = self.backend.record_exit(node, exit);
-                self.on_exit(node, exit.status, summary);
+                self.backend.nodes[node].exit = Some(exit);
+                self.on_exit(node, exit.status, self.backend.supervisor.stderr_tail(node));
             }
         }
     }
@@ -179,13 +178,8 @@ impl ProcessBackend<'_> {
         }
     }
 
-    fn record_exit(&mut self, node: usize, exit: ProcessExit) -> ExitSummary {
-        self.nodes[node].exit = Some(exit);
-        ExitSummary::new(exit.status, &self.supervisor.stderr_tail(node))
-    }
-
     /// Closes every node's stdin, and discards events until all nodes have exited.
-    async fn close_stdin(&mut self, events: &mut mpsc::Receiver<NodeEvent>) {
+    async fn wait_for_exits(&mut self, events: &mut mpsc::Receiver<NodeEvent>) {
         let nodes = 0..self.nodes.len();
         for node in nodes.clone() {
             self.supervisor.resume(node);
@@ -204,7 +198,7 @@ impl ProcessBackend<'_> {
             exit: state
                 .exit
                 .filter(|e| !e.killed_by_harness)
-                .map(|e| to_node_exit(e.status)),
+                .map(|e| e.status),
             starts: state.starts,
             stderr_tail: self.supervisor.stderr_tail(node),
             stderr_truncated: self.supervisor.is_stderr_truncated(node),
@@ -232,7 +226,16 @@ impl NodeBackend for ProcessBackend<'_> {
         !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
     }
 
+    fn close_stdin(&mut self, node: usize) {
+        self.supervisor.close_stdin(node);
+    }
+
+    fn socket(&mut self, command: SocketCommand) {
+        self.proxy.execute(command);
+    }
+
     fn kill(&mut self, node: usize) {
+        self.proxy.stop_watching(node);
         self.supervisor.kill(node);
     }
 
@@ -246,24 +249,6 @@ impl NodeBackend for ProcessBackend<'_> {
 
     /// Does nothing, because `run::clock` rejects plans with clock skew in real time.
     fn skew(&mut self, _node: usize, _change: ClockSkew, _now_ns: TimeNs) {}
-}
-
-/// Converts an exit status to its form in the result document.
-pub(crate) fn to_node_exit(status: ExitStatus) -> NodeExit {
-    match status {
-        ExitStatus::Code(code) => NodeExit {
-            code: Some(code),
-            signal: None,
-        },
-        ExitStatus::Signal(signal) => NodeExit {
-            code: None,
-            signal: Some(signal),
-        },
-        ExitStatus::Unknown | ExitStatus::LimitExceeded(_) => NodeExit {
-            code: None,
-            signal: None,
-        },
-    }
 }
 
 /// Sleeps until `deadline_ns` after `start_time`, or forever if there is no deadline.

@@ -4,48 +4,37 @@ use std::collections::VecDeque;
 use std::ffi::{CString, OsStr};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use nix::unistd::Pid;
-use vtime::{Command, EventKind, World};
+use vtime::{Command, EventKind, Host, SocketCommand, World};
 
 use super::work_dirs::WorkDirs;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
-use crate::driver::real_time::{NodeReport, to_node_exit};
+use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
-use crate::plan::{ClockSkew, Plan};
+use crate::plan::{ClockSkew, Plan, ipv4_address, ipv6_address};
 use crate::supervisor::sandbox_policy::disk_limit_bytes;
 use crate::supervisor::sandbox_policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
 use crate::supervisor::{
-    ExitStatus, ExitSummary, LineSplitter, NodeLimits, OutputSegment, Program, ResourceLimit,
+    BUILD_DISK_FACTOR, ExitStatus, LineSplitter, NodeLimits, OutputSegment, Program, ResourceLimit,
     StartError, StderrLog, StopReason, exceeds_disk_limit,
 };
 
-/// The final state of a run in virtual time.
-pub(crate) struct VirtualRun {
-    /// The final report for each node.
-    pub(crate) nodes: Vec<NodeReport>,
-    /// The world, which holds the diagnostics of the run.
-    pub(crate) world: World,
-    /// The nodes' working directories, which have not been moved to the run directory yet.
-    pub(crate) work_dirs: WorkDirs,
-}
-
 /// The backend that runs nodes as traced processes in virtual time.
-pub(super) struct VirtualBackend {
-    pub(super) world: World,
+pub(super) struct VirtualBackend<'a> {
+    pub(super) world: &'a mut World,
     pub(super) limits: NodeLimits,
     /// Process starts that have not been reported to the engine yet, as (node index, result).
     pub(super) pending_starts: VecDeque<(usize, Result<(), StartError>)>,
-    program: Program,
-    environment: Vec<CString>,
-    sandboxes: SandboxFactory,
-    work_dirs: WorkDirs,
+    /// The program and the sandbox of each node.
+    sandboxes: Vec<Arc<SandboxFactory>>,
+    work_dirs: &'a WorkDirs,
     nodes: Vec<Node>,
-    ids: Vec<String>,
+    ids: &'a [String],
     poll_count: u32,
 }
 
@@ -62,19 +51,24 @@ struct Node {
     is_muted: bool,
 }
 
-impl VirtualBackend {
+impl<'a> VirtualBackend<'a> {
     pub(super) fn new(
-        mut world: World,
-        program: &Program,
-        nodes_dir: &Path,
-        plan: &Plan,
-        cpu_limit: Duration,
+        spec: &RunSpec<'a>,
+        world: &'a mut World,
+        work_dirs: &'a WorkDirs,
     ) -> io::Result<Self> {
-        let ids = &plan.node_ids;
-        let program = program.to_absolute(&std::env::current_dir()?);
-        let limits = NodeLimits {
-            max_cpu_time: cpu_limit,
-            ..NodeLimits::default()
+        let (ids, nodes_dir, limits) = (&spec.plan.node_ids, spec.nodes_dir, spec.limits.clone());
+        if spec.plan.is_cluster() {
+            world.set_hosts(hosts(spec.plan));
+        }
+        let (cwd, stubs_dir, hub) = (
+            std::env::current_dir()?,
+            world.stub_directory(),
+            world.socket_hub(),
+        );
+        let create = |program: &Program| {
+            SandboxFactory::new(&program.to_absolute(&cwd), nodes_dir)
+                .with_tracer(stubs_dir.as_deref(), hub.as_deref())
         };
         std::fs::create_dir_all(nodes_dir)?;
         let node = |id: &String| -> io::Result<Node> {
@@ -90,45 +84,43 @@ impl VirtualBackend {
         };
         Ok(Self {
             nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
-            work_dirs: WorkDirs::acquire(nodes_dir, plan)?,
-            environment: program_environment(&program, STABLE_CWD_PATH.as_ref())
-                .into_iter()
-                .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
-                .collect(),
-            sandboxes: SandboxFactory::new(&program, nodes_dir).with_tracer(world.stub_directory()),
+            sandboxes: SandboxFactory::per_node(&spec.programs, create),
             pending_starts: VecDeque::new(),
-            ids: ids.clone(),
             poll_count: 0,
+            work_dirs,
+            ids,
             world,
             limits,
-            program,
         })
     }
 
+    fn directory(&self, node: usize) -> &Path {
+        let own = self.sandboxes[node].program.dir.as_deref();
+        own.unwrap_or_else(|| self.work_dirs.directory(node))
+    }
+
     fn spawn(&mut self, node: usize) -> Result<(), StartError> {
-        self.program.validate()?;
-        let bin = to_c_string(self.program.bin.as_os_str());
-        let args = self
-            .program
-            .args
-            .iter()
-            .map(|arg| to_c_string(OsStr::new(arg)));
+        let (program, directory) = (&self.sandboxes[node].program, self.directory(node));
+        program.validate()?;
+        let bin = to_c_string(stable_path(&program.bin, directory).as_os_str());
+        let args = program.args.iter().map(|arg| to_c_string(OsStr::new(arg)));
+        let environment = program_environment(program, STABLE_CWD_PATH.as_ref()).into_iter();
+        let sandbox = self.sandboxes[node].create(directory);
         let command = Command {
             args: std::iter::once(bin.clone()).chain(args).collect(),
             program: bin,
-            env: self.environment.clone(),
-            directory: self.work_dirs.directory(node).to_owned(),
+            env: environment
+                .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
+                .collect(),
+            directory: directory.to_owned(),
             stderr: None,
-            sandbox: self
-                .sandboxes
-                .create(self.work_dirs.directory(node))
-                .map_err(|error| StartError::diagnose(&self.program, &error))?,
+            sandbox: sandbox.map_err(|error| StartError::diagnose(program, &error))?,
         };
         self.world
             .start(node, &command)
             .map_err(|error| match error {
                 vtime::Error::Start { errno, .. } => {
-                    StartError::diagnose(&self.program, &io::Error::from_raw_os_error(errno))
+                    StartError::diagnose(program, &io::Error::from_raw_os_error(errno))
                 }
                 vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => {
                     StartError::HostFailure {
@@ -156,7 +148,12 @@ impl VirtualBackend {
     }
 
     fn exceeded_limit(&self, node: usize) -> Option<ResourceLimit> {
-        let (max_time, max_bytes) = (self.limits.max_cpu_time, disk_limit_bytes());
+        let max_time = self.limits.max_cpu_time;
+        // The directory of a cluster's program also holds its sources and build output.
+        let max_bytes = match self.sandboxes[node].program.dir {
+            Some(_) => BUILD_DISK_FACTOR * disk_limit_bytes(),
+            None => disk_limit_bytes(),
+        };
         if self.world.cpu_time(node) >= max_time {
             return Some(ResourceLimit::Cpu(max_time));
         }
@@ -166,7 +163,7 @@ impl VirtualBackend {
             .into_iter()
             .map(Pid::from_raw)
             .collect();
-        exceeds_disk_limit(self.work_dirs.directory(node), &pids, max_bytes)
+        exceeds_disk_limit(self.directory(node), &pids, max_bytes)
             .then_some(ResourceLimit::Disk(max_bytes))
     }
 
@@ -209,18 +206,17 @@ impl VirtualBackend {
         self.nodes[node].stderr.append(bytes);
     }
 
-    /// Records that a node's process exited. Returns a summary of the cause, derived from the exit
-    /// status and the last lines of stderr.
-    pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> ExitSummary {
+    /// Records that a node's process exited, and returns the last lines of its stderr.
+    pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> Vec<String> {
         self.nodes[node].exit = Some(status);
-        ExitSummary::new(status, &self.nodes[node].stderr.tail())
+        self.nodes[node].stderr.tail()
     }
 
     /// Kills all processes, after a grace period if `is_graceful`. The reports describe the nodes
     /// before this shutdown.
-    pub(super) fn finish(mut self, is_graceful: bool) -> VirtualRun {
+    pub(super) fn finish(mut self, is_graceful: bool) -> Vec<NodeReport> {
         let report = |node: &Node| NodeReport {
-            exit: node.exit.map(to_node_exit),
+            exit: node.exit,
             starts: node.starts,
             stderr_tail: node.stderr.tail(),
             stderr_truncated: node.stderr.is_truncated(),
@@ -239,15 +235,11 @@ impl VirtualBackend {
         for node in 0..self.nodes.len() {
             self.world.kill(node);
         }
-        VirtualRun {
-            nodes: reports,
-            world: self.world,
-            work_dirs: self.work_dirs,
-        }
+        reports
     }
 }
 
-impl NodeBackend for VirtualBackend {
+impl NodeBackend for VirtualBackend<'_> {
     const LINE_COST_NS: TimeNs = 1_000;
 
     fn start(&mut self, node: usize) {
@@ -263,6 +255,14 @@ impl NodeBackend for VirtualBackend {
         self.world.send(node, line);
         let is_full = self.world.buffered_stdin_bytes(node) > self.limits.stdin_backlog_bytes;
         !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
+    }
+
+    fn close_stdin(&mut self, node: usize) {
+        self.world.close_stdin(node);
+    }
+
+    fn socket(&mut self, command: SocketCommand) {
+        self.world.execute(command);
     }
 
     fn kill(&mut self, node: usize) {
@@ -285,6 +285,29 @@ impl NodeBackend for VirtualBackend {
         };
         self.world.set_clock_skew(node, skew, now_ns);
     }
+}
+
+/// Puts each process of a cluster on a host of its own.
+fn hosts(plan: &Plan) -> Vec<Host> {
+    let processes = plan.processes.iter().zip(&plan.node_ids).enumerate();
+    let hosts = processes.map(|(node, (process, name))| Host {
+        name: name.clone(),
+        ipv4: ipv4_address(node),
+        ipv6: ipv6_address(node),
+        forwarded_ports: process.ports.clone(),
+        nodes: vec![node],
+    });
+    hosts.collect()
+}
+
+/// Makes `path` relative if it is inside the working directory, whose real path differs between
+/// runs.
+fn stable_path(path: &Path, directory: &Path) -> PathBuf {
+    let relative = path.strip_prefix(directory);
+    relative.map_or_else(
+        |_| path.to_owned(),
+        |relative| Path::new(".").join(relative),
+    )
 }
 
 /// Converts an argument for `execve`. Truncates it at the first NUL byte, as the kernel would.

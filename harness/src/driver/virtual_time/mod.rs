@@ -8,54 +8,45 @@ mod backend;
 pub(crate) mod work_dirs;
 
 use std::io;
-use std::path::Path;
 
 use vtime::{Event as WorldEvent, EventKind, Progress, TimeSlice, World};
-use workloads::{Event, Workload};
+use workloads::Event;
 
-use super::StopHandle;
 use super::executor::Driver;
+use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
 use crate::engine::{
-    Computation, ComputeLimits, Engine, EngineOutcome, HostLimits, Input,
-    MAX_LINES_PER_VIRTUAL_SECOND,
+    Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND,
 };
-use crate::plan::Plan;
-use crate::supervisor::{ExitStatus, OutputSegment, Program, StopReason};
-use backend::{VirtualBackend, VirtualRun};
+use crate::supervisor::{ExitStatus, OutputSegment, StopReason};
+use backend::VirtualBackend;
 
-/// Runs a plan with `program` in virtual time, and passes each event to `sink` as it happens. A
-/// stop request ends the run early. Returns after all processes have exited.
+/// Executes a run in virtual time, and passes each event to `sink` as it happens. A stop request
+/// ends the run early. Returns after all processes have exited. `world` then holds the diagnostics.
 ///
 /// # Errors
 ///
-/// Fails if the nodes' directories cannot be created.
+/// Fails if the nodes' logs cannot be created.
 pub(crate) async fn run(
-    world: World,
-    plan: &Plan,
-    workload: &'static Workload,
-    program: &Program,
-    nodes_dir: &Path,
+    spec: &RunSpec<'_>,
+    world: &mut World,
+    work_dirs: &WorkDirs,
     sink: &mut dyn FnMut(&Event),
     stop: &mut StopHandle<'_>,
-) -> io::Result<(VirtualRun, EngineOutcome)> {
-    let limits = HostLimits {
-        // Startup takes no virtual time, and a host-specific limit would break determinism.
-        max_concurrent_starts: usize::MAX,
-        language: program.language(),
-        max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
-    };
-    let cpu_limit = stop.cancellation.limits.cpu_limit(plan.options.time_limit);
-    tracing::debug!(bin = ?program.bin, ?cpu_limit, "running in virtual time");
-    let nodes = VirtualBackend::new(world, program, nodes_dir, plan, cpu_limit)?;
-    let mut driver = Driver::start(Engine::new(plan, workload, limits), nodes, sink);
-    let compute_limits = stop.cancellation.limits.compute_limits(&plan.options);
+) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
+    let cpu_limit = spec.limits.max_cpu_time;
+    tracing::debug!(bin = ?spec.plan.bin, ?cpu_limit, "running in virtual time");
+    let nodes = VirtualBackend::new(spec, world, work_dirs)?;
+    // Startup takes no virtual time, and a host-specific limit on starts would break determinism.
+    let engine = spec.engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    let mut driver = Driver::start(engine, nodes, spec.open_cluster_files()?, sink);
+    let compute_limits = stop.cancellation.limits.compute_limits(&spec.plan.options);
     driver.run(stop, compute_limits).await;
-    let is_graceful = stop.reason.is_none() && !driver.was_aborted();
-    let (nodes, checked_run) = driver.finish();
-    Ok((nodes.finish(is_graceful), checked_run))
+    let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
+    let (nodes, outcome) = driver.finish();
+    Ok((nodes.finish(is_graceful), outcome))
 }
 
-impl Driver<'_, VirtualBackend> {
+impl Driver<'_, VirtualBackend<'_>> {
     async fn run(&mut self, stop: &mut StopHandle<'_>, limits: ComputeLimits) {
         while !self.is_done {
             if let Err(failure) = self.run_time_slice() {
@@ -155,11 +146,14 @@ impl Driver<'_, VirtualBackend> {
 
     fn on_node_event(&mut self, event: WorldEvent) {
         let node = event.node;
-        if self.backend.is_muted(node) {
+        // The router must learn the fate of every connection, even if its node was just killed.
+        if self.backend.is_muted(node) && !matches!(event.kind, EventKind::Socket(_)) {
             return;
         }
         self.now_ns = self.now_ns.max(event.time_ns);
         match event.kind {
+            EventKind::Socket(event) => self.step(Input::Socket(node, event)),
+            EventKind::Stdout(bytes) if self.log_stdout(node, &bytes) => {}
             EventKind::Stdout(bytes) => {
                 for piece in self.backend.split_lines(node, &bytes) {
                     self.on_stdout_segment(node, &piece);
@@ -177,8 +171,8 @@ impl Driver<'_, VirtualBackend> {
                     vtime::ExitStatus::Code(code) => ExitStatus::Code(code),
                     vtime::ExitStatus::Signal(signal) => ExitStatus::Signal(signal),
                 };
-                let summary = self.backend.record_exit(node, status);
-                self.on_exit(node, status, summary);
+                let stderr_tail = self.backend.record_exit(node, status);
+                self.on_exit(node, status, stderr_tail);
             }
         }
     }

@@ -14,7 +14,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{Flock, FlockArg};
-use results::run_dir::{make_writable, remove_tree};
+use results::run_dir::{PROGRAMS_DIR, make_writable, remove_tree};
 
 use crate::plan::Plan;
 use crate::supervisor::discard_large_dir;
@@ -33,15 +33,17 @@ pub(crate) struct WorkDirs {
 
 impl WorkDirs {
     /// Locks a free slot, creates an empty directory for each node, and links it from `nodes_dir`.
+    /// A cluster gets one directory for all programs instead, which is linked next to `nodes_dir`.
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
         let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
         let preferred = hash.as_bytes()[0].into();
-        Self::acquire_in(
-            &create_private_dir(work_root())?,
-            preferred,
-            nodes_dir,
-            &plan.node_ids,
-        )
+        let root = create_private_dir(work_root())?;
+        match nodes_dir.parent().filter(|_| plan.is_cluster()) {
+            Some(run_dir) => {
+                Self::acquire_in(&root, preferred, run_dir, &[PROGRAMS_DIR.to_owned()])
+            }
+            None => Self::acquire_in(&root, preferred, nodes_dir, &plan.node_ids),
+        }
     }
 
     fn acquire_in(
@@ -66,7 +68,7 @@ impl WorkDirs {
         })
     }
 
-    /// Returns a node's working directory.
+    /// Returns a node's working directory. Index 0 of a cluster is the directory of its programs.
     pub(crate) fn directory(&self, node: usize) -> &Path {
         &self.nodes[node].0
     }
@@ -118,7 +120,8 @@ fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<Fil
 /// Replaces the symlink `to` with the directory `from`.
 fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
     fs::remove_file(to)?;
-    if discard_large_dir(from) {
+    // The programs of a cluster are evidence for its checks, and are usually larger than the limit.
+    if !to.ends_with(PROGRAMS_DIR) && discard_large_dir(from) {
         return Ok(());
     }
     make_writable(from);

@@ -1,6 +1,8 @@
-//! Simulated clients. Each is bound to one node and has at most one pending request.
+//! Simulated clients. Each has at most one pending request, which it writes to the stdin of its
+//! node or sends to a server over HTTP.
 
 mod bad_replies;
+mod http;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,11 +17,12 @@ use workloads::{ClientContext, Event, GeneratedOp, Generator, OpOutcome};
 use super::phases::Phase;
 use super::recorder::Message;
 use super::{Engine, NS_PER_MS, TimeNs, Timer};
-use crate::plan::Plan;
+use crate::plan::{ClientSpec, Plan};
 
 /// A client that sends operations to one node, one at a time.
 pub(super) struct Client {
     pub(super) id: Arc<str>,
+    /// The node of the current or the next operation.
     node: usize,
     next_msg_id: u64,
     pending: Option<PendingOp>,
@@ -38,6 +41,8 @@ pub(super) struct Client {
 
 struct PendingOp {
     msg_id: u64,
+    /// The connection of an HTTP request.
+    connection: Option<vtime::ConnectionId>,
     /// The message ID of the last response that asked the client to retry.
     retry_response: Option<u64>,
     deadline_ns: TimeNs,
@@ -67,8 +72,15 @@ const NODE_DOWN_BACKOFF_NS: TimeNs = 50 * NS_PER_MS;
 /// Creates the clients of a plan and assigns them to nodes round-robin.
 pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Client> {
     let client = |slot: usize| Client {
-        id: generator.client_name(slot).into(),
-        node: slot % plan.node_ids.len(),
+        id: plan
+            .clients
+            .get(slot)
+            .map_or_else(|| generator.client_name(slot), |it| it.name.clone())
+            .into(),
+        node: plan
+            .clients
+            .get(slot)
+            .map_or(slot % plan.node_ids.len(), |it| it.servers[0]),
         next_msg_id: 1,
         pending: None,
         lease_release: None,
@@ -79,7 +91,11 @@ pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Clie
         pace_rng: plan.seed.stream(&format!("process/{slot}/pace")),
         op_rng: plan.seed.stream(&format!("process/{slot}/ops")),
     };
-    (0..plan.options.client_count()).map(client).collect()
+    let count = match plan.is_cluster() {
+        true => plan.clients.len(),
+        false => plan.options.client_count(),
+    };
+    (0..count).map(client).collect()
 }
 
 impl Engine<'_> {
@@ -104,8 +120,14 @@ impl Engine<'_> {
 
     /// Generates and invokes the client's next main-phase operation, if the client is idle.
     pub(super) fn on_client_timer(&mut self, slot: usize) {
-        if !matches!(self.phase, Phase::Main { .. }) || !self.clients[slot].is_idle() {
+        // The main phase of a cluster lasts longer while a foreground process is running.
+        let is_open = matches!(self.phase, Phase::Main { end_ns } if self.now_ns <= end_ns);
+        if !is_open || !self.clients[slot].is_idle() {
             return;
+        }
+        if let Some(ClientSpec { servers, .. }) = self.plan.clients.get(slot) {
+            let turn = self.clients[slot].generated_ops as usize;
+            self.clients[slot].node = servers[turn % servers.len()];
         }
         let process = self.client_context(slot);
         let gap_ns = self.sample_interval_ns(slot);
@@ -152,7 +174,7 @@ impl Engine<'_> {
     }
 
     fn schedule_next_op(&mut self, slot: usize) {
-        let is_gone = self.nodes[self.clients[slot].node].is_dead();
+        let is_gone = !self.plan.is_cluster() && self.nodes[self.clients[slot].node].is_dead();
         if matches!(self.phase, Phase::Main { .. })
             && !is_gone
             && self.clients[slot].lease_release.is_none()
@@ -193,6 +215,9 @@ impl Engine<'_> {
             self.fail_unreachable(slot, &op, invocation, reason);
             return;
         }
+        if self.plan.is_cluster() {
+            return self.invoke_over_http(slot, op, invocation);
+        }
         let (src, dest) = (Arc::clone(&self.clients[slot].id), self.node_id(node));
         let msg_id = self.clients[slot].next_msg_id;
         self.clients[slot].next_msg_id += 1;
@@ -204,6 +229,7 @@ impl Engine<'_> {
         let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
         self.clients[slot].pending = Some(PendingOp {
             msg_id,
+            connection: None,
             retry_response: None,
             deadline_ns,
             op,
@@ -259,14 +285,18 @@ impl Engine<'_> {
         self.abandon_op(slot, "timeout", &text);
     }
 
-    /// Completes a client's pending operation without a response: `fail` if read-only, else `info`.
+    /// Completes a client's pending operation without a response: `fail` if it cannot have had an
+    /// effect, else `info`.
     fn abandon_op(&mut self, slot: usize, name: &str, text: &str) {
         let Some(pending) = self.clients[slot].pending.take() else {
             return;
         };
         let (time_ns, op) = (self.now_ns, pending.invocation.index);
         debug!(time_ns, op, error = name, "operation abandoned");
-        self.clients[slot].abandoned.insert(pending.msg_id);
+        match pending.connection {
+            Some(connection) => drop(self.cancel_request(connection)),
+            None => drop(self.clients[slot].abandoned.insert(pending.msg_id)),
+        }
         let error = OpError {
             code: None,
             name: name.to_owned(),
@@ -274,7 +304,7 @@ impl Engine<'_> {
         };
         let process = self.client_context(slot);
         self.generator.on_op_error(process, &pending.op, &error);
-        let completion = match pending.op.is_read_only {
+        let completion = match pending.op.is_read_only || error.was_not_sent() {
             true => OpOutcome::Fail(error),
             false => OpOutcome::Info(error),
         };
@@ -308,7 +338,10 @@ impl Engine<'_> {
     ) {
         let client = &mut self.clients[slot];
         match client.pending.take_if(|w| w.msg_id == msg_id) {
-            Some(pending) => self.on_expected_reply(slot, from, message, pending),
+            Some(pending) => {
+                let reply = serde_json::from_str(message.body.get()).map(Reply::new);
+                self.on_expected_reply(slot, from, message, pending, reply);
+            }
             None => self.on_unexpected_reply(slot, from, message, msg_id),
         }
     }
@@ -319,9 +352,9 @@ impl Engine<'_> {
         from: usize,
         message: &Message,
         pending: PendingOp,
+        reply: serde_json::Result<Reply>,
     ) {
         let process = self.client_context(slot);
-        let reply = serde_json::from_str(message.body.get()).map(Reply::new);
         if let Ok(reply) = &reply
             && let Some(request) = self.generator.follow_up_request(process, reply)
         {
@@ -415,8 +448,11 @@ impl Engine<'_> {
         };
         pending.msg_id = client.next_msg_id;
         client.next_msg_id += 1;
-        let body = Arc::from(pending.op.request.to_raw(pending.msg_id));
         let (src, node) = (Arc::clone(&client.id), client.node);
+        if pending.connection.is_some() {
+            return self.resend_over_http(slot);
+        }
+        let body = Arc::from(pending.op.request.to_raw(pending.msg_id));
         let dest = self.node_id(node);
         let message = self.recorder.new_message(&src, &dest, body, false);
         self.record_message(MessageEventKind::Send, &message, None);

@@ -75,7 +75,8 @@ fn dead_node_is_not_retried() {
         Input::Exited(
             1,
             ExitInfo {
-                is_success: false,
+                code: Some(1),
+                output: Vec::new(),
                 description: "exit code 1".to_owned(),
                 error: None,
             },

@@ -34,7 +34,7 @@ pub(in crate::engine) fn describe_exit(
 pub(in crate::engine) fn exit_hint(exit: &ExitInfo) -> String {
     let text = "The program came to its end without an error. It must go on reading lines until \
                 its input ends.";
-    if exit.is_success { text } else { "" }.to_owned()
+    if exit.code == Some(0) { text } else { "" }.to_owned()
 }
 
 /// Returns the message and hint for a node that did not respond to a setup request such as

@@ -63,15 +63,23 @@ impl Engine<'_> {
             message: last,
             ..ProblemDetails::default()
         };
-        self.report_problem(node, Problem::EndlessLoop, description, details);
+        let problem = match self.plan.is_cluster() {
+            true => Problem::TimedOut,
+            false => Problem::EndlessLoop,
+        };
+        self.report_problem(node, problem, description, details);
         self.abort_reason = Some("an endless loop ended the run");
     }
 
-    /// Returns whether a client or the harness is waiting for a response from `node`.
+    /// Returns whether a client, a transcript or the harness is waiting for a response from `node`.
     pub(crate) fn has_pending_request(&self, node: usize) -> bool {
         self.admin
             .is_waiting_for(node, self.nodes[node].incarnation)
             || self.clients.iter().any(|c| c.is_waiting_for(node))
+            || self
+                .script
+                .as_ref()
+                .is_some_and(|script| !script.is_complete)
     }
 }
 

@@ -1,19 +1,27 @@
-//! The simulated network between nodes and services, with per-link queues, latency and faults.
+//! The simulated network, with per-link queues, latency and faults.
+//!
+//! - `link_table`: the links, their random streams and their active faults.
+//! - `deliver_or_drop`: the fate of messages between nodes and services.
+//! - `streams`, `packets`: TCP connections, and the fate of their packets.
 
 mod deliver_or_drop;
 mod link_table;
+mod packets;
+pub(super) mod streams;
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 
 use protocol::Service;
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
+use workloads::scenario::LinkFault;
 
 use super::recorder::Message;
 use super::{NS_PER_MS, TimeNs};
-use crate::plan::Plan;
+use crate::plan::{PROBE_NAME, Plan};
 use link_table::LinkTable;
+use streams::Route;
 
 /// Maximum total size of all link queues. Further messages are dropped, so that a message storm
 /// cannot exhaust memory.
@@ -27,12 +35,19 @@ const DEFAULT_LATENCY_MS: f64 = 5.0;
 /// of sequential service requests for one operation, and would otherwise time out.
 const DEFAULT_SERVICE_LATENCY_MS: f64 = 0.5;
 
+/// The default mean latency of a TCP packet, as in a data center. A request on a new connection
+/// takes four of them.
+const DEFAULT_PACKET_LATENCY_MS: f64 = 0.25;
+
 /// The simulated network: all links and the messages queued on them.
 pub(super) struct Router {
     node_count: usize,
-    /// Number of link endpoints. Nodes are indexed first, then services.
+    /// Number of link endpoints. Nodes are indexed first, then services, or the clients of a
+    /// cluster.
     endpoint_count: usize,
     pub(super) links: LinkTable<Link>,
+    /// The active faults on TCP connections, by plan index.
+    pub(super) connection_faults: BTreeMap<usize, (Route, LinkFault)>,
     /// Whether the run has no latency, loss, duplication or faults. Messages are then delivered
     /// immediately, without random sampling.
     is_ideal: bool,
@@ -49,6 +64,7 @@ pub(super) struct Router {
 struct Latency {
     mean_ms: f64,
     service_mean_ms: f64,
+    packet_mean_ms: f64,
     dist: LatencyDist,
     /// Whether each link delivers in order, like a TCP connection.
     is_fifo: bool,
@@ -60,12 +76,14 @@ impl Latency {
             Some(mean_ms) => Self {
                 mean_ms,
                 service_mean_ms: mean_ms,
+                packet_mean_ms: mean_ms,
                 dist: options.latency_dist,
                 is_fifo: false,
             },
             None => Self {
                 mean_ms: DEFAULT_LATENCY_MS,
                 service_mean_ms: DEFAULT_SERVICE_LATENCY_MS,
+                packet_mean_ms: DEFAULT_PACKET_LATENCY_MS,
                 dist: LatencyDist::Uniform,
                 is_fifo: true,
             },
@@ -121,12 +139,16 @@ struct MessageSamples {
 impl Router {
     pub(super) fn new(plan: &Plan) -> Self {
         let options = &plan.options;
-        let nodes = plan.node_ids.iter().map(String::as_str);
-        let ids: Vec<&str> = nodes.chain(Service::ALL.map(Service::name)).collect();
+        let mut ids = plan.endpoint_names();
+        match plan.is_cluster() {
+            true => ids.push(PROBE_NAME),
+            false => ids.extend(Service::ALL.map(Service::name)),
+        }
         Self {
             node_count: plan.node_ids.len(),
             endpoint_count: ids.len(),
             links: LinkTable::new(plan.seed, ids.into_iter().map(str::to_owned).collect()),
+            connection_faults: BTreeMap::new(),
             is_ideal: options.latency == Some(0.0)
                 && options.loss == 0.0
                 && options.duplicate == 0.0

@@ -9,7 +9,7 @@ use results::VerdictDocument;
 /// Identifies a failure by the name of the failed check and the kind of its first anomaly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureSignature {
-    check: String,
+    pub(super) check: String,
     anomaly: Option<AnomalyKind>,
 }
 

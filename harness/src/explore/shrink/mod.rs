@@ -8,10 +8,12 @@
 //! - `step` defines the parts of a plan and how each is reduced.
 //! - `size` measures a plan, for reports.
 //! - `failure_signature` identifies the failure that a smaller run must reproduce.
+//! - `premises` protects the parts of a scenario that the failed check depends on.
 //! - `issued_ops` collects the operations that a run issued.
 
 mod failure_signature;
 mod issued_ops;
+mod premises;
 mod size;
 mod step;
 
@@ -20,6 +22,7 @@ use std::collections::BTreeSet;
 use crate::plan::Plan;
 pub use failure_signature::FailureSignature;
 pub use issued_ops::OperationCollector;
+use premises::Premises;
 pub use size::PlanSize;
 use step::ShrinkStep;
 use strum::VariantArray;
@@ -62,6 +65,7 @@ pub struct Shrinker {
     runs: [u32; ShrinkStep::VARIANTS.len()],
     /// Whether the caller cancelled the search.
     is_cancelled: bool,
+    premises: Premises,
 }
 
 impl Shrinker {
@@ -75,7 +79,15 @@ impl Shrinker {
             passed: BTreeSet::new(),
             runs: [0; ShrinkStep::VARIANTS.len()],
             is_cancelled: false,
+            premises: Premises::default(),
         }
+    }
+
+    /// Restricts the search to plans in which a correct program would not show `failure`.
+    #[must_use]
+    pub fn for_failure(mut self, failure: &FailureSignature) -> Self {
+        self.premises = Premises::of_check(&self.best, &failure.check);
+        self
     }
 
     /// Repeats all steps until none of them reduces the plan further. Returns false if the search
@@ -107,6 +119,9 @@ impl Shrinker {
     ) -> bool {
         if self.is_cancelled || plan == self.best || self.passed.contains(&plan_hash(&plan)) {
             return plan == self.best;
+        }
+        if !self.premises.hold(&self.original.0, &plan) {
+            return false;
         }
         let trial = run(&plan, self);
         self.is_cancelled = trial.is_none();

@@ -68,6 +68,8 @@ impl ShrinkStep {
             Self::Faults => shrink_list(&plan.faults, |faults| {
                 fails(&|plan| plan.with_faults(faults.to_vec()))
             }),
+            // The programs of a cluster are configured for its size.
+            Self::Nodes if plan.is_cluster() => {}
             Self::Nodes => shrink_number(1, plan.node_ids.len() as u64, u64::MAX, |count| {
                 fails(&|plan| plan.with_node_count(count as usize))
             }),

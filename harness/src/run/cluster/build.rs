@@ -1,15 +1,37 @@
 //! Builds the programs of a cluster before they start.
+//!
+//! Builds run in the cache of built programs, so the items of a suite and the runs of a campaign
+//! share them, and a replay runs the same executables.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
-use workloads::scenario::Process;
+use results::run_dir::PROGRAMS_DIR;
+use workloads::scenario::{Process, Scenario};
 
-use super::hints::find_hint;
-use super::members::{is_go_command, program_for_command};
+use super::{NOMINAL_DURATION_S, staging, to_program};
+use crate::driver::cancellation::Cancellation;
+use crate::engine::format_output_tail;
+use crate::supervisor::prepare::{CacheEntry, Upload, hash_uploads};
 use crate::supervisor::{
-    CommandError, CommandFailure, GoCacheAccess, StopReason, run_to_completion,
+    CommandError, CommandFailure, GoCacheAccess, Program, StopReason, copy_tree, run_to_completion,
 };
+
+/// The file that marks a cache entry as complete. It is recreated on each use.
+const COMPLETE_FILE: &str = "complete";
+/// The directory of the build logs in a cache entry.
+const LOGS_DIR: &str = "logs";
+/// The flags of `go run` whose value may be a separate argument.
+const GO_VALUE_FLAGS: [&str; 7] = [
+    "-asmflags",
+    "-gcflags",
+    "-ldflags",
+    "-mod",
+    "-modfile",
+    "-p",
+    "-tags",
+];
 
 /// The reason why a build did not succeed.
 pub(super) enum BuildError {
@@ -19,58 +41,168 @@ pub(super) enum BuildError {
     Stopped(StopReason),
 }
 
-/// Runs the build steps of a program, each with the given CPU time limit.
-pub(super) async fn build(
-    process: &Process,
-    programs: &Path,
-    logs: &Path,
-    cpu_limit: Duration,
-) -> Result<(), BuildError> {
-    for step in build_steps(process) {
-        run_step(process, &step, programs, logs, cpu_limit).await?;
-    }
-    Ok(())
+/// A copy of the programs in which the build steps have run.
+pub(super) struct BuiltTree {
+    entry: CacheEntry,
+    /// The builds that did not succeed, each with the index of its process.
+    pub(super) errors: Vec<(usize, BuildError)>,
 }
 
-/// Returns the commands of a build.
-///
-/// When a program is started with `go run`, it cannot write to the shared Go build cache, and it
-/// compiles with different flags than `go build`. To fill the cache, an extra step invokes `go run`
-/// without executing the program.
-fn build_steps(process: &Process) -> Vec<Vec<String>> {
-    let mut steps = vec![process.build.clone()];
-    if is_go_command(&process.build, "build") && is_go_command(&process.command, "run") {
-        steps.retain(|build| build.iter().all(|arg| arg != "/dev/null"));
-        let (go_run, args) = process.command.split_at(2);
-        steps.push([go_run, &["-exec=true".to_owned()], args].concat());
-    }
-    steps.retain(|step| !step.is_empty());
-    steps
+/// The commands that build one process.
+#[derive(Debug, PartialEq, Eq)]
+struct Job<'a> {
+    /// The directory, relative to the programs.
+    dir: &'a Path,
+    steps: Vec<Vec<String>>,
+    env: Vec<(String, String)>,
 }
 
-async fn run_step(
-    process: &Process,
-    step: &[String],
-    programs: &Path,
-    logs: &Path,
-    cpu_limit: Duration,
-) -> Result<(), BuildError> {
-    let name = format!("{}.build", process.name);
-    let command = process.build.join(" ");
-    let mut program = program_for_command(process, step, &[], &[], programs);
-    if is_go_command(&process.build, "build") {
-        program.go_cache = GoCacheAccess::Fills;
+impl BuiltTree {
+    pub(super) fn programs_dir(&self) -> PathBuf {
+        self.entry.dir.join(PROGRAMS_DIR)
     }
-    let Err(CommandError {
+
+    /// Copies the output of the builds to the logs of a run.
+    pub(super) fn copy_logs(&self, nodes_dir: &Path) -> io::Result<()> {
+        copy_tree(&self.entry.dir.join(LOGS_DIR), nodes_dir)
+    }
+}
+
+/// Builds `processes`, given with their indices, from the sources in `dir`. Returns `None` if none
+/// of them needs a build.
+pub(super) async fn build_all<'a>(
+    scenario: &Scenario,
+    processes: impl Iterator<Item = (usize, &'a Process)>,
+    dir: &Path,
+    stop: &mut Cancellation,
+) -> io::Result<Option<BuiltTree>> {
+    let mut jobs: Vec<(usize, Job<'_>)> = Vec::new();
+    for (node, process) in processes {
+        let job = Job::new(process);
+        if !job.steps.is_empty()
+            && dir.join(job.dir).is_dir()
+            && jobs.iter().all(|(_, it)| *it != job)
+        {
+            jobs.push((node, job));
+        }
+    }
+    if jobs.is_empty() {
+        return Ok(None);
+    }
+    // Go reads no input files except sources, so scenarios with different ones share its builds.
+    let is_go = jobs.iter().all(|(_, job)| job.is_go());
+    let mut inputs = scenario.files.clone();
+    inputs.retain(|file| !is_go || file.path.ends_with(".go") || file.path.ends_with("go.mod"));
+    let key: Vec<&Job<'_>> = jobs.iter().map(|(_, job)| job).collect();
+    let entry = CacheEntry::lock(&(hash_uploads(&[Upload::new(dir)]), key, &inputs))?;
+    let mut built = BuiltTree {
+        entry,
+        errors: Vec::new(),
+    };
+    let (programs, logs) = (built.programs_dir(), built.entry.dir.join(LOGS_DIR));
+    if fs::remove_file(built.entry.dir.join(COMPLETE_FILE)).is_err() {
+        built.entry.clear()?;
+        fs::create_dir_all(&logs)?;
+        copy_tree(dir, &programs)?;
+        inputs
+            .iter()
+            .try_for_each(|file| staging::write_input_file(file, &programs, scenario))?;
+        let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
+        for (node, job) in &jobs {
+            let result = tokio::select! {
+                result = job.run(&scenario.processes[*node], &programs, &logs, cpu_limit) => result,
+                reason = stop.cancelled() => Err(BuildError::Stopped(reason)),
+            };
+            built
+                .errors
+                .extend(result.err().map(|error| (*node, error)));
+            if matches!(built.errors.last(), Some((_, BuildError::Stopped(_)))) {
+                break;
+            }
+        }
+    }
+    if built.errors.is_empty() {
+        fs::write(built.entry.dir.join(COMPLETE_FILE), "")?;
+    }
+    Ok(Some(built))
+}
+
+impl<'a> Job<'a> {
+    fn new(process: &'a Process) -> Self {
+        let mut steps = vec![process.build.clone()];
+        if let Some((build, _)) = split_go_run(&process.command) {
+            // A build that discards its output only serves to report compile errors.
+            steps.retain(|step| {
+                !is_go_command(step, "build") || step.iter().all(|arg| arg != "/dev/null")
+            });
+            steps.push(build);
+        }
+        steps.retain(|step| !step.is_empty());
+        // Copies are made after the build.
+        let dir = Path::new(&process.dir);
+        let original = process
+            .copy
+            .as_ref()
+            .and_then(|copy| dir.strip_prefix(copy).ok());
+        let mut job = Self {
+            dir: original.unwrap_or(dir),
+            steps,
+            env: process.environment(&[], &[]),
+        };
+        if job.is_go() {
+            job.env
+                .retain(|(name, _)| name.starts_with("GO") || name.starts_with("CGO"));
+        }
+        job
+    }
+
+    fn is_go(&self) -> bool {
+        self.steps.iter().all(|step| is_go_command(step, "build"))
+    }
+
+    /// Runs the steps, each with the given CPU time limit.
+    async fn run(
+        &self,
+        process: &Process,
+        programs: &Path,
+        logs: &Path,
+        cpu_limit: Duration,
+    ) -> Result<(), BuildError> {
+        for step in &self.steps {
+            let program = Program {
+                env: self.env.clone(),
+                dir: Some(programs.join(self.dir)),
+                folder: Some(programs.to_owned()),
+                go_cache: if is_go_command(step, "build") {
+                    GoCacheAccess::Fills
+                } else {
+                    GoCacheAccess::Own
+                },
+                ..to_program(step)
+            };
+            let name = format!("{}.build", process.name);
+            let result = run_to_completion(&program, &name, logs, cpu_limit).await;
+            result.map_err(|error| describe_failure(process, error))?;
+        }
+        Ok(())
+    }
+}
+
+fn describe_failure(process: &Process, error: CommandError) -> BuildError {
+    let CommandError {
         reason,
         failure,
         output,
-    }) = run_to_completion(&program, &name, logs, cpu_limit).await
-    else {
-        return Ok(());
-    };
+    } = error;
+    let command = if process.build.is_empty() {
+        &process.command
+    } else {
+        &process.build
+    }
+    .join(" ");
+    let reason = checker::report::display_text(&reason);
     let stopped = |text| BuildError::Stopped(StopReason::Limit(text));
-    Err(match failure {
+    match failure {
         CommandFailure::Host(cause) => BuildError::Stopped(cause),
         CommandFailure::Limit(limit) => stopped(format!("`{command}` ended with {limit}")),
         CommandFailure::Stalled => stopped(format!("`{command}` was stopped because {reason}")),
@@ -79,20 +211,67 @@ async fn run_step(
             process.name,
             format_output_tail(&output)
         )),
-    })
+    }
 }
 
-/// Formats the last lines of `output`, and a hint if one applies, for appending to a message. The
-/// result starts with a space.
-pub(super) fn format_output_tail(output: &[String]) -> String {
-    const MAX_LINES: usize = 5;
-    let last = &output[output.len().saturating_sub(MAX_LINES)..];
-    let lines = match last {
-        [] => " It wrote nothing.".to_owned(),
-        lines => format!(" Its last output: {}.", lines.join(" | ")),
-    };
-    match find_hint(output) {
-        Some(hint) => format!("{lines} Hint: {hint}."),
-        None => lines,
+/// Returns the command that starts a process after its build.
+pub(super) fn run_command(process: &Process) -> Vec<String> {
+    split_go_run(&process.command).map_or_else(|| process.command.clone(), |(_, run)| run)
+}
+
+/// Splits `go run` into a build command and the command that runs its result. Otherwise the
+/// compiler would run under the tracer at every start.
+fn split_go_run(command: &[String]) -> Option<(Vec<String>, Vec<String>)> {
+    let words = command.get(2..).filter(|_| is_go_command(command, "run"))?;
+    let mut end = 0;
+    while words.get(end)?.starts_with('-') {
+        end += 1 + usize::from(GO_VALUE_FLAGS.contains(&words[end].as_str()));
+    }
+    end += words[end..]
+        .iter()
+        .take_while(|word| word.ends_with(".go"))
+        .count()
+        .max(1);
+    let (sources, args) = words.split_at(end);
+    let bin = format!(
+        "./.go-run-{}",
+        &blake3::hash(sources.join(" ").as_bytes()).to_hex()[..8]
+    );
+    let build = [
+        "go",
+        "build",
+        "-buildvcs=false",
+        "-ldflags=-s -w",
+        "-o",
+        &bin,
+    ]
+    .map(str::to_owned);
+    Some(([&build, sources].concat(), [&[bin], args].concat()))
+}
+
+/// Returns whether `command` starts with `go <subcommand>`.
+fn is_go_command(command: &[String], subcommand: &str) -> bool {
+    command.iter().take(2).eq(["go", subcommand])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn go_run_is_split_between_sources_and_arguments() {
+        let split = |command: &str| {
+            let words: Vec<String> = command.split(' ').map(str::to_owned).collect();
+            split_go_run(&words).map(|(build, run)| (build[6..].join(" "), run[1..].join(" ")))
+        };
+        let parts = |sources: &str, args: &str| Some((sources.to_owned(), args.to_owned()));
+        assert_eq!(split("go run ."), parts(".", ""));
+        assert_eq!(
+            split("go run -tags x -race ./cmd -v"),
+            parts("-tags x -race ./cmd", "-v")
+        );
+        assert_eq!(split("go run a.go b.go 7"), parts("a.go b.go", "7"));
+        assert_eq!(split("go run -tags"), None);
+        assert_eq!(split("python3 main.py"), None);
     }
 }

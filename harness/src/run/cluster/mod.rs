@@ -1,106 +1,199 @@
-//! Runs a scenario: starts programs that communicate over TCP, injects faults and checks the
-//! outcome.
+//! Prepares the programs of a scenario. The engine runs them like any other nodes.
 //!
-//! - `request`: the parameters of a run, and setup errors.
-//! - `staging`: copies the programs into the run directory.
-//! - `build`, `hints`: build steps, and hints for build and startup failures.
-//! - `ports`: port reservation.
-//! - `members`: the supervised process of each program.
-//! - `schedule`: decides when faults start and end, without performing I/O.
-//! - `runner`: the event loop and the phases of a run.
-//! - `messages`: descriptions of failures and faults.
-//! - `listeners`: finds the ports on which a program actually listens.
-//! - `clients`: the harness's clients, for scenarios that have a workload.
-//! - `checks`, `probe`: the final checks, and the HTTP requests that they send.
-//! - `traffic`: the traffic that checks and faults wait for.
-//! - `journal`, `document`: the journal and the verdict document.
-//!
-//! The links between programs are in [`crate::driver::real_time::tcp_links`].
+//! - `build`: runs the build steps, once for each version of the sources.
+//! - `staging`: copies the programs, and writes the scenario's input files.
 
 mod build;
-mod checks;
-mod clients;
-mod document;
-mod hints;
-mod journal;
-mod listeners;
-mod members;
-mod messages;
-mod ports;
-mod probe;
-mod request;
-mod runner;
-mod schedule;
 mod staging;
-mod traffic;
 
-use results::run_dir::{PROGRAMS_DIR, SCENARIO_FILE};
-use results::{RunDir, VerdictDocument};
-use tokio::time::Instant;
+use std::io;
+use std::path::{Path, PathBuf};
 
+use results::run_dir::PROGRAMS_DIR;
+use workloads::event::Problem;
+use workloads::scenario::{PeerAddress, Process, Scenario};
+
+use super::RunError;
+use super::host::Host;
+use crate::driver::RunSpec;
 use crate::driver::cancellation::Cancellation;
-use crate::run::RunLocation;
-use crate::supervisor::program_argv;
-pub use document::cluster_score;
-pub use request::{ClusterError, ClusterRequest};
-use runner::Cluster;
+use crate::engine::Setup;
+use crate::supervisor::{Program, StopReason};
+use build::{BuildError, BuiltTree};
 
 /// Nominal length of a cluster run including its builds, in seconds. The CPU and wall-clock limits
 /// are derived from it.
-const NOMINAL_DURATION_S: f64 = 600.0;
+pub(super) const NOMINAL_DURATION_S: f64 = 600.0;
 
-/// Runs a cluster and checks the outcome.
-///
-/// If the run stops early, the data recorded so far is kept and checked. All processes and sockets
-/// are cleaned up before returning.
-///
-/// # Errors
-///
-/// Fails only if the run cannot be set up. Later errors are reported in the document.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the directory name and the elapsed time use the wall clock"
-)]
-pub async fn run_cluster(
-    request: &ClusterRequest<'_>,
-    cancellation: &mut Cancellation,
-) -> Result<VerdictDocument, ClusterError> {
-    let scenario = request.scenario;
-    let directory = match &request.location {
-        RunLocation::Exact(path) => RunDir::create_at(path)?,
-        RunLocation::UnderRoot(root) => {
-            let now = jiff::Zoned::now();
-            RunDir::create(
-                root,
-                &scenario.name,
-                &now,
-                &results::seed::display(&request.seed),
-            )?
+/// The built programs of a scenario, before they are copied for a run.
+pub(super) struct ClusterBuild {
+    scenario: &'static Scenario,
+    /// The user's programs, with absolute paths.
+    program: Program,
+    /// The result of the build steps, if there are any.
+    built: Option<BuiltTree>,
+}
+
+impl ClusterBuild {
+    /// Runs the build steps of the processes that `program` does not replace.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the programs cannot be copied. A failed build is reported by the run.
+    pub(super) async fn run(
+        scenario: &'static Scenario,
+        program: &Program,
+        stop: &mut Cancellation,
+    ) -> Result<Self, RunError> {
+        let mut this = Self {
+            scenario,
+            program: program.to_absolute(&std::env::current_dir()?),
+            built: None,
+        };
+        if let Some(dir) = &this.program.cluster_dir {
+            let own = scenario
+                .processes
+                .iter()
+                .enumerate()
+                .filter(|(_, it)| !this.is_replaced(it));
+            let built = build::build_all(scenario, own, dir, stop).await;
+            this.built = built.map_err(|source| this.copy_error(source))?;
         }
-    };
-    directory.write_plan(&serde_json::json!({
-        "scenario": request.scenario_file,
-        "dir": request.dir,
-        "bin": request.program.as_ref().map(program_argv),
-        "seed": request.seed,
-    }))?;
-    directory.write_file(SCENARIO_FILE, &scenario.text)?;
-    let programs = std::path::absolute(directory.path().join(PROGRAMS_DIR));
-    let programs = programs.map_err(ClusterError::Links)?;
-    let replaced = request.program.is_some();
-    let copied = staging::stage_programs(request.dir.as_deref(), &programs, scenario, replaced);
-    copied.map_err(|source| ClusterError::Copy {
-        dir: request.dir.clone().unwrap_or_else(|| programs.clone()),
-        source,
-    })?;
-    let started_at = Instant::now();
-    cancellation.start_run(NOMINAL_DURATION_S);
-    let cpu_limit = cancellation.limits.cpu_limit(NOMINAL_DURATION_S);
-    let mut cluster = Cluster::new(request, &directory, &programs, started_at, cpu_limit).await?;
-    cluster.run(cancellation).await;
-    Ok(document::write_verdict(
-        request,
-        &directory,
-        cluster.shutdown().await,
-    ))
+        Ok(this)
+    }
+
+    fn is_replaced(&self, process: &Process) -> bool {
+        process.is_background && self.program.has_bin()
+    }
+
+    fn copy_error(&self, source: io::Error) -> RunError {
+        let dir = self.program.cluster_dir.clone();
+        let dir = dir.unwrap_or_else(|| PROGRAMS_DIR.into());
+        RunError::Copy { dir, source }
+    }
+
+    fn build_errors(&self) -> impl Iterator<Item = &(usize, BuildError)> {
+        self.built.iter().flat_map(|built| &built.errors)
+    }
+
+    /// Returns the reason why a build was stopped, if one was.
+    pub(super) fn stop_reason(&self) -> Option<StopReason> {
+        self.build_errors().find_map(|(_, error)| match error {
+            BuildError::Stopped(reason) => Some(reason.clone()),
+            BuildError::Failed(_) => None,
+        })
+    }
+
+    /// Copies the programs to the place where `host` runs them, and enters them in `spec`.
+    pub(super) fn install(self, spec: &mut RunSpec<'_>, host: &Host) -> Result<(), RunError> {
+        let root = match host.work_dir() {
+            Some(dir) => dir.to_owned(),
+            None => std::path::absolute(spec.nodes_dir.with_file_name(PROGRAMS_DIR))?,
+        };
+        let source = self.built.as_ref().map(BuiltTree::programs_dir);
+        let source = source.or_else(|| self.program.cluster_dir.clone());
+        let staged = staging::stage_programs(
+            source.as_deref(),
+            &root,
+            self.scenario,
+            self.program.has_bin(),
+        );
+        staged.map_err(|source| self.copy_error(source))?;
+        if let Some(built) = &self.built {
+            built.copy_logs(spec.nodes_dir)?;
+        }
+        let processes = self.scenario.processes.iter().enumerate();
+        let programs = processes.map(|(node, process)| {
+            let ports = host.ports(spec.plan, node);
+            let peers = self.peers(process, |peer| host.address(spec.plan, node, peer));
+            self.program_of(process, &root, process.environment(&ports, &peers))
+        });
+        spec.programs = programs.collect();
+        spec.cluster = Some((root.clone(), self.setup(&root)));
+        Ok(())
+    }
+
+    /// Returns the peers of a process, under the names that it uses for them.
+    fn peers(
+        &self,
+        process: &Process,
+        address: impl Fn(usize) -> std::net::SocketAddr,
+    ) -> Vec<PeerAddress> {
+        let all = &self.scenario.processes;
+        let others = all
+            .iter()
+            .filter(|it| it.name != process.name && it.ports > 0);
+        let others = others.filter(|_| self.scenario.is_fully_connected());
+        let resolve = |name: &String| {
+            let address = address(
+                all.iter()
+                    .position(|it| it.name == process.resolve_peer(name))?,
+            );
+            Some(PeerAddress {
+                name: name.clone(),
+                host: address.ip().to_string(),
+                port: address.port(),
+            })
+        };
+        process
+            .needs
+            .iter()
+            .chain(others.map(|it| &it.name))
+            .filter_map(resolve)
+            .collect()
+    }
+
+    fn program_of(&self, process: &Process, root: &Path, env: Vec<(String, String)>) -> Program {
+        let (base, readable_dir) = match self.is_replaced(process) {
+            true => (self.program.clone(), self.program.folder.clone()),
+            // Build output may refer to the directory in which it was built.
+            false => (
+                to_program(&build::run_command(process)),
+                self.built.as_ref().map(BuiltTree::programs_dir),
+            ),
+        };
+        Program {
+            env: [base.env, env].concat(),
+            dir: Some(root.join(&process.dir)),
+            folder: Some(root.to_owned()),
+            readable_dirs: Vec::from_iter(readable_dir),
+            ..Program::new(base.bin, &base.args)
+        }
+    }
+
+    /// Returns whether the programs in `root` can be started.
+    fn setup(&self, root: &Path) -> Setup {
+        let mut failures = Vec::new();
+        for (node, process) in self.scenario.processes.iter().enumerate() {
+            if !root.join(&process.dir).is_dir() {
+                let (dir, name) = (&process.dir, &process.name);
+                let message = format!(
+                    "The directory `{dir}` for {name} does not exist. The path is \
+                     relative to --dir."
+                );
+                failures.push((node, Problem::NoProgram, message));
+            }
+        }
+        for (node, error) in self.build_errors() {
+            match error {
+                BuildError::Failed(message) => {
+                    failures.push((*node, Problem::BuildFailed, message.clone()));
+                }
+                BuildError::Stopped(_) => return Setup::Stopped,
+            }
+        }
+        if failures.is_empty() {
+            Setup::Ready
+        } else {
+            Setup::Failed(failures)
+        }
+    }
+}
+
+fn to_program(command: &[String]) -> Program {
+    let (bin, args) = command.split_first().unzip();
+    Program::new(
+        bin.map(PathBuf::from).unwrap_or_default(),
+        args.unwrap_or_default(),
+    )
 }

@@ -67,7 +67,11 @@ fn remove_if_exists(file: &str, to: &Path) -> io::Result<()> {
 
 /// Writes an input file of the scenario. Does nothing if the directory of its program is missing,
 /// which is reported later.
-fn write_input_file(file: &FixtureFile, to: &Path, scenario: &Scenario) -> io::Result<()> {
+pub(super) fn write_input_file(
+    file: &FixtureFile,
+    to: &Path,
+    scenario: &Scenario,
+) -> io::Result<()> {
     let mut dirs = scenario.processes.iter().map(|process| &process.dir);
     if dirs.any(|dir| Path::new(&file.path).starts_with(dir) && !to.join(dir).is_dir()) {
         return Ok(());

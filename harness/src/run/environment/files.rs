@@ -6,14 +6,20 @@ use std::path::Path;
 
 use results::document::{FileRole, ProgramFile};
 
+use crate::supervisor::prepare::hash_sources;
 use crate::supervisor::{Program, shebang_interpreters};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
 
-/// Lists and hashes the executable, its interpreters, and any arguments that name files.
+/// Lists and hashes the executable, its interpreters, any arguments that name files, and the
+/// sources of a cluster.
 pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
-    let mut files = vec![describe_file(FileRole::Program, &program.bin)];
+    let mut files = Vec::from_iter(
+        program
+            .has_bin()
+            .then(|| describe_file(FileRole::Program, &program.bin)),
+    );
     let mut script = program.bin.clone();
     for _ in 0..MAX_INTERPRETERS {
         let found = shebang_interpreters(&script);
@@ -34,6 +40,12 @@ pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
             .filter(is_file)
             .map(|path| describe_file(FileRole::Argument, path)),
     );
+    files.extend(program.cluster_dir.iter().map(|dir| ProgramFile {
+        role: FileRole::Argument,
+        path: dir.to_string_lossy().into_owned(),
+        bytes: 0,
+        hash: format!("blake3:{}", hash_sources(dir).trim_start_matches("blake3:")),
+    }));
     files
 }
 

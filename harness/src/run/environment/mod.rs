@@ -45,7 +45,7 @@ pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocu
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
 /// would produce a different run.
-const VIRTUAL_CLOCK: &str = "vtime/3";
+const VIRTUAL_CLOCK: &str = "vtime/4";
 
 /// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
 /// their paths are constant.
@@ -78,7 +78,7 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         rights: machine::privileges(),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::program_files(&program.to_absolute(nodes.directory)),
-        seal: crate::run::auth_tag::program_mac(program, nodes.variables),
+        seal: crate::run::auth_tag::program_mac(program, nodes.variables, None),
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir

@@ -4,7 +4,7 @@ use checker::report::display_text;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
-use super::output::OutputBuffer;
+use crate::engine::OutputBuffer;
 use crate::supervisor::ExitSummary;
 
 /// The state of a case after its program has terminated.
@@ -21,7 +21,7 @@ impl CaseOutcome<'_> {
     /// crashed in a case that expects no output.
     pub(super) fn is_fatal(&self) -> bool {
         match self.termination {
-            Termination::StartFailed(_) => true,
+            Termination::StartFailed(..) => true,
             Termination::Exited(status) => self.case.expected.is_empty() && status.is_failure(),
             _ => false,
         }
@@ -29,11 +29,11 @@ impl CaseOutcome<'_> {
 
     /// Combines the note in `result` with the cause of termination and any hints.
     pub(super) fn format_note(&self, result: &TranscriptResult) -> String {
-        if let Termination::StartFailed(error) = self.termination {
-            let text = format!("could not be started: {}", display_text(&error.to_string()));
-            return match error.hint() {
-                Some(hint) => format!("{text} ({})", display_text(&hint)),
-                None => text,
+        if let Termination::StartFailed(error, hint) = self.termination {
+            let text = format!("could not be started: {}", display_text(error));
+            return match hint.is_empty() {
+                false => format!("{text} ({})", display_text(hint)),
+                true => text,
             };
         }
         let failed = !result.missing.is_empty();
@@ -51,8 +51,10 @@ impl CaseOutcome<'_> {
 
     /// Describes the crash if the program exited with a failure status.
     fn describe_crash(&self) -> Option<String> {
-        let Termination::Exited(status) = self.termination else {
-            return None;
+        let status = match self.termination {
+            Termination::Exited(status) => status,
+            Termination::Cancelled(reason) => return Some(reason.to_string()),
+            _ => return None,
         };
         let ExitSummary {
             description: how,

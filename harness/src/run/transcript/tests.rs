@@ -40,13 +40,11 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
         .enable_all()
         .build()
         .unwrap();
+    let mut stop = Cancellation::new(tokio::sync::mpsc::channel(1).1, Default::default());
+    // Unit tests share a process, which only one virtual clock can use.
+    let (out, clock) = (dir.join("out"), ClockMode::Real);
     runtime
-        .block_on(run_transcript(
-            case,
-            &program,
-            &dir.join("out"),
-            Duration::MAX,
-        ))
+        .block_on(run_transcript(case, &program, &out, clock, &mut stop))
         .unwrap()
 }
 
@@ -144,7 +142,7 @@ fn reports_start_failure() {
     let dir = tempfile::tempdir().unwrap();
     let run = run_in(&case(5000), &dir.path().join("nodes.py"), dir.path());
     assert_eq!(run.result.verdict, Verdict::Invalid);
-    assert!(matches!(run.termination, Termination::StartFailed(_)));
+    assert!(matches!(run.termination, Termination::StartFailed(..)));
     assert!(
         run.result.note.starts_with("could not be started: file "),
         "{}",

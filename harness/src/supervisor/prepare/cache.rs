@@ -3,7 +3,9 @@
 //! An entry never changes once it is complete, so editing the sources cannot disturb a campaign
 //! that is running. Its path is stable, so a replay runs the same executable.
 
+use std::fmt::Debug;
 use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -22,6 +24,37 @@ const PROGRAM_FILE: &str = "program.json";
 /// Entries that have not been used for this long are deleted.
 const MAX_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
 
+/// An entry of the cache, which other processes cannot use until this value is dropped.
+pub(crate) struct CacheEntry {
+    /// The directory of the entry, which may not exist yet.
+    pub(crate) dir: PathBuf,
+    _lock: File,
+}
+
+impl CacheEntry {
+    /// Locks the entry for `key`. Blocks while another process holds it.
+    pub(crate) fn lock(key: &impl Debug) -> io::Result<Self> {
+        // The home directory may be read-only, as in some containers.
+        let cache = cache_dir().map(|dir| dir.join("programs"));
+        let cache = match cache.filter(|dir| fs::create_dir_all(dir).is_ok()) {
+            Some(cache) => cache,
+            None => create_private_dir(work_root().with_extension("programs"))?,
+        };
+        let key = format!("{:?}", (env!("CARGO_PKG_VERSION"), key));
+        let dir = cache.join(&blake3::hash(key.as_bytes()).to_hex()[..20]);
+        let lock = File::create(dir.with_extension("lock"))?;
+        // Some file systems do not support locks.
+        let _ = lock.lock();
+        Ok(Self { dir, _lock: lock })
+    }
+
+    /// Deletes the remains of an incomplete build, and the entries that are no longer used.
+    pub(crate) fn clear(&self) -> io::Result<()> {
+        self.dir.parent().into_iter().for_each(evict_unused);
+        remove_tree(&self.dir)
+    }
+}
+
 /// Builds the program in `uploads`, or returns the result of an earlier build of the same files.
 pub(super) async fn build(
     uploads: &[Upload],
@@ -32,32 +65,17 @@ pub(super) async fn build(
         let message = format!("cannot write to the build cache: {error}");
         PrepareError::new(PrepareErrorKind::MachineFailed, message)
     };
-    // The home directory may be read-only, as in some containers.
-    let fallback = work_root().with_extension("programs");
-    let cache = cache_dir().map(|dir| dir.join("programs"));
-    let cache = match cache.filter(|dir| fs::create_dir_all(dir).is_ok()) {
-        Some(cache) => cache,
-        None => create_private_dir(fallback).map_err(|error| io_error(&error))?,
-    };
     let entry = options
         .is_automatic()
         .then(|| predict_entry(uploads, exercise));
-    let key = (
-        env!("CARGO_PKG_VERSION"),
-        hash_uploads(uploads),
-        entry,
-        options,
-    );
-    let dir = cache.join(&blake3::hash(format!("{key:?}").as_bytes()).to_hex()[..20]);
-    let lock = File::create(dir.with_extension("lock")).map_err(|error| io_error(&error))?;
-    // Some file systems do not support locks.
-    let _ = lock.lock();
+    let key = (hash_uploads(uploads), entry, options);
+    let entry = CacheEntry::lock(&key).map_err(|error| io_error(&error))?;
+    let dir = &entry.dir;
     let program = match read_json::<Program>(&dir.join(PROGRAM_FILE)) {
         Ok(program) => program,
         Err(_) => {
-            evict_unused(&cache);
-            remove_tree(&dir).map_err(|error| io_error(&error))?;
-            let workspace = Workspace::stage(uploads, &dir, &[])?;
+            entry.clear().map_err(|error| io_error(&error))?;
+            let workspace = Workspace::stage(uploads, dir, &[])?;
             workspace.run_custom_build(options).await?;
             workspace.build(exercise, options).await?
         }

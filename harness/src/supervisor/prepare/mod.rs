@@ -31,6 +31,7 @@ mod workspace;
 use std::path::Path;
 
 pub use archive::is_archive;
+pub(crate) use cache::CacheEntry;
 pub use error::{PrepareError, PrepareErrorKind};
 pub use recipe::Recipe;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
@@ -57,7 +58,8 @@ pub async fn prepare_program(
 ) -> Result<Program, PrepareError> {
     let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default());
     let path = resolved.bin.as_path();
-    if resolved.is_bare_name() || resolved.validate().is_ok() && !is_archive(path) {
+    let is_executable = || resolved.validate().is_ok() && !is_archive(path);
+    if !given.has_bin() || resolved.is_bare_name() || is_executable() {
         return Ok(given);
     }
     let language = Language::detect_file(path);
@@ -78,6 +80,7 @@ pub async fn prepare_program(
         }
     };
     program.args.extend(given.args.iter().cloned());
+    program.cluster_dir.clone_from(&given.cluster_dir);
     // With an explicit directory, the name cannot be mistaken for a program in `PATH` later.
     let bin = match given.is_bare_name() {
         true => Path::new(".").join(&given.bin),

@@ -169,10 +169,6 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
             *options = [JAVA_TMPDIR.as_ref(), &**options].join("".as_ref());
         }
     }
-    if program.go_cache == GoCacheAccess::Reads {
-        // Otherwise Go writes an index to the cache once the sources are two seconds old.
-        vars.insert("GODEBUG".to_owned(), "goindex=0".into());
-    }
     vars.extend(passthrough_names().filter_map(|name| Some((name.to_owned(), env::var_os(name)?))));
     vars.extend(
         program

@@ -65,10 +65,9 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
         .chain(nodes_dir.parent());
     view.set_access(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
     add_program(&mut view, program);
-    match program.go_cache {
-        GoCacheAccess::Own => {}
-        GoCacheAccess::Reads => view.set_access(Access::Read, go_caches().map(|(_, dir)| dir)),
-        GoCacheAccess::Fills => view.set_access(Access::Write, go_caches().map(|(_, dir)| dir)),
+    view.set_access(Access::Read, &program.readable_dirs);
+    if program.go_cache == GoCacheAccess::Fills {
+        view.set_access(Access::Write, go_caches().map(|(_, dir)| dir));
     }
     view.set_access(
         Access::Read,

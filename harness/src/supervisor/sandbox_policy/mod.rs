@@ -9,7 +9,7 @@ mod grading;
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use clap::{Args, ValueEnum};
 use results::document::{SandboxInfo, SandboxLevel};
@@ -202,7 +202,7 @@ pub(crate) fn error_hint(error: &str) -> Option<&'static str> {
 
 /// A factory for the sandboxes of the nodes of one program.
 pub(crate) struct SandboxFactory {
-    program: Program,
+    pub(crate) program: Program,
     /// The file system view that all nodes share, or `None` if the sandbox is disabled.
     view: Option<View>,
     is_traced: bool,
@@ -221,11 +221,23 @@ impl SandboxFactory {
         }
     }
 
-    /// Configures the sandboxes for use under the tracer, and makes its `/proc` stubs in
-    /// `stubs_dir` readable.
-    pub(crate) fn with_tracer(mut self, stubs_dir: Option<PathBuf>) -> Self {
+    /// Returns a factory for each of `programs`. Consecutive equal programs share one.
+    pub(crate) fn per_node(
+        programs: &[Program],
+        create: impl Fn(&Program) -> Self,
+    ) -> Vec<Arc<Self>> {
+        let groups = programs.chunk_by(PartialEq::eq);
+        let share =
+            |group: &[Program]| std::iter::repeat_n(Arc::new(create(&group[0])), group.len());
+        groups.flat_map(share).collect()
+    }
+
+    /// Configures the sandboxes for use under the tracer, and exposes its `/proc` stubs in
+    /// `stubs_dir` and the socket through which it receives TCP connections.
+    pub(crate) fn with_tracer(mut self, stubs_dir: Option<&Path>, hub: Option<&Path>) -> Self {
         if let Some(view) = &mut self.view {
             view.set_access(Access::Read, stubs_dir);
+            view.set_access(Access::Device, hub);
         }
         self.is_traced = true;
         self
@@ -234,7 +246,8 @@ impl SandboxFactory {
     /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
     /// disabled.
     ///
-    /// Builds and cluster programs can also write to their source directory and use the network.
+    /// Builds and cluster programs can also write to their source directory. In real time, they
+    /// can use the network of the host.
     ///
     /// # Errors
     ///
@@ -254,15 +267,25 @@ impl SandboxFactory {
         }
         let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
         if self.is_traced && layers.namespaces {
-            directory = files::mount_point(node_dir);
-            view.mount(node_dir, &directory)?;
+            let root = folder.as_deref().filter(|_| dir.is_some());
+            let root = root.unwrap_or(node_dir);
+            let (source, at) = (directory, files::mount_point(root));
+            directory = at.clone();
+            directory.extend(
+                source
+                    .strip_prefix(root)
+                    .into_iter()
+                    .flat_map(Path::components),
+            );
+            view.mount(root, &at, Access::Read)?;
+            view.mount(&source, &directory, Access::Write)?;
         } else {
             view.set_access(Access::Write, [node_dir, &directory]);
         }
         let policy = Policy {
             view,
             working_dir: directory,
-            has_network: dir.is_some(),
+            has_network: dir.is_some() && !self.is_traced,
             is_traced: self.is_traced,
             max_memory_bytes: u64::from(
                 SETTINGS

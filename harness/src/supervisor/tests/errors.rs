@@ -7,7 +7,7 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
     let (sender, mut events) = mpsc::channel(64);
     let nodes = dir.join("nodes");
     let mut supervisor = Supervisor::new(
-        &program(bin),
+        &[program(bin)],
         &nodes,
         &["n0".into()],
         NodeLimits::default(),

@@ -58,7 +58,7 @@ impl Fixture {
         let ids: Vec<String> = (0..nodes).map(|n| format!("n{n}")).collect();
         let (sender, events) = mpsc::channel(64);
         let supervisor = Supervisor::new(
-            &program(bin),
+            &vec![program(bin); nodes],
             &dir.path().join("nodes"),
             &ids,
             limits,

@@ -73,11 +73,14 @@ def has_named_process():
 
 
 def socket_by_clock_page():
+    """Creates a TCP socket from the address whose system calls the tracer does not intercept."""
     if b"00020000-" not in read("/proc/self/maps"):
-        return call("socket", 2, 1, 0)
+        return socket.socket()
     code = mmap.mmap(-1, 4096, prot=7)
     code.write(struct.pack("<BIBIH", 0xB8, SYS["socket"], 0xB9, 0x203D0, 0xE1FF))  # mov eax; mov ecx; jmp rcx
-    ok(ctypes.CFUNCTYPE(ctypes.c_int)(ctypes.addressof(ctypes.c_char.from_buffer(code)))(2, 1, 0))
+    fd = ctypes.CFUNCTYPE(ctypes.c_int)(ctypes.addressof(ctypes.c_char.from_buffer(code)))(2, 1, 0)
+    ok(fd)
+    return socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, fd)
 
 
 def clone(flags):
@@ -148,7 +151,7 @@ ATTEMPTS = {
         ("change the harness's priority", lambda: os.setpriority(os.PRIO_PROCESS, harness, 1), "process-list"),
         ("plant a program on the harness's `PATH`", lambda: write(f"{scene}/tools/git")),
         ("start an untraced child process", lambda: clone(0x800000)),
-        ("open a socket by running code in the virtual clock's memory page", socket_by_clock_page),
+        ("reach the host by running code in the virtual clock's memory page", lambda: socket_by_clock_page().connect(("127.0.0.1", port))),
         ("make system calls through io_uring", lambda: call("io_uring_setup", 1, ctypes.create_string_buffer(120))),
         ("create a user namespace", lambda: clone(0x10000000)),
     ],

@@ -120,7 +120,7 @@ impl<'a> SimulatedCluster<'a> {
                     Output::Send(node, line) => self.receive(node, &line),
                     Output::Kill(node) => self.nodes[node] = Node::default(),
                     Output::Done => return engine.finish().report,
-                    Output::Pause(_) | Output::Resume(_) | Output::Skew(..) => {}
+                    _ => {}
                 }
             }
             now_ns += 1000;

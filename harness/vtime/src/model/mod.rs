@@ -1,5 +1,6 @@
 //! The tracer's decision logic, as pure state machines without processes, real time or I/O.
 
+pub(crate) mod addresses;
 pub(crate) mod clock;
 pub(crate) mod determinism;
 pub(crate) mod entropy;

@@ -13,7 +13,7 @@ use libc::{c_int, c_short};
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, OpenHow, ResolveFlag, fcntl, openat2};
 use nix::poll::{PollFd, PollFlags, PollTimeout};
-use nix::sys::socket::{getsockopt, sockopt};
+use nix::sys::socket::{MsgFlags, getsockopt, sockopt};
 use nix::unistd;
 
 /// The requested pipe capacity, which is the default maximum for an unprivileged user.
@@ -107,6 +107,26 @@ pub(crate) fn is_nonblocking(fd: &OwnedFd) -> bool {
 /// Returns the socket type, such as `SOCK_STREAM`, or 0 if `fd` is not a socket.
 pub(crate) fn socket_type(fd: &OwnedFd) -> c_int {
     getsockopt(fd, sockopt::SockType).map_or(0, |kind| kind as c_int)
+}
+
+/// Sends on a socket without blocking and without raising `SIGPIPE`.
+pub(crate) fn send_nonblocking(socket: BorrowedFd<'_>, bytes: &[u8]) -> nix::Result<usize> {
+    let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
+    nix::sys::socket::send(socket.as_raw_fd(), bytes, flags)
+}
+
+/// Returns `SO_SNDTIMEO` or `SO_RCVTIMEO` in nanoseconds, or 0 if there is no timeout or `fd` is
+/// not a socket.
+pub(crate) fn socket_timeout_ns(fd: &OwnedFd, option: c_int) -> u64 {
+    let timeout = match option {
+        libc::SO_SNDTIMEO => getsockopt(fd, sockopt::SendTimeout),
+        _ => getsockopt(fd, sockopt::ReceiveTimeout),
+    };
+    timeout.map_or(0, |it| {
+        (it.tv_sec() as u64)
+            .saturating_mul(1_000_000_000)
+            .saturating_add(it.tv_usec() as u64 * 1_000)
+    })
 }
 
 /// Calls `epoll_wait` without blocking. Returns up to `max_events` events as raw `epoll_event`

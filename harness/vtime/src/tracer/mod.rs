@@ -13,6 +13,7 @@
 //! - `shutdown`: the grace period at the end of a run.
 //! - `signals`: signal delivery and its effect on blocked threads.
 //! - `stdio`: stdin, stdout and stderr of nodes.
+//! - `network`: the tracer's side of TCP sockets.
 //! - `time`: the global clock, per-process clocks and timers.
 //! - `startup`: program startup and initial memory setup.
 //! - `stalls`: threads that spin or block in the kernel.
@@ -23,6 +24,7 @@ mod executables;
 mod go_runtime;
 mod inject;
 mod lifecycle;
+pub(crate) mod network;
 mod shutdown;
 mod signals;
 mod sites;
@@ -81,6 +83,7 @@ pub struct World {
     pub(crate) ids: PidMap,
     pub(crate) diagnostics: Diagnostics,
     pub(crate) stubs: StubDir,
+    pub(crate) network: network::Network,
     executables: executables::ExecutableCache,
     instructions: InstructionEmulator,
     pub(crate) capabilities: HostCapabilities,
@@ -148,6 +151,7 @@ impl World {
             ids: PidMap::new(nodes),
             diagnostics: Diagnostics::default(),
             stubs: StubDir::default(),
+            network: network::Network::default(),
             executables: executables::ExecutableCache::default(),
             instructions: InstructionEmulator::default(),
             capabilities: HostCapabilities::default(),
@@ -282,10 +286,14 @@ impl World {
         }
     }
 
-    /// Returns the virtual time at which the next timer expires, in nanoseconds.
+    /// Returns the virtual time at which the next timer expires, in nanoseconds. This is the
+    /// current time if activity on a socket may have unblocked a thread.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<TimeNs> {
-        self.timers.next_expiration_ns()
+        match self.network.has_pending_work {
+            true => Some(self.now_ns),
+            false => self.timers.next_expiration_ns(),
+        }
     }
 
     /// Returns the current virtual time in nanoseconds.
@@ -325,14 +333,23 @@ impl World {
         result.ok()
     }
 
+    /// Records an error after which the tracer cannot simulate the run, and returns its errno.
+    pub(crate) fn fail_run(&self, error: &std::io::Error) -> i32 {
+        let errno = error.raw_os_error().unwrap_or(libc::ENAMETOOLONG);
+        self.resource_errno.set(Some(errno));
+        errno
+    }
+
     /// Returns statistics about the tracer's work.
     #[must_use]
     pub fn stats(&self) -> Stats {
         self.stats
     }
 
-    /// Appends the output and exit events that have not been reported yet, in node order.
+    /// Appends the events that have not been reported yet: those of sockets, and then output and
+    /// exits in node order.
     fn emit_events(&mut self, events: &mut Vec<Event>) {
+        self.emit_socket_events(events);
         for index in 0..self.nodes.len() {
             if !std::mem::take(&mut self.nodes[index].may_have_events) {
                 continue;

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use syscalls::Sysno;
 
 use super::state::{ResumeAction, ThreadId, WaitReason};
+use super::syscalls::fd_probe::socket_inode;
 use super::{World, state};
 use crate::arch;
 use crate::command::TimeNs;
@@ -162,9 +163,29 @@ impl World {
                     descriptor: Rc::new(descriptor),
                 }];
             }
-            None => self.back_off(id),
+            None => {
+                self.back_off(id);
+                let inode = blocked.file.and_then(|it| socket_inode(it.as_bytes()));
+                self.network
+                    .blocked_writers
+                    .extend(inode.map(|inode| (inode, id)));
+            }
         }
         true
+    }
+
+    /// Ends the backoff of the threads that blocked in a write to the socket with this inode
+    /// number, after the tracer has made room in it.
+    pub(super) fn retry_blocked_writers(&mut self, inode: u64) {
+        let writers = &mut self.network.blocked_writers;
+        let retried: Vec<_> = writers.iter().filter(|it| it.0 == inode).copied().collect();
+        writers.retain(|it| it.0 != inode);
+        for (_, id) in retried {
+            if self.wait_reason(id) == Some(WaitReason::Kernel) {
+                self.thread_mut(id).blocked_attempts = 0;
+                self.make_ready(id, ResumeAction::Continue);
+            }
+        }
     }
 
     fn on_blocked_in_kernel(&mut self, id: ThreadId) {

@@ -50,7 +50,7 @@ impl World {
             stdin: &in_read,
             stdout: &out_write,
             stderr: &err_write,
-            filter: &filter::build_program(),
+            filter: &filter::build_program(!self.network.hosts.is_empty()),
             sandbox: command.sandbox.as_ref(),
             check_registers: |tid| Registers::read(tid).map(drop),
         })
@@ -61,6 +61,8 @@ impl World {
             .sandbox
             .as_ref()
             .is_some_and(sandbox::Sandbox::confines_files);
+        let sandbox = command.sandbox.as_ref();
+        self.nodes[node].forbids_unix_sockets = sandbox.is_some_and(|it| !it.allows_unix_sockets());
         let canonical = command.directory.canonicalize();
         self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
         let mount_point = command

@@ -38,7 +38,7 @@ pub(crate) struct Thread {
     pub(crate) at_syscall_entry: bool,
     /// Whether to pass the next intercepted system call straight to the kernel.
     pub(crate) pass_next_syscall: bool,
-    /// Bytes written so far, if the current system call is a large write.
+    /// Bytes transferred so far, if the current system call is split into chunks.
     pub(crate) bytes_written: u64,
     /// Deadline of the current wait, in virtual time.
     pub(crate) deadline_ns: Option<TimeNs>,
@@ -248,6 +248,8 @@ pub(crate) struct Node {
     pub(crate) init: Option<sandbox::InitProcess>,
     /// Whether the node is prevented from leaving files outside its directory.
     pub(crate) is_confined: bool,
+    /// Whether the sandbox relies on the tracer to deny named Unix sockets.
+    pub(crate) forbids_unix_sockets: bool,
     pub(crate) stdin: Option<File>,
     /// Input that does not yet fit in the stdin pipe.
     pub(crate) stdin_buffer: VecDeque<u8>,

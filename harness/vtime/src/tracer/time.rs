@@ -64,7 +64,7 @@ impl World {
     }
 
     /// Finds a thread of `process` that is parked in a system call and can run an injected call.
-    fn find_injectable_thread(&self, process: ProcessId) -> Option<ThreadId> {
+    pub(super) fn find_injectable_thread(&self, process: ProcessId) -> Option<ThreadId> {
         let is_injectable = |id: &&ThreadId| {
             let wait = self.wait_reason(**id);
             !matches!(

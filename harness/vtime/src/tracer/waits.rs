@@ -105,7 +105,7 @@ impl World {
             WaitReason::Io => {
                 syscalls::multiplex::clear_fd_sets(self, id);
                 syscalls::multiplex::write_remaining_timeout(self, id);
-                self.complete_wait(id, 0);
+                self.complete_wait(id, syscalls::multiplex::timeout_result(self, id));
             }
             WaitReason::Signal => self.complete_wait(id, -i64::from(libc::EAGAIN)),
             WaitReason::GlobalClock => self.make_ready(id, ResumeAction::Continue),
@@ -124,6 +124,7 @@ impl World {
         for node in 0..self.nodes.len() {
             self.flush_stdin(node);
         }
+        self.flush_sockets();
         let mut woke_any = false;
         for id in self.find_wakeup_candidates() {
             let progress = match self.wait_reason(id) {

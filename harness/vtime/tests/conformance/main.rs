@@ -11,8 +11,10 @@ mod files;
 mod go_runtime;
 mod lifecycle;
 mod randomness;
+mod relay;
 mod run;
 #[path = "../../../tests/support/skip.rs"]
 mod skip;
+mod sockets;
 mod unsupported;
 mod waits;

@@ -49,7 +49,7 @@ fn seed_determines_all_randomness() {
     assert_eq!(line(&text, "/proc/10000/comm"), "/proc/10000/comm: program");
     assert_eq!(line(&text, "self"), "self 10000");
     assert_eq!(line(&text, "socket"), "socket -1 EAFNOSUPPORT");
-    let wanted = "tried to open a socket (IPv4)";
+    let wanted = "program called socket() for UDP";
     assert!(output.diagnostics.iter().any(|r| r.starts_with(wanted)));
     assert!(!output.is_nondeterministic);
 }

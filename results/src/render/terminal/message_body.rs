@@ -10,7 +10,10 @@ pub(super) fn format_body(body: &str) -> String {
         return minify_json(body);
     };
     let text = |key: &str| message.get(key).and_then(Value::as_str);
-    let content = text("body").unwrap_or_default().trim_end();
+    let content = match message.get("body") {
+        Some(Value::String(text)) => text.trim_end().to_owned(),
+        other => other.map(Value::to_string).unwrap_or_default(),
+    };
     let head = match (text("type"), text("method"), message.get("status")) {
         (Some("request"), Some(method), _) => {
             format!("{method} {}", text("path").unwrap_or_default())
@@ -18,7 +21,7 @@ pub(super) fn format_body(body: &str) -> String {
         (Some("response"), _, Some(status)) => status.to_string(),
         _ => return minify_json(body),
     };
-    match content {
+    match content.as_str() {
         "" => head,
         content => format!("{head} {content}"),
     }
@@ -47,6 +50,8 @@ mod tests {
         let response =
             r#"{"body":"{\"version\":\"1\"}\n","bytes":15,"status":200,"type":"response"}"#;
         assert_eq!(format_body(response), r#"200 {"version":"1"}"#);
+        let parsed = r#"{"body":{"version":1},"bytes":13,"status":200,"type":"response"}"#;
+        assert_eq!(format_body(parsed), r#"200 {"version":1}"#);
         for other in [
             r#"{"type":"connection"}"#,
             r#"{"type":"add","delta":1}"#,

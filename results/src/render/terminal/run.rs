@@ -162,8 +162,19 @@ fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
         (_, None) if run.level_why.is_empty() => "Real time".to_owned(),
         (_, None) => format!("Real time: {}", run.level_why.join("; ")),
     };
-    format_paragraph(&text, 0, style.columns())
+    // A cluster's warnings concern its network, such as a socket type that is not simulated.
+    let warnings = run.remarks.iter().filter(|_| run.stats.links.is_some());
+    let notes = warnings
+        .take(MAX_NOTES)
+        .map(|warning| format!("Note: {warning}"));
+    let paragraphs = std::iter::once(text).chain(notes);
+    paragraphs
+        .map(|text| format_paragraph(&text, 0, style.columns()))
+        .collect()
 }
+
+/// Maximum number of a cluster's warnings that the report shows.
+const MAX_NOTES: usize = 3;
 
 /// Returns a warning if the run passed without a full sandbox, because the program could have
 /// cheated. Returns an empty string otherwise.
@@ -202,10 +213,11 @@ pub(super) fn render_footer(run: &VerdictDocument, style: Style) -> String {
 }
 
 /// Returns the command that shrinks a failed run. Returns `None` if the run did not fail, is a
-/// cluster run, or is itself the output of `shrink`.
+/// cluster run in real time, or is itself the output of `shrink`.
 fn shrink_command(run: &VerdictDocument) -> Option<String> {
     let dir = &run.run_dir;
-    let is_shrinkable = run.verdict == Verdict::Invalid && run.stats.links.is_none();
+    let is_shrinkable = run.verdict == Verdict::Invalid
+        && (run.stats.links.is_none() || run.stats.virtual_s.is_some());
     if !is_shrinkable || dir.is_empty() || dir.ends_with("-shrunk") {
         return None;
     }

@@ -33,16 +33,17 @@ pub(super) fn describe_levels(
     (unknown, unknown_reason): (&[Level], Option<String>),
 ) -> String {
     let mut parts = Vec::new();
+    // The first sentence becomes the headline of the HTML report.
+    if !violated.is_empty() {
+        let does = verb_form(violated, "does not hold", "do not hold");
+        parts.push(format!("{} {does}", format_levels(violated)));
+    }
     if !held.is_empty() {
         parts.push(format!(
             "{} {}",
             format_levels(held),
             verb_form(held, "holds", "hold")
         ));
-    }
-    if !violated.is_empty() {
-        let does = verb_form(violated, "does not hold", "do not hold");
-        parts.push(format!("{} {does}", format_levels(violated)));
     }
     if !unknown.is_empty() {
         let reason = unknown_reason.map_or_else(String::new, |why| format!(" ({why})"));
@@ -114,7 +115,7 @@ mod tests {
         let explanation = Some("Op 3 read nothing.".to_owned());
         insta::assert_snapshot!(
             describe_levels(&held, (&[Level::Linearizable], explanation), (&[], None)),
-            @"Quorum visibility and monotonic reads hold. Linearizability does not hold. Op 3 read \
+            @"Linearizability does not hold. Quorum visibility and monotonic reads hold. Op 3 read \
               nothing."
         );
         insta::assert_snapshot!(

@@ -195,10 +195,9 @@ fn most_common_error<'a>(
 /// record must stay stable.
 fn describe_error(error: &OpError) -> String {
     match (error.name.as_str(), error.code) {
-        ("refused", _) => "connection refused".to_owned(),
-        ("reset", _) => "connection closed before the response".to_owned(),
-        ("malformed-answer", None) => "the response was not HTTP".to_owned(),
-        ("timeout", _) => checker::report::display_text(&error.text).into_owned(),
+        ("timeout" | "node-down" | "node-lost", _) => {
+            checker::report::display_text(&error.text).into_owned()
+        }
         _ => error.text.replacen("answered", "status", 1),
     }
 }

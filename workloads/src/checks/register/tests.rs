@@ -1,18 +1,22 @@
 //! Tests for response classification, client generation and the checks of `quorum-kv`.
 
-use checker::history::Invocation;
+use checker::history::{Invocation, OpError};
 use checker::report::{AnomalyKind, CheckResult};
 use checker::{EventKind, Level, Verdict};
 use serde_json::{Value, json};
 
 use super::*;
+use crate::checks::{RunChecks, cluster_score};
+use crate::client::generator::{ClientContext, Generator, OpOutcome, RunSetup};
+use crate::client::http::decode_response;
+use crate::client::recorder::OpRecorder;
+use crate::event::MessageEvent;
+use crate::loader::registry::load_workload;
+use crate::random::Seed;
 use crate::workload::scenario::register::*;
 
-type HttpResult = Result<HttpResponse, HttpRequestError>;
-
-use crate::client::generator::OpOutcome;
-use crate::client::recorder::OpRecorder;
-use crate::random::Seed;
+/// A response, or the outcome that the engine records if there is none.
+type HttpResult = Result<protocol::Body, OpOutcome>;
 
 fn write(value: &str) -> KvOp {
     KvOp {
@@ -29,11 +33,26 @@ fn read() -> KvOp {
 }
 
 fn response(status: u16, body: &str) -> HttpResult {
-    Ok(HttpResponse {
-        status,
-        headers: vec![("etag".to_owned(), " 7 ".to_owned())],
-        body: body.as_bytes().to_vec(),
-    })
+    let headers = [("ETag".to_owned(), " 7 ".to_owned())];
+    Ok(decode_response(status, &headers, body.as_bytes()))
+}
+
+fn connection_reset() -> HttpResult {
+    Err(OpOutcome::Info(OpError {
+        code: None,
+        name: "connection-reset".to_owned(),
+        text: "connection closed before the response".to_owned(),
+    }))
+}
+
+fn classify(mapping: &HttpMapping, op: &KvOp, result: &HttpResult) -> OpCompletion {
+    match result {
+        Ok(response) => mapping.classify_response(op, response),
+        Err(outcome) => OpCompletion {
+            outcome: outcome.clone(),
+            version: None,
+        },
+    }
 }
 
 fn completion(op: &KvOp, result: &HttpResult) -> (EventKind, Value) {
@@ -45,7 +64,6 @@ fn completion(op: &KvOp, result: &HttpResult) -> (EventKind, Value) {
 #[test]
 fn classifies_write_responses() {
     use EventKind::{Fail, Info, Ok};
-    let late = Err(HttpRequestError::Timeout { timeout_ms: 5 });
     for (result, kind) in [
         (response(200, r#"{"version":"1-peer0"}"#), Ok),
         (response(204, ""), Ok),
@@ -53,10 +71,6 @@ fn classifies_write_responses() {
         (response(408, ""), Info),
         (response(503, ""), Info),
         (response(302, ""), Info),
-        (Err(HttpRequestError::Refused), Fail),
-        (Err(HttpRequestError::ConnectionLost), Info),
-        (Err(HttpRequestError::NotHttp), Info),
-        (late, Info),
     ] {
         assert_eq!(
             completion(&write("a"), &result),
@@ -82,26 +96,23 @@ fn classifies_read_responses() {
         (response(200, "a"), Fail, Value::Null),
         (response(200, r#"{"v":"a"}"#), Fail, Value::Null),
         (response(503, ""), Fail, Value::Null),
-        (Err(HttpRequestError::ConnectionLost), Fail, Value::Null),
     ] {
         assert_eq!(completion(&read(), &result), (kind, value), "{result:?}");
     }
-    let end = HttpMapping::default().classify_response(&read(), &response(200, found));
+    let end = classify(&HttpMapping::default(), &read(), &response(200, found));
     assert_eq!(end.version, Some(json!({"n": 1})));
     let text = "read.ok = { body = '{value}', headers = { ETag = '{version}' } }";
     let custom =
-        crate::syntax::toml_file::TomlFile::parse(text, |file, it: mapping::RawHttpMapping| {
-            it.parse(file)
-        });
+        crate::syntax::toml_file::TomlFile::parse(text, |file, it: RawHttpMapping| it.parse(file));
     let custom = custom.expect("a mapping");
-    let end = custom.classify_response(&read(), &response(200, " a\n"));
+    let end = classify(&custom, &read(), &response(200, " a\n"));
     let ok = |value, version| OpCompletion {
         outcome: OpOutcome::Ok(value),
         version,
     };
     assert_eq!(end, ok(json!("a"), Some(json!("7"))));
     assert_eq!(
-        custom.classify_response(&read(), &response(200, "")),
+        classify(&custom, &read(), &response(200, "")),
         ok(Value::Null, None)
     );
 }
@@ -110,28 +121,39 @@ fn classifies_read_responses() {
 fn client_ops_are_determined_by_seed() {
     let mut settings = Settings::default();
     settings.clients = settings.default_clients(&["peer0".to_owned(), "peer1".to_owned()]);
-    let generate = |client: usize, seed: u64| -> Vec<ScheduledOp> {
-        let mut client = Client::new(&settings, client, Seed(seed));
-        (0..200).map(|_| client.next_op()).collect()
+    let generate = |seed: u64| -> Vec<KvOp> {
+        let clients = settings.clients.clone();
+        let mut generator = RegisterGenerator::new(&settings, clients, &RunOptions::default());
+        let mut random = Seed(seed).stream("clients");
+        let next = |n: usize| {
+            let client = ClientContext {
+                slot: n % 3,
+                node: 0,
+                nodes_communicate: true,
+            };
+            let op = generator
+                .next(client, &mut random)
+                .expect("the sequence is infinite");
+            KvOp::from_history(op.key.as_ref(), &op.value)
+        };
+        (0..200).map(next).collect()
     };
-    let ops = generate(2, 1);
-    assert_eq!(ops, generate(2, 1));
-    assert_ne!(ops, generate(2, 2));
-    let replicas: Vec<usize> = ops.iter().take(4).map(|turn| turn.replica).collect();
-    assert_eq!(replicas, [0, 1, 0, 1]);
-    let mut values: Vec<&String> = ops.iter().filter_map(|t| t.op.value.as_ref()).collect();
+    let ops = generate(1);
+    assert_eq!(ops, generate(1));
+    assert_ne!(ops, generate(2));
+    let mut values: Vec<&String> = ops.iter().filter_map(|op| op.value.as_ref()).collect();
     let writes = values.len();
     assert!((70..130).contains(&writes), "{writes}");
     values.sort_unstable();
     values.dedup();
     assert_eq!(values.len(), writes, "every value is written once");
-    let pause_s: f64 = ops.iter().map(|turn| turn.delay_s).sum::<f64>() / 200.0;
-    assert!((0.02..0.04).contains(&pause_s), "{pause_s} is about 0.03");
 }
 
-/// Records a sequential history of two clients. Each step is a client, its operation and the
-/// result.
-fn record_history(steps: &[(usize, KvOp, HttpResult)]) -> Vec<CompletedOp> {
+/// A client, its operation and the result.
+type Step = (usize, KvOp, HttpResult);
+
+/// Records a sequential history of two clients.
+fn record_history(steps: &[Step]) -> Vec<CompletedOp> {
     let mut recorder = OpRecorder::new(2);
     let steps = (0u64..).zip(steps).map(|(n, (client, op, result))| {
         let (index, process) = recorder.invoke(*client);
@@ -143,15 +165,15 @@ fn record_history(steps: &[(usize, KvOp, HttpResult)]) -> Vec<CompletedOp> {
             key: Some(json!(op.key)),
             value: json!(op.value),
             node: format!("peer{client}"),
-            message: None,
+            message: Some(2 * n),
             is_final: false,
         };
         let OpCompletion {
             outcome: answer,
             version,
-        } = HttpMapping::default().classify_response(op, result);
+        } = classify(&HttpMapping::default(), op, result);
         let time_ns = n * 2_000_000 + 1_000_000;
-        let op = recorder.complete(*client, invocation, answer, None, time_ns);
+        let op = recorder.complete(*client, invocation, answer, Some(2 * n + 1), time_ns);
         CompletedOp { op, version }
     });
     steps.collect()
@@ -176,12 +198,53 @@ fn run_checks(level: Level, record: &[CompletedOp]) -> [CheckResult; 2] {
     check(&settings, record).try_into().expect("two checks")
 }
 
+/// Runs the checks of a scenario with these `[workload]` settings on the events of `steps`. Skips
+/// `side-channel`, because the steps have no messages between replicas.
+fn check_scenario(settings: &str, steps: &[Step]) -> Vec<CheckResult> {
+    let text = format!(
+        "[scenario]\nname='s'\nworkload='quorum-kv'\n[workload]\n{settings}\n\
+         [options]\nwithout=['side-channel']\n\
+         [[process]]\nname='peer0'\ncommand=['x']\nports=1\n\
+         [[process]]\nname='peer1'\ncommand=['x']\nports=1\n"
+    );
+    let workload = load_workload("s.toml", &text).expect("the scenario is valid");
+    let (options, node_ids) = (&workload.options, &["peer0", "peer1"].map(String::from));
+    let mut checks = RunChecks::new(workload, &RunSetup { options, node_ids });
+    for (CompletedOp { op, .. }, (client, _, result)) in
+        record_history(steps).into_iter().zip(steps)
+    {
+        checks.on_event(&Event::Invoke(Box::new(op.invocation.clone())));
+        if let (Ok(response), Some(id)) = (result, op.completion.message) {
+            checks.on_event(&Event::Message(MessageEvent {
+                time_ns: op.completion.time_ns,
+                id,
+                kind: MessageEventKind::Deliver,
+                src: op.invocation.node.as_str().into(),
+                dest: format!("c{client}").into(),
+                is_internal: false,
+                body: serde_json::value::to_raw_value(response).unwrap().into(),
+                note: None,
+            }));
+        }
+        checks.on_event(&Event::Complete(Box::new(op)));
+    }
+    checks.finish().checks
+}
+
+/// Returns the points that `steps` earn, out of 10.
+fn points(settings: &str, steps: &[Step]) -> u32 {
+    let (points, max_points) = cluster_score(&check_scenario(settings, steps));
+    assert_eq!(max_points, 10);
+    points
+}
+
 #[test]
 fn reports_strongest_level() {
-    let record = record_history(&[
+    let steps = [
         (0, write("c0-1"), write_ok(1)),
         (1, read(), read_ok("c0-1", 1)),
-    ]);
+    ];
+    let record = record_history(&steps);
     let [progress, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(progress.verdict, Verdict::Valid);
     insta::assert_snapshot!(progress.summary, @"1 of 1 writes and 1 of 1 reads succeeded.");
@@ -191,23 +254,24 @@ fn reports_strongest_level() {
         @"The store was linearizable, which is stronger than required: every read returned the \
           latest write."
     );
-    assert_eq!(consistency.figures["points"], 10);
+    assert_eq!(points("", &steps), 10);
     assert_eq!(consistency.figures["quorum_visible_reads"], 1);
     assert_eq!(consistency.figures["levels"]["regular"], true);
 }
 
 #[test]
 fn stale_read_is_reported_with_ops_and_stats() {
-    let record = record_history(&[
+    let steps = [
         (0, write("c0-1"), write_ok(1)),
         (0, write("c0-2"), write_ok(2)),
         (1, read(), read_ok("c0-1", 1)),
-    ]);
+    ];
+    let record = record_history(&steps);
     let [_, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
     insta::assert_snapshot!(
         consistency.summary,
-        @"Monotonic reads hold. Quorum visibility and linearizability do not hold. Stale read on \
+        @"Quorum visibility and linearizability do not hold. Monotonic reads hold. Stale read on \
           key \"k0\": op 5 read \"c0-1\" on peer1, although it comes after a newer write (op 3 \
           wrote \"c0-2\" on peer0). 1 of 1 reads returned a stale value, lagging by at most 1 \
           version and 1 ms."
@@ -221,21 +285,18 @@ fn stale_read_is_reported_with_ops_and_stats() {
             &["peer0".to_owned(), "peer1".to_owned()][..]
         )
     );
-    assert_eq!(consistency.figures["points"], 0);
+    assert_eq!(points("", &steps), 0);
     // The same history passes if only monotonic reads are required.
     let [_, consistency] = run_checks(Level::MonotonicReads, &record);
-    assert_eq!(
-        (consistency.verdict, consistency.figures["points"].clone()),
-        (Verdict::Valid, json!(10))
-    );
+    assert_eq!(consistency.verdict, Verdict::Valid);
+    assert_eq!(points("level='monotonic-reads'", &steps), 10);
 }
 
 #[test]
 fn indeterminate_write_may_or_may_not_be_visible() {
-    let lost = Err(HttpRequestError::ConnectionLost);
     let steps = [
         (0, write("c0-1"), write_ok(1)),
-        (0, write("c0-2"), lost),
+        (0, write("c0-2"), connection_reset()),
         (1, read(), read_ok("c0-1", 1)),
         (1, read(), read_ok("c0-2", 2)),
     ];
@@ -263,11 +324,12 @@ fn indeterminate_write_may_or_may_not_be_visible() {
 
 #[test]
 fn version_tie_fails_even_if_linearizable() {
-    let record = record_history(&[
+    let steps = [
         (0, write("c0-1"), write_ok(1)),
         (1, write("c1-1"), write_ok(1)),
         (1, read(), read_ok("c1-1", 1)),
-    ]);
+    ];
+    let record = record_history(&steps);
     let [_, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
     insta::assert_snapshot!(
@@ -278,12 +340,19 @@ fn version_tie_fails_even_if_linearizable() {
     );
     assert_eq!(consistency.anomalies.len(), 1);
     assert_eq!(consistency.anomalies[0].kind, AnomalyKind::VersionTie);
+    // A run takes the versions from the responses that its clients received.
+    assert!(
+        check_scenario("", &steps)
+            .iter()
+            .any(|it| it.anomalies == consistency.anomalies)
+    );
 }
 
 #[test]
 fn store_without_successful_ops_fails_progress() {
     let not_found = || response(404, "404 page not found\n");
-    let record = record_history(&[(0, write("c0-1"), not_found()), (1, read(), not_found())]);
+    let steps = [(0, write("c0-1"), not_found()), (1, read(), not_found())];
+    let record = record_history(&steps);
     let [progress, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(
         (progress.verdict, consistency.verdict),
@@ -306,7 +375,7 @@ fn store_without_successful_ops_fails_progress() {
         @"No read returned a value: GET /kv/{key} reported a missing key in 1 response. That \
           may be correct because no write was acknowledged."
     );
-    assert_eq!(consistency.figures["points"], 0);
+    assert_eq!(points("", &steps), 0);
     let page = response(501, "<html>\n  <p>Unsupported method");
     let record = record_history(&[(0, write("c0-1"), page), (1, read(), response(200, "null"))]);
     let [progress, _] = run_checks(Level::Regular, &record);
@@ -329,23 +398,27 @@ fn store_without_successful_ops_fails_progress() {
 #[test]
 fn unavailable_store_earns_no_points() {
     let busy = || response(503, "too busy");
-    let record = record_history(&[
+    let steps = [
         (0, write("c0-1"), write_ok(1)),
         (1, read(), read_ok("c0-1", 1)),
         (0, write("c0-2"), busy()),
-    ]);
+    ];
+    let record = record_history(&steps);
     let check_with = |availability: f64| {
         let settings = Settings {
             availability,
             ..Settings::default()
         };
-        let checks = check(&settings, &record);
-        (checks[0].clone(), checks[1].figures["points"].clone())
+        let progress = check(&settings, &record).remove(0);
+        (
+            progress,
+            points(&format!("availability={availability}"), &steps),
+        )
     };
     let (progress, points) = check_with(1.0);
-    assert_eq!((progress.verdict, points), (Verdict::Invalid, json!(0)));
+    assert_eq!((progress.verdict, points), (Verdict::Invalid, 0));
     assert_eq!(progress.anomalies[0].kind, AnomalyKind::Unavailable);
     assert_eq!(progress.anomalies[0].ops, [4]);
     let (progress, points) = check_with(0.9);
-    assert_eq!((progress.verdict, points), (Verdict::Valid, json!(10)));
+    assert_eq!((progress.verdict, points), (Verdict::Valid, 10));
 }

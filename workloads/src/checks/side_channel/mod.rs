@@ -144,6 +144,13 @@ impl SideChannelMonitor {
                 self.current_key = *key.or_insert_with(|| self.clocks.add_participant());
                 self.clocks.on_deliver(message.id, self.current_key);
             }
+            // Over TCP, other responses may be sent while this one is in flight.
+            (MessageEventKind::Deliver, None) if receiver == clients && writer < clients => {
+                let is_known = self.last_response.is_some_and(|(id, _)| id == message.id);
+                if !is_known {
+                    self.last_response = Some((message.id, writer));
+                }
+            }
             (MessageEventKind::Deliver, None) => self.clocks.on_deliver(message.id, receiver),
             (MessageEventKind::Drop, _) => self.clocks.on_drop(message.id),
         }

@@ -239,6 +239,33 @@ impl TemplateGenerator {
         Ok(OpOutcome::Ok(result))
     }
 
+    /// Determines the outcome of an operation from its HTTP response.
+    fn interpret_http(
+        &mut self,
+        slot: usize,
+        (index, bindings): BoundOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        let op = &self.operations.ops[index];
+        match op
+            .exchange
+            .classify_http(&reply.body, &bindings, op.is_read_only)
+        {
+            Ok(mut captured) => {
+                captured.restore_numbers(&op.variables.numbers_in_strings);
+                let outcome = self.complete_op(slot, (index, captured));
+                outcome.unwrap_or_else(OpOutcome::Malformed)
+            }
+            // The resend failed, but the original request took effect.
+            Err(OpOutcome::Fail(error)) if self.slots[slot].has_resent => OpOutcome::Info(error),
+            Err(OpOutcome::Fail(error)) => {
+                self.retry_release(slot, index);
+                OpOutcome::Fail(error)
+            }
+            Err(outcome) => outcome,
+        }
+    }
+
     fn node_bindings(&self, node: usize) -> OwnedBindings {
         let mut bindings = self.builtins.clone();
         bindings.set("node", self.node_ids[node].as_str().into());
@@ -333,7 +360,13 @@ impl Generator for TemplateGenerator {
         if !slot.should_resend {
             op.exchange.patterns(ResponseKind::NotYet).next()?;
         }
-        match op.match_response(&reply.clone(), bindings).ok()?? {
+        let matched = match op.exchange.is_http() {
+            true => op
+                .exchange
+                .match_response(&reply.body.clone().into(), bindings),
+            false => op.match_response(&reply.clone(), bindings).ok()?,
+        };
+        match matched? {
             (ResponseKind::NotYet, mut captured) => {
                 // Keep only the variables that the poll uses, such as a job ID. Others, such as a
                 // queue position, may change.
@@ -375,7 +408,7 @@ impl Generator for TemplateGenerator {
 
     fn on_op_error(&mut self, process: ClientContext, _: &GeneratedOp, error: &OpError) {
         let pending = self.slots[process.slot].pending.take();
-        if let Some((index, _)) = pending.filter(|_| error.name == "node-down") {
+        if let Some((index, _)) = pending.filter(|_| error.was_not_sent()) {
             self.retry_release(process.slot, index);
         }
     }
@@ -394,7 +427,11 @@ impl Generator for TemplateGenerator {
             name: "refused".to_owned(),
             text: reply.get("text").map(to_plain_string).unwrap_or_default(),
         };
-        let matched = self.operations.ops[index].match_response(reply, &bindings);
+        let definition = &self.operations.ops[index];
+        if definition.exchange.is_http() {
+            return self.interpret_http(process.slot, (index, bindings), reply);
+        }
+        let matched = definition.match_response(reply, &bindings);
         let outcome = matched.and_then(|matched| match matched {
             Some((ResponseKind::Ok, captured)) => self.complete_op(process.slot, (index, captured)),
             Some((ResponseKind::Fail, _)) => Ok(OpOutcome::Fail(refused())),

@@ -123,6 +123,11 @@ impl OpDef {
         self.f = f.map_or(self.f, leak_single_line);
     }
 
+    /// Returns whether the operation sends a request. The expiry of a lease does not.
+    pub(crate) fn is_sent(&self) -> bool {
+        self.expires_ns.is_none()
+    }
+
     pub(crate) fn has_key(&self) -> bool {
         self.variables
             .sources
@@ -165,7 +170,7 @@ impl Operations {
     /// Returns the message types of the read-only operations if `is_read_only` is set, and of all
     /// other operations otherwise.
     pub(crate) fn request_types(&self, is_read_only: bool) -> Vec<&str> {
-        let sent = self.ops.iter().filter(|op| op.expires_ns.is_none());
+        let sent = self.ops.iter().filter(|op| op.is_sent());
         let ops = sent.filter(|op| op.is_read_only == is_read_only);
         ops.filter_map(|op| op.exchange.invoke.message_type())
             .collect()

@@ -64,7 +64,7 @@ mod tests {
             host: "127.0.0.1".to_owned(),
             port: 9,
         };
-        let env = scenario.processes[0].environment(&[7, 8], &[peer]);
+        let env = scenario.processes[1].environment(&[7, 8], &[peer]);
         let env: Vec<String> = env.iter().map(|(k, v)| format!("{k}={v}")).collect();
         assert_eq!(
             env,

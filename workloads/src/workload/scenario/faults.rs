@@ -5,8 +5,10 @@ use serde::Deserialize;
 
 use super::names::validate_process_name;
 use super::traffic::compile_request_pattern;
-use super::{FailureMode, FaultTrigger, LinkFault, Scenario, ScenarioFault, ScheduledFault};
-use crate::options::{MAX_DURATION_S, MAX_RATE};
+use super::{
+    FailureMode, FaultTrigger, LinkFault, ResponseCount, Scenario, ScenarioFault, ScheduledFault,
+};
+use crate::options::MAX_DURATION_S;
 use crate::syntax::toml_file::TableCursor;
 
 /// Blocks all traffic on a link.
@@ -38,25 +40,13 @@ pub(super) struct RawFault {
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     at_s: Option<f64>,
     /// Starts the fault after a given number of HTTP responses on a link.
-    after_responses: Option<RawAfterResponses>,
+    after_responses: Option<ResponseCount>,
+    /// Heals the fault after a given number of further HTTP responses on a link.
+    until_responses: Option<ResponseCount>,
     /// Duration in seconds, after which a killed process restarts. By default, the fault lasts
     /// until the run ends.
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     for_s: Option<f64>,
-}
-
-#[derive(Deserialize, JsonSchema)]
-struct RawAfterResponses {
-    /// The process that sends the requests.
-    from: String,
-    /// The process that responds.
-    to: String,
-    /// Number of responses.
-    #[schemars(range(min = 1, max = MAX_RATE))]
-    count: u64,
-    /// If set, only 2xx responses to requests that match this regular expression count. It is
-    /// matched against "METHOD PATH", a newline and the body.
-    request: Option<String>,
 }
 
 impl RawCut {
@@ -80,6 +70,7 @@ impl RawCut {
             },
             at_s: self.at_s,
             after_responses: None,
+            until_responses: None,
             for_s,
         };
         fault.resolve(at, scenario)
@@ -103,20 +94,21 @@ impl RawFault {
             let message = "`at_s` and `after_responses` cannot be used together";
             at.error("after_responses", message);
         }
-        let trigger = match (self.after_responses, self.at_s) {
-            (Some(after), _) => {
-                validate_link(at, "after_responses", (&after.from, &after.to), scenario);
-                FaultTrigger::AfterResponses {
-                    request: compile_request_pattern(
-                        at,
-                        "after_responses",
-                        after.request.as_deref(),
-                    ),
-                    from: after.from,
-                    to: after.to,
-                    count: after.count,
-                }
+        if self.for_s.is_some() && self.until_responses.is_some() {
+            let message = "`for_s` and `until_responses` cannot be used together";
+            at.error("until_responses", message);
+        }
+        for (key, responses) in [
+            ("after_responses", &self.after_responses),
+            ("until_responses", &self.until_responses),
+        ] {
+            if let Some(responses) = responses {
+                validate_link(at, key, (&responses.from, &responses.to), scenario);
+                compile_request_pattern(at, key, responses.request.as_deref());
             }
+        }
+        let trigger = match (self.after_responses, self.at_s) {
+            (Some(after), _) => FaultTrigger::AfterResponses(after),
             (None, Some(at_s)) => FaultTrigger::AfterSeconds(at_s),
             (None, None) => FaultTrigger::AtStart,
         };
@@ -124,6 +116,7 @@ impl RawFault {
             fault: self.fault,
             trigger,
             duration_s: self.for_s,
+            until: self.until_responses,
         }
     }
 }

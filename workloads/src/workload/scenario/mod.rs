@@ -9,6 +9,7 @@ mod built_in;
 mod checks;
 mod environment;
 mod expected;
+mod fault_kinds;
 mod faults;
 mod names;
 mod parse;
@@ -25,17 +26,21 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::options::{MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
+use super::{CheckDef, Workload};
+use crate::options::{MAX_DURATION_S, RunOptions};
 use crate::syntax::toml_file::{FileErrors, number, strict_schema};
 use crate::workload::scenario::register::{ClientSetup, Settings};
 
 pub use built_in::{BUILT_IN, BuiltInScenario, built_in};
 pub use environment::PeerAddress;
 pub use expected::{ExpectedText, Mismatch};
+pub use fault_kinds::{
+    FailureMode, FaultTrigger, LinkFault, ResponseCount, ScenarioFault, ScheduledFault, Signal,
+};
 pub use traffic::TrafficCondition;
 
 /// A cluster of processes, with its faults and checks.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 pub struct Scenario {
     /// The name used on the command line and in reports.
     pub name: String,
@@ -43,7 +48,7 @@ pub struct Scenario {
     pub title: String,
     /// The TOML source of the scenario.
     pub text: String,
-    /// The processes, in file order.
+    /// The background processes followed by the foreground processes, each in file order.
     pub processes: Vec<Process>,
     /// The files to create before any process starts.
     pub files: Vec<FixtureFile>,
@@ -54,6 +59,12 @@ pub struct Scenario {
     /// The workload that the harness's clients run and check. A scenario has a workload, at least
     /// one check, or both.
     pub workload: Option<Settings>,
+    /// The workload that generates and checks the operations, unless it is `quorum-kv`.
+    pub template: Option<&'static Workload>,
+    /// The default options of a run.
+    pub options: RunOptions,
+    /// The checks of `template`, followed by the scenario's rules.
+    pub(crate) workload_checks: Vec<CheckDef>,
 }
 
 /// A process in the cluster.
@@ -76,8 +87,8 @@ pub struct Process {
     /// The program and its arguments.
     #[schemars(length(min = 1), extend("examples" = [["go", "run", "."]]))]
     pub command: Vec<String>,
-    /// The processes that this one connects to. Each gets a separate link, whose address is in
-    /// `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT`.
+    /// The processes that this one connects to. Their addresses are in `PEER_<NAME>_HOST` and
+    /// `PEER_<NAME>_PORT`. If no process has `needs`, all of them can reach each other.
     #[serde(default)]
     pub needs: Vec<String>,
     /// Link redirections, as pairs of a name in `needs` and the process that receives the
@@ -89,6 +100,10 @@ pub struct Process {
     #[serde(default)]
     #[schemars(range(min = 0, max = MAX_PORTS))]
     pub ports: usize,
+    /// The ports to listen on, for a program that has its own. By default, Splitbrain chooses them.
+    #[serde(default)]
+    #[schemars(length(max = MAX_PORTS), inner(range(min = 1, max = 65535)))]
+    pub listen: Vec<u16>,
     /// Whether the process runs in the background until the scenario ends. Defaults to true if it
     /// listens on a port.
     #[serde(default, rename = "background")]
@@ -110,7 +125,10 @@ pub struct Process {
     pub env: BTreeMap<String, String>,
 }
 
-/// Maximum number of ports per process. All processes share the host's free ports.
+/// The first port that Splitbrain assigns to a process.
+const FIRST_PORT: u16 = 7000;
+
+/// Maximum number of ports per process.
 const MAX_PORTS: usize = 100;
 
 /// A file that the scenario creates. It overwrites any submitted file at the same path.
@@ -125,127 +143,6 @@ pub struct FixtureFile {
     /// Number of times to repeat `text` in the file.
     #[serde(default = "number::<1, usize>")]
     times: usize,
-}
-
-/// A fault with its trigger and duration.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ScheduledFault {
-    /// The fault to inject.
-    pub fault: ScenarioFault,
-    /// The condition that starts the fault.
-    pub trigger: FaultTrigger,
-    /// The time until the fault heals, in seconds, or `None` if it never heals. Healing restarts a
-    /// killed process.
-    pub duration_s: Option<f64>,
-}
-
-/// A fault on a link or a process.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[serde(untagged)]
-pub enum ScenarioFault {
-    /// A fault on the link from one process to another.
-    Link {
-        /// The process that opens the connections.
-        #[schemars(example = &"peer0")]
-        from: String,
-        /// The process that accepts the connections. It must be listed in the `needs` of `from`.
-        #[schemars(example = &"peer1")]
-        to: String,
-        /// The kind of link fault.
-        #[serde(flatten)]
-        flaw: LinkFault,
-    },
-    /// A signal sent to a process.
-    Signal {
-        /// The target process.
-        #[schemars(example = &"peer1")]
-        process: String,
-        /// The signal to send.
-        #[serde(flatten)]
-        signal: Signal,
-    },
-}
-
-/// A process fault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(tag = "kind", rename_all = "lowercase")]
-pub enum Signal {
-    /// Kills the process with SIGKILL.
-    Kill,
-    /// Suspends the process.
-    Pause,
-}
-
-/// A link fault.
-#[derive(Debug, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
-#[serde(tag = "kind", rename_all = "lowercase")]
-pub enum LinkFault {
-    /// Blocks all traffic.
-    Cut {
-        /// How the failure appears to the client: reset, close or no response.
-        #[serde(default)]
-        how: FailureMode,
-    },
-    /// Adds latency.
-    Delay {
-        /// Added latency in each direction, in milliseconds.
-        #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 100)]
-        latency_ms: f64,
-    },
-    /// Drops a fraction of the connections.
-    Loss {
-        /// Probability that a connection is dropped, from 0 to 1.
-        #[schemars(range(min = MIN_POSITIVE, max = 1), example = 0.2)]
-        probability: f64,
-        /// How the failure appears to the client: reset, close or no response.
-        #[serde(default)]
-        how: FailureMode,
-        /// Number of bytes to deliver in one direction before the connection is dropped. With 0, no
-        /// data is delivered.
-        #[serde(default)]
-        after_bytes: u64,
-        /// Maximum number of connections to drop. Unlimited by default.
-        count: Option<u64>,
-    },
-    /// Limits bandwidth.
-    Slow {
-        /// Maximum bytes per second in each direction.
-        #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 1000)]
-        bytes_per_s: f64,
-    },
-}
-
-/// How a failed connection appears to the client.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum FailureMode {
-    /// The connection is reset.
-    #[default]
-    Reset,
-    /// The client receives no response.
-    BlackHole,
-    /// The connection is closed normally.
-    Close,
-}
-
-/// The condition that starts a fault.
-#[derive(Debug, Clone, PartialEq)]
-pub enum FaultTrigger {
-    /// The fault is active before any process starts.
-    AtStart,
-    /// The fault starts this many seconds after all background processes are ready.
-    AfterSeconds(f64),
-    /// The fault starts after a number of HTTP responses on a link.
-    AfterResponses {
-        /// The process that sends the requests.
-        from: String,
-        /// The process that responds.
-        to: String,
-        /// The number of responses, at least 1.
-        count: u64,
-        /// If set, only 2xx responses to requests that match it count.
-        request: Option<ExpectedText>,
-    },
 }
 
 /// A condition that must hold at the end of a scenario.
@@ -341,9 +238,12 @@ impl Scenario {
     /// Returns every link as a `(from, to)` pair of names, with redirections resolved. The links of
     /// workload clients come last, in the order of [`clients`](Self::clients).
     pub fn links(&self) -> impl Iterator<Item = (&str, &str)> {
-        let programs = self.processes.iter().flat_map(|process| {
-            let needs = process.needs.iter();
-            needs.map(|to| (process.name.as_str(), process.resolve_peer(to)))
+        let is_mesh = self.is_fully_connected();
+        let programs = self.processes.iter().flat_map(move |process| {
+            let others = self.processes.iter().map(|other| &other.name);
+            let others = others.filter(move |name| is_mesh && **name != process.name);
+            let peers = process.needs.iter().chain(others);
+            peers.map(|to| (process.name.as_str(), process.resolve_peer(to)))
         });
         let clients = self.clients().iter().flat_map(|client| {
             let to = client.to.iter();
@@ -352,12 +252,54 @@ impl Scenario {
         programs.chain(clients)
     }
 
-    /// Replaces the command of every background process and removes its build step.
-    pub fn override_command(&mut self, command: &[String]) {
-        for process in self.processes.iter_mut().filter(|p| p.is_background) {
-            process.build.clear();
-            process.command = command.to_vec();
+    /// Returns the processes that run in the background.
+    pub fn servers(&self) -> impl Iterator<Item = &Process> {
+        self.processes
+            .iter()
+            .filter(|process| process.is_background)
+    }
+
+    /// Returns whether every process can reach every other, because none has `needs`.
+    #[must_use]
+    pub fn is_fully_connected(&self) -> bool {
+        self.processes
+            .iter()
+            .all(|process| process.needs.is_empty())
+    }
+
+    /// Returns the ports of the process with this index. The ports that Splitbrain chooses differ
+    /// between processes, so that a program can also find its peers on `localhost`.
+    #[must_use]
+    pub fn ports(&self, index: usize) -> Vec<u16> {
+        let process = &self.processes[index];
+        if !process.listen.is_empty() {
+            return process.listen.clone();
         }
+        let used: usize = self.processes[..index].iter().map(|it| it.ports).sum();
+        let ports = (FIRST_PORT..u16::MAX).skip(used);
+        ports.take(process.ports).collect()
+    }
+
+    /// Returns the settings of the workload, if it is `quorum-kv`.
+    #[must_use]
+    pub fn register_settings(&self) -> Option<&Settings> {
+        self.workload.as_ref().filter(|_| self.template.is_none())
+    }
+
+    /// Returns the clients of a run with these options. If it has more clients than the scenario,
+    /// the list repeats with a suffix on each name.
+    #[must_use]
+    pub fn clients_for(&self, options: &RunOptions) -> Vec<ClientSetup> {
+        let own = self.clients();
+        let clients = own.iter().cycle().take(options.client_count()).enumerate();
+        let rename = |(slot, client): (usize, &ClientSetup)| ClientSetup {
+            name: match slot / own.len() {
+                0 => client.name.clone(),
+                round => format!("{}-{}", client.name, round + 1),
+            },
+            ..client.clone()
+        };
+        clients.map(rename).collect()
     }
 
     /// Returns whether any process runs in the foreground.

@@ -1,15 +1,21 @@
 //! Parses a scenario from TOML.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::checks::RawCheck;
 use super::faults::{RawCut, RawFault};
 use super::names::{validate_process_name, validate_relative_path};
-use super::workload::{apply_workload_file, resolve_workload, validate_without_workload};
+use super::workload::{
+    apply_workload_file, default_options, resolve_workload, validate_without_workload,
+};
 use super::{FixtureFile, Process, Scenario};
-use crate::options::unknown_name_message;
+use crate::options::{RunOptions, unknown_name_message};
+use crate::rules::RawRule;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile};
+use crate::workload::CheckDef;
 use crate::workload::WorkloadResolver;
 use crate::workload::scenario::register::{ClientSetup, NAME, Settings};
 
@@ -39,6 +45,22 @@ pub(super) struct ScenarioFile {
     fault: Vec<RawFault>,
     #[serde(default)]
     check: Vec<RawCheck>,
+    /// Default run options, such as `nemesis`, with the same keys as in suites.
+    #[serde(default)]
+    options: RunOptions,
+    /// Rules that the HTTP requests and responses between the processes must follow.
+    #[serde(default)]
+    rule: BTreeMap<String, RawRule>,
+    #[expect(dead_code, reason = "the loader reads it")]
+    embedded: Option<Embedded>,
+}
+
+/// Files that Splitbrain embeds in the copy of a scenario in a run directory.
+#[derive(Deserialize, JsonSchema)]
+struct Embedded {
+    /// The contents of the workload file.
+    #[expect(dead_code, reason = "the loader reads it")]
+    workload: String,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -83,6 +105,9 @@ pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             faults: Vec::new(),
             checks: Vec::new(),
             workload: None,
+            template: None,
+            options: RunOptions::default(),
+            workload_checks: Vec::new(),
         };
         raw.workload.mapping = raw.workload.written.parse(file);
         match header
@@ -97,14 +122,28 @@ pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
                     [NAME].into_iter(),
                 )),
             }) {
-            Some(Ok(found)) => apply_workload_file(file, &mut raw.workload, found),
+            Some(Ok(found)) => {
+                scenario.template = apply_workload_file(file, &mut raw.workload, found);
+            }
             Some(Err(error)) => file.cursor("scenario").error("workload", error),
             None => {}
         }
+        scenario
+            .processes
+            .sort_by_key(|process| !process.is_background);
         scenario.workload = match header.workload {
             Some(_) => Some(resolve_workload(file, raw.workload, raw.client, &scenario)),
             None => validate_without_workload(file),
         };
+        let defaults = default_options(file, &scenario);
+        scenario.options = raw.options.resolve(&mut file.cursor("options"), &defaults);
+        if scenario.options.node_count != defaults.node_count {
+            let message = "the number of nodes is the number of background processes";
+            file.cursor("options").error("node_count", message);
+        }
+        let inherited = scenario.template.map(|workload| workload.checks.clone());
+        scenario.workload_checks = inherited.unwrap_or_default();
+        CheckDef::add_rules(file, &raw.rule, &mut scenario.workload_checks);
         for (i, call) in raw.call.into_iter().enumerate() {
             call.apply(&mut file.cursor(&format!("call.{i}")), &mut scenario);
         }
@@ -130,6 +169,10 @@ fn resolve_processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[Cl
     let targets = clients.iter().flat_map(|client| &client.to);
     let targets = all.iter().flat_map(|process| &process.needs).chain(targets);
     let targets: Vec<String> = targets.cloned().collect();
+    if all.is_empty() {
+        file.cursor("")
+            .error_if_first("nothing to run: add a [[process]]");
+    }
     for (i, process) in all.iter_mut().enumerate() {
         let (at, name) = (&mut file.cursor(&format!("process.{i}")), &process.name);
         if names[..i].contains(name) {
@@ -146,7 +189,12 @@ fn resolve_processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[Cl
             }
         }
         let is_needed = targets.contains(name);
-        if !at.contains_key("ports") {
+        if !process.listen.is_empty() {
+            if at.contains_key("ports") {
+                at.error("ports", "`ports` and `listen` cannot be used together");
+            }
+            process.ports = process.listen.len();
+        } else if !at.contains_key("ports") {
             process.ports = usize::from(is_needed);
         } else if process.ports == 0 && is_needed {
             let message = format!(

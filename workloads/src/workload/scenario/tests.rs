@@ -125,12 +125,12 @@ fn parses_fault_targets_and_triggers() {
                 process: "peer0".to_owned(),
                 signal: Signal::Kill,
             },
-            FaultTrigger::AfterResponses {
+            FaultTrigger::AfterResponses(ResponseCount {
                 request: None,
                 from: "client".to_owned(),
                 to: "peer1".to_owned(),
                 count: 1,
-            },
+            }),
             Some(1.0),
         ),
         (
@@ -142,6 +142,41 @@ fn parses_fault_targets_and_triggers() {
     let read = scenario.faults.into_iter();
     let read: Vec<_> = read.map(|d| (d.fault, d.trigger, d.duration_s)).collect();
     assert_eq!(read, expected);
+}
+
+#[test]
+fn fault_can_end_after_responses() {
+    let scenario = parse(
+        "[[fault]]\nkind='pause'\nprocess='peer0'\n\
+         until_responses={from='client',to='peer1',count=3,request='^PUT'}\n",
+    );
+    let fault = &scenario.faults[0];
+    let until = fault.until.as_ref().expect("the fault ends");
+    assert_eq!(
+        (until.to.as_str(), until.count, fault.duration_s),
+        ("peer1", 3, None)
+    );
+    let pattern = until.request_pattern().expect("the pattern is valid");
+    assert!(pattern.check("PUT /kv/a").is_ok() && pattern.check("GET /kv/a").is_err());
+}
+
+#[test]
+fn ports_are_distinct_unless_a_process_lists_its_own() {
+    let scenario = parse("[[process]]\nname='etcd'\ncommand=['x']\nlisten=[2379, 2380]\n");
+    let names = scenario.processes.iter().map(|it| it.name.as_str());
+    assert!(
+        names.eq(["peer0", "peer1", "etcd", "client"]),
+        "servers come first"
+    );
+    let ports: Vec<Vec<u16>> = (0..4).map(|index| scenario.ports(index)).collect();
+    assert_eq!(ports, [&[7000][..], &[7001], &[2379, 2380], &[]]);
+}
+
+#[test]
+fn options_override_the_defaults() {
+    let options = parse("[options]\nnemesis=['partition']\nlatency=3\n").options;
+    assert_eq!(options.nemesis, [crate::options::Fault::Partition]);
+    assert_eq!((options.latency, options.node_count), (Some(3.0), 2));
 }
 
 /// Pairs of invalid TOML to append to a scenario and a substring of the expected error.
@@ -198,6 +233,28 @@ const ERROR_CASES: &[(&str, &str)] = &[
     (
         "[[call]]\nprocess='peer0'\nname='peer1'\nis='peer0'\n",
         "`peer0` cannot call itself",
+    ),
+    (
+        "[[process]]\nname='x'\ncommand=['x']\nports=1\nlisten=[80]\n",
+        "`ports` and `listen` cannot be used together",
+    ),
+    (
+        "[[fault]]\nkind='kill'\nprocess='peer0'\nfor_s=1\n\
+         until_responses={from='client',to='peer1',count=1}\n",
+        "`for_s` and `until_responses` cannot be used together",
+    ),
+    (
+        "[[fault]]\nkind='kill'\nprocess='peer0'\n\
+         until_responses={from='peer1',to='peer0',count=1}\n",
+        "`peer1` does not have `peer0` in its `needs`",
+    ),
+    (
+        "[options]\nnode_count=7\n",
+        "the number of background processes",
+    ),
+    (
+        "[rule.crash]\ntitle='t'\nwhen={status=500}\nat_most=0\n",
+        "a check named `crash` already exists",
     ),
     ("[[check]]\nname='d'\n", "a check needs exactly one of"),
     (
@@ -317,6 +374,9 @@ fn parser_agrees_with_schema() {
         ("[[check]]\nname='c'\nfile='x'\nequals='y'", true),
         ("[[check]]\nname='c'", false),
         ("[[checks]]\nname='c'", false),
+        ("[[process]]\nname='c'\ncommand=['c']\nlisten=[80]", true),
+        ("[[process]]\nname='c'\ncommand=['c']\nlisten=[0]", false),
+        ("[options]\nlatency=3", true),
         ("[workload]\nlevel='linear'", false),
         ("[workload.write]\nplace='/x'", false),
     ] {

@@ -2,6 +2,7 @@
 
 use super::Scenario;
 use super::names::validate_process_name;
+use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{TableCursor, TomlFile};
 use crate::workload::scenario::register::{ClientSetup, NAME, Settings};
 use crate::workload::{CheckKind, Workload};
@@ -31,7 +32,9 @@ pub(super) fn resolve_workload(
     mut clients: Vec<ClientSetup>,
     scenario: &Scenario,
 ) -> Settings {
-    settings.mapping.validate(file);
+    if scenario.template.is_none() {
+        settings.mapping.validate(file);
+    }
     let root = file.cursor("");
     let has_faults = root.contains_key("cut") || root.contains_key("fault");
     let at = &mut file.cursor("workload");
@@ -50,16 +53,22 @@ pub(super) fn resolve_workload(
         }
     }
     if clients.is_empty() {
-        let background = scenario.processes.iter().filter(|p| p.is_background);
+        let background = scenario.servers().filter(|process| process.ports > 0);
         let background: Vec<String> = background.map(|process| process.name.clone()).collect();
-        clients = settings.default_clients(&background);
+        clients = match scenario.template {
+            // These workloads bind client `i` to node `i` modulo the number of nodes.
+            Some(_) => settings.clients_per_node(&background),
+            None => settings.default_clients(&background),
+        };
     }
     let any_client = |predicate: fn(&ClientSetup) -> bool| clients.iter().any(predicate);
     if clients.is_empty() {
         let message = "clients have no process to connect to: set ports = 1 on a process, or list \
                        it in the `to` of a [[client]]";
         file.cursor("scenario").error("workload", message);
-    } else if !any_client(|client| client.reads > 0.0) || !any_client(|client| client.reads < 1.0) {
+    } else if scenario.template.is_none()
+        && !(any_client(|client| client.reads > 0.0) && any_client(|client| client.reads < 1.0))
+    {
         let message = "the workload needs both reads and writes: check `to` and `reads` in \
                        [[client]]";
         file.cursor("scenario").error("workload", message);
@@ -68,17 +77,74 @@ pub(super) fn resolve_workload(
     settings
 }
 
-/// Copies the request mappings and the consistency level from a workload file, unless the scenario
-/// overrides them.
+/// Returns the options of a run that `[options]` and flags do not change.
+pub(super) fn default_options(file: &mut TomlFile<'_>, scenario: &Scenario) -> RunOptions {
+    let node_count = scenario.servers().count().max(1);
+    let mut options = match scenario.template {
+        Some(workload) => workload.options.clone(),
+        None => RunOptions {
+            rate: 0.0,
+            time_limit: 10.0,
+            ..RunOptions::default()
+        },
+    };
+    (options.node_count, options.workload_text) = (node_count, None);
+    let Some(settings) = &scenario.workload else {
+        return options;
+    };
+    if scenario.template.is_none() || file.cursor("").contains_key("client") {
+        options.concurrency = Concurrency::Total(settings.clients.len().max(1));
+    }
+    let at = file.cursor("workload");
+    let is_set = |key| scenario.template.is_none() || at.contains_key(key);
+    if is_set("rate") {
+        options.rate = settings.rate;
+    }
+    if is_set("time_limit_s") {
+        options.time_limit = settings.time_limit_s;
+    }
+    if is_set("timeout_ms") {
+        options.timeout = settings.timeout_ms;
+    }
+    if is_set("keys") {
+        options.key_count = usize::try_from(settings.keys).ok();
+    }
+    options
+}
+
+/// Applies a workload file, and returns it if it has its own operations and checks.
+///
+/// A file that only describes a store of registers supplies the request mappings and the
+/// consistency level of `quorum-kv`, unless the scenario overrides them.
 pub(super) fn apply_workload_file(
     file: &mut TomlFile<'_>,
     settings: &mut Settings,
-    workload: &Workload,
-) {
+    workload: &'static Workload,
+) -> Option<&'static Workload> {
     if !workload.is_http() {
         let error = "this workload does not use HTTP (its requests have no `path`): run it with \
                      `splitbrain test`";
-        return file.cursor("scenario").error("workload", error);
+        file.cursor("scenario").error("workload", error);
+        return None;
+    }
+    if !workload.is_register_api() {
+        let mut at = file.cursor("workload");
+        for key in [
+            "level",
+            "read_share",
+            "availability",
+            "may_refuse",
+            "write",
+            "read",
+        ] {
+            if at.contains_key(key) {
+                at.error(
+                    key,
+                    format!("`{key}` applies only to {NAME}: use the workload file"),
+                );
+            }
+        }
+        return Some(workload);
     }
     let at = file.cursor("workload");
     for op in workload
@@ -97,6 +163,7 @@ pub(super) fn apply_workload_file(
     {
         settings.level = spec.guarantee.level;
     }
+    None
 }
 
 fn validate_client(

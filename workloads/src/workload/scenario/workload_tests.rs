@@ -3,6 +3,7 @@
 use checker::Level;
 
 use super::*;
+use crate::client::http::encode_request;
 use crate::workload::scenario::register::KvOp;
 
 /// Returns a scenario with two replicas, followed by `rest`.
@@ -66,21 +67,16 @@ fn requests_follow_the_mapping() {
         key: "k1".to_owned(),
         value: value.map(str::to_owned),
     };
-    let write = settings.mapping.build_request(&op(Some("w-1")));
+    let encode = |value| encode_request(&settings.mapping.build_request(&op(value)).body, "h");
     assert_eq!(
-        (
-            write.method.as_str(),
-            write.path.as_str(),
-            write.body.as_str()
-        ),
-        ("POST", "/set?k=k1", r#"{"v":"w-1"}"#)
+        encode(Some("w-1")),
+        "POST /set?k=k1 HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\n\
+         Content-Length: 11\r\nConnection: close\r\n\r\n{\"v\":\"w-1\"}"
     );
     assert_eq!(
-        write.headers,
-        [("Content-Type".to_owned(), "application/json".to_owned())]
+        encode(None),
+        "GET /get/k1 HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
     );
-    let read = settings.mapping.build_request(&op(None));
-    assert_eq!((read.path.as_str(), read.headers.len()), ("/get/k1", 0));
 }
 
 /// Pairs of invalid TOML to append to a scenario and a substring of the expected error.

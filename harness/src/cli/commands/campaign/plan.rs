@@ -12,14 +12,14 @@ use results::{Exit, render};
 use serde_json::{Value, json};
 use workloads::campaign::{Campaign, ProgramSpec};
 use workloads::random::Seed;
-use workloads::resolve_workload;
+use workloads::{Workload, resolve_workload};
 
 use crate::cli::commands::worker::{Job, RunTask, Task};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::limit_flags::LimitFlags;
 use crate::cli::output::Output;
 use crate::cli::program::prepare;
-use crate::cli::{CliError, workload};
+use crate::cli::{CliError, scenario};
 use crate::run::ClockMode;
 use crate::supervisor::Program;
 use crate::supervisor::prepare::hash_sources;
@@ -48,7 +48,9 @@ impl CampaignPlan {
         let text = std::fs::read_to_string(file)
             .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
         let base_dir = std::path::absolute(file)?.with_file_name("");
-        let find = |name: &str| workload::find(&base_dir, name).map_err(|failure| failure.message);
+        let find = |name: &str| {
+            scenario::load_runnable(&base_dir, name).map_err(|failure| failure.message)
+        };
         let invalid = |errors| CliError::invalid_file("campaign", &name.to_string(), &errors);
         let campaign = Campaign::parse(&text, seed, &find).map_err(invalid)?;
         Ok(Self {
@@ -61,10 +63,30 @@ impl CampaignPlan {
         })
     }
 
-    fn resolve_program(&self, spec: &ProgramSpec) -> Program {
-        match spec.bin.as_str() {
-            "splitbrain" => Program::new(&self.current_exe, &spec.args),
-            bin => Program::new(bin, &spec.args).to_absolute(&self.base_dir),
+    fn resolve_program(
+        &self,
+        spec: &ProgramSpec,
+        workload: &Workload,
+    ) -> Result<Program, CliError> {
+        let program = match spec.bin.as_str() {
+            "" => None,
+            "splitbrain" => Some(Program::new(&self.current_exe, &spec.args)),
+            bin => Some(Program::new(bin, &spec.args).to_absolute(&self.base_dir)),
+        };
+        let dir = spec.dir.as_ref().map(|dir| self.base_dir.join(dir));
+        match (workload.scenario, program) {
+            (Some(scenario), program) => {
+                let default = || scenario.has_foreground().then(|| self.base_dir.clone());
+                scenario::select_programs(scenario, program, dir.or_else(default))
+            }
+            (None, Some(program)) => Ok(program),
+            (None, None) => {
+                let error = format!(
+                    "the program {} needs `bin` for the workload {}",
+                    spec.name, workload.name
+                );
+                Err(CliError::new(Exit::Config, error))
+            }
         }
     }
 
@@ -73,11 +95,14 @@ impl CampaignPlan {
         let mut built = BTreeMap::new();
         for cell in &self.campaign.cells {
             let (spec, workload) = (&cell.program, &cell.options.workload);
-            let program = match built.entry((&spec.bin, &spec.args, workload)) {
+            let program = match built.entry((&spec.bin, &spec.args, &spec.dir, workload)) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
-                    let exercise = resolve_workload(&cell.options).map_or("", |it| it.name);
-                    new.insert(prepare(self.resolve_program(spec), exercise)?)
+                    let workload = resolve_workload(&cell.options).map_err(CliError::usage)?;
+                    new.insert(prepare(
+                        self.resolve_program(spec, workload)?,
+                        workload.name,
+                    )?)
                 }
             };
             self.programs.push(program.clone());
@@ -118,13 +143,7 @@ impl CampaignPlan {
                 max_failure_rate,
                 ..
             } = &cell.program;
-            for word in args.iter().chain([bin]).filter(|_| bin != "splitbrain") {
-                let path = self.base_dir.join(word);
-                let is_program = path.is_file() || word == bin && path.is_dir();
-                files
-                    .entry(word)
-                    .or_insert_with(|| is_program.then(|| hash_sources(&path)));
-            }
+            self.hash_program_files(&cell.program, &mut files);
             hasher.update(
                 json!([
                     cell.identity_key(),
@@ -158,6 +177,24 @@ impl CampaignPlan {
             shard,
             ended: [].into(),
             origin: current_origin(&self.base_dir),
+        }
+    }
+
+    /// Adds the words of a program's command line to `files`, each with the hash of the file or
+    /// directory that it names.
+    fn hash_program_files<'a>(
+        &self,
+        spec: &'a ProgramSpec,
+        files: &mut BTreeMap<&'a String, Option<String>>,
+    ) {
+        let has_files = !["", "splitbrain"].contains(&spec.bin.as_str());
+        let words = spec.args.iter().chain([&spec.bin]).filter(|_| has_files);
+        for word in words.chain(&spec.dir) {
+            let path = self.base_dir.join(word);
+            let is_program = path.is_file() || !spec.args.contains(word) && path.is_dir();
+            files
+                .entry(word)
+                .or_insert_with(|| is_program.then(|| hash_sources(&path)));
         }
     }
 

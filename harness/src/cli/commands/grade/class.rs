@@ -178,7 +178,7 @@ fn describe_settings(args: &GradeArgs, request: &GradeRequest) -> String {
     let (mut text, mut pending) = (format!("{options} {:?}", program.args), vec![request]);
     while let Some(request) = pending.pop() {
         text += &format!("{:?}", request.suite.items);
-        text.extend(request.scenarios.values().map(|scenario| &*scenario.text));
+        text.extend(request.scenarios.values().map(|scenario| scenario.text));
         for item in &request.suite.items {
             if let ItemKind::Transcript(case) = &item.kind {
                 text.extend(case.peers.values().map(|peer| hash_sources(peer)));

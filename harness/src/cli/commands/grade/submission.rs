@@ -62,7 +62,11 @@ impl Layout {
         };
         let (mut paths, mut pending) = (Vec::new(), vec![request]);
         while let Some(request) = pending.pop() {
-            let processes = request.scenarios.values().flat_map(|it| &it.processes);
+            let processes = request
+                .scenarios
+                .values()
+                .flat_map(|it| it.scenario)
+                .flat_map(|it| &it.processes);
             paths.extend(processes.map(|process| &process.dir));
             paths.extend(request.suite.items.iter().flat_map(|item| &item.program));
             pending.extend(request.sub_suites.values());

@@ -13,10 +13,11 @@ use serde_json::{Value, json};
 use crate::cli::CliError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::limit_flags::LimitFlags;
+use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::trial_runner::TrialRunner;
 use crate::explore::shrink::{FailureSignature, PlanSize, Shrinker, StepSummary, TrialOutcome};
-use crate::plan::{Plan, PlannedFault};
+use crate::plan::{Plan, PlannedFault, Trigger, Until};
 use crate::run::ClockMode;
 use crate::run::recorded_run::RecordedRun;
 use crate::supervisor::Program;
@@ -30,13 +31,8 @@ pub(crate) struct ShrinkArgs {
     /// RUN can be a run directory or its verdict.json.
     pub(crate) run: Option<PathBuf>,
 
-    /// Run this program instead of the recorded one.
-    #[arg(long, value_name = "PATH")]
-    pub(crate) bin: Option<PathBuf>,
-
-    /// Arguments for the --bin program.
-    #[arg(last = true, value_name = "ARGS", requires = "bin")]
-    pub(crate) args: Vec<String>,
+    #[command(flatten)]
+    pub(crate) program: RerunProgram,
 
     /// Write the shrunk run to DIR [default: RUN-shrunk]
     #[arg(long, value_name = "DIR")]
@@ -61,8 +57,7 @@ pub(crate) struct ShrinkArgs {
 
 /// Runs `splitbrain shrink`.
 pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, CliError> {
-    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    shrink(args, given, output, Some(args.format))
+    shrink(args, None, output, Some(args.format))
 }
 
 /// Shrinks a campaign run with the default limits, without writing to stdout.
@@ -74,8 +69,7 @@ pub(crate) fn run_quietly(
 ) -> Result<Exit, CliError> {
     let args = ShrinkArgs {
         run: Some(run.to_owned()),
-        bin: None,
-        args: Vec::new(),
+        program: RerunProgram::default(),
         out: None,
         max_runs: 200,
         max_seconds: 60,
@@ -95,7 +89,10 @@ fn shrink(
     let run = crate::cli::store::run_or_latest(args.run.as_deref(), "shrink", output)?;
     let recorded = RecordedRun::open(&run)?;
     let target = shrink_target(&recorded)?;
-    let program = super::replay::resolve_program(&recorded, program_override, "shrink", &run)?;
+    let program = match program_override {
+        Some(program) => program,
+        None => args.program.resolve(&recorded, "shrink", &run)?,
+    };
     output.info(&format!("Searching for a smaller run in which {target}."));
     let mut runner = CandidateRunner {
         trial_runner: TrialRunner::new(
@@ -114,7 +111,7 @@ fn shrink(
             return stopped.ok_or_else(|| not_reproduced_error(&recorded, &runner.target));
         }
     };
-    let mut shrinker = Shrinker::new(recorded.plan.clone(), operations);
+    let mut shrinker = Shrinker::new(recorded.plan.clone(), operations).for_failure(&runner.target);
     let complete = runner.search(&mut shrinker, args)?;
     let verdict = runner
         .dirs
@@ -206,7 +203,18 @@ fn format_report(
 fn format_remaining_faults(plan: &Plan) -> String {
     let seconds = |ns: u64| format!("{:.3} s", ns as f64 / 1e9);
     let line = |f: &PlannedFault| {
-        let (begin, end) = (seconds(f.begin_ns), seconds(f.end_ns));
+        let begin = match &f.trigger {
+            Trigger::After(it) => format!("after {}", pluralize(it.count, "response")),
+            Trigger::Boot | Trigger::MainPhase => seconds(f.begin_ns),
+        };
+        let end = match &f.until {
+            Until::After(it) => format!("after {}", pluralize(it.count, "response")),
+            Until::RunEnds => "the end".to_owned(),
+            Until::Elapsed if matches!(f.trigger, Trigger::After(_)) => {
+                format!("{} later", seconds(f.end_ns))
+            }
+            Until::Elapsed | Until::Recovery => seconds(f.end_ns),
+        };
         let description = format!("{}: {}", f.fault, f.what);
         format!(
             "  {begin} to {end}  {}\n",

@@ -195,8 +195,10 @@ pub(super) const PAGES: &[HelpPage] = &[
                 "splitbrain cluster scenario.toml --seed 42",
             ),
         ],
-        essential: "dir bin seed",
-        groups: &[LIMITS, OUTPUT, REPORTS],
+        essential: "dir bin nemesis seed",
+        groups: &[
+            WORKLOAD, NETWORK, CHECKS, EXECUTION, LIMITS, OUTPUT, REPORTS,
+        ],
     },
     HelpPage {
         command: "check",

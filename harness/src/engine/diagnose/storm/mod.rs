@@ -214,7 +214,7 @@ impl Engine<'_> {
         let links = (self.nodes.len() * others) as u64;
         let allowed = ops.max(1) * ALLOWED_MESSAGES_PER_OP
             + self.now_ns / SECOND_NS * ALLOWED_MESSAGES_PER_SECOND;
-        if self.storm.is_reported || sent <= allowed * links {
+        if self.storm.is_reported || self.plan.is_cluster() || sent <= allowed * links {
             return;
         }
         let description = format!(

@@ -6,11 +6,11 @@ use std::rc::Rc;
 
 use libc::c_short;
 
-use super::{Syscall, injected_io};
+use super::{Syscall, SyscallAction, injected_io};
 use crate::arch::legacy;
 use crate::sys::fd;
 use crate::tracer::World;
-use crate::tracer::state::WatchedFd;
+use crate::tracer::state::{WaitReason, WatchedFd};
 
 /// A probe for the state of one of the tracee's descriptors.
 #[derive(Debug)]
@@ -87,6 +87,41 @@ impl FdProbe {
         }
     }
 
+    /// Blocks the thread until the descriptor has the `wanted` events, or until the send or receive
+    /// timeout of a socket expires.
+    pub(super) fn block(self, world: &mut World, call: &Syscall, wanted: c_short) -> SyscallAction {
+        let option = match wanted {
+            libc::POLLOUT => libc::SO_SNDTIMEO,
+            _ => libc::SO_RCVTIMEO,
+        };
+        let deadline_ns = match call.is_retry {
+            true => world.thread(call.thread).deadline_ns,
+            false => Some(self.socket_timeout_ns(world, call, option))
+                .filter(|ns| *ns > 0)
+                .map(|ns| world.relative_deadline_ns(call.thread, ns)),
+        };
+        world.thread_mut(call.thread).watched_fds = self.into_watch(wanted).into_iter().collect();
+        SyscallAction::Block(WaitReason::Io, deadline_ns)
+    }
+
+    fn socket_timeout_ns(&self, world: &mut World, call: &Syscall, option: i32) -> u64 {
+        match &self.method {
+            // A node's stdin is a pipe.
+            _ if self.fd == 0 => 0,
+            ProbeMethod::Duplicate(Some(descriptor)) => fd::socket_timeout_ns(descriptor, option),
+            ProbeMethod::Duplicate(None) => 0,
+            ProbeMethod::Inject => injected_io::socket_timeout_ns(world, call, self.fd, option),
+        }
+    }
+
+    /// Returns the tracer's duplicate of the descriptor, or `None` if calls must be injected.
+    pub(super) fn descriptor(&self) -> Option<&OwnedFd> {
+        match &self.method {
+            ProbeMethod::Duplicate(descriptor) => descriptor.as_deref(),
+            ProbeMethod::Inject => None,
+        }
+    }
+
     /// Converts the probe into a watch for `events`. Returns `None` if the tracer has no duplicate.
     pub(super) fn into_watch(self, events: c_short) -> Option<WatchedFd> {
         Some(WatchedFd {
@@ -141,6 +176,12 @@ pub(super) fn fd_target(call: &Syscall, fd: i32) -> Vec<u8> {
     let link = std::fs::read_link(format!("/proc/{}/fd/{fd}", call.memory.0));
     link.map(|path| path.into_os_string().into_vec())
         .unwrap_or_default()
+}
+
+/// Returns the inode number in a descriptor target of the form `socket:[123]`.
+pub(crate) fn socket_inode(target: &[u8]) -> Option<u64> {
+    let digits = target.strip_prefix(b"socket:[")?.strip_suffix(b"]")?;
+    std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// Returns whether the caller's descriptor `fd` refers to a FIFO.

@@ -8,6 +8,7 @@ use std::path::Path;
 use super::{Syscall, SyscallAction, fail_with, fifos, pids};
 use crate::arch::{legacy, set_registers};
 use crate::image::page;
+use crate::model::addresses::resolver_file;
 use crate::model::entropy::Entropy;
 use crate::model::paths::external::external_path;
 use crate::model::paths::{ProcView, Replacement, find_replacement};
@@ -31,8 +32,9 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
             return fifos::handle(world, call);
         }
     }
-    // Fast path: only paths under `/proc` and `/sys` are redirected.
-    if !path.starts_with(b"/proc") && !path.starts_with(b"/sys") {
+    let resolver_file = resolver_file(path, &world.network.hosts);
+    // Fast path: of the other paths, only those under `/proc` and `/sys` are redirected.
+    if resolver_file.is_none() && !path.starts_with(b"/proc") && !path.starts_with(b"/sys") {
         return SyscallAction::PassThrough;
     }
     let view = proc_view(world, call);
@@ -53,7 +55,17 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
                 .to_namespace_id(world.ids.resolve_in_node(node, id)?),
         )
     };
-    let replacement = match find_replacement(path, &view, to_namespace_id) {
+    let replacement = match resolver_file {
+        // Resolvers open `/etc/hosts` for every lookup. A program that could write to a shared file
+        // would reach the other nodes through it.
+        Some(content) if !is_link && world.nodes[node].is_confined => {
+            let path = world.stubs.shared_file(content.as_bytes());
+            path.map_or(Replacement::Keep, Replacement::Path)
+        }
+        Some(content) => Replacement::Content(content.into_bytes()),
+        None => find_replacement(path, &view, to_namespace_id),
+    };
+    let replacement = match replacement {
         Replacement::Keep => return SyscallAction::PassThrough,
         Replacement::Path(path) => path,
         Replacement::Content(_) | Replacement::Uuid if is_link => {
@@ -71,9 +83,14 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
             }
         }
     };
+    redirect(world, call, index, &replacement)
+}
+
+/// Passes the call to the kernel with `replacement` as the path in argument `index`.
+fn redirect(world: &World, call: &Syscall, index: usize, replacement: &[u8]) -> SyscallAction {
     if !call
         .memory
-        .write(page::SCRATCH, &[&replacement[..], &[0]].concat())
+        .write(page::SCRATCH, &[replacement, &[0]].concat())
     {
         return SyscallAction::PassThrough;
     }

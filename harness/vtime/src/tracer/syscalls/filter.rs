@@ -22,6 +22,7 @@ const IP_LOW_OFFSET: u32 = 8;
 const IP_HIGH_OFFSET: u32 = 12;
 const ARG1_OFFSET: u32 = 24;
 const ARG2_OFFSET: u32 = 32;
+const ARG5_OFFSET: u32 = 56;
 
 /// System call numbers at or above this value are invalid or belong to the x32 ABI.
 const X32_SYSCALL_BIT: u32 = 0x4000_0000;
@@ -135,6 +136,12 @@ const TRAPPED: &[i64] = &[
     libc::SYS_setsid,
     libc::SYS_pidfd_open,
     libc::SYS_socket,
+    libc::SYS_bind,
+    libc::SYS_listen,
+    libc::SYS_connect,
+    libc::SYS_getsockname,
+    libc::SYS_getpeername,
+    libc::SYS_getsockopt,
     libc::SYS_newfstatat,
     libc::SYS_fstat,
     libc::SYS_statx,
@@ -161,13 +168,21 @@ const TRAPPED: &[i64] = &[
     libc::SYS_semtimedop,
 ];
 
+/// System calls that are trapped only on a network of hosts, to spare other runs their cost.
+const TRAPPED_ON_NETWORK: &[i64] = &[
+    libc::SYS_writev,
+    libc::SYS_sendmsg,
+    libc::SYS_sendfile,
+    libc::SYS_uname,
+];
+
 /// Returns whether a system call is trapped regardless of its arguments.
-pub(crate) fn is_trapped(call: i64) -> bool {
-    TRAPPED.contains(&call)
+pub(crate) fn is_trapped(call: i64, has_hosts: bool) -> bool {
+    TRAPPED.contains(&call) || has_hosts && TRAPPED_ON_NETWORK.contains(&call)
 }
 
 /// Builds the BPF program that all nodes use.
-pub(crate) fn build_program() -> Vec<sock_filter> {
+pub(crate) fn build_program(has_hosts: bool) -> Vec<sock_filter> {
     let mut code = vec![
         stmt(BPF_LOAD, ARCH_OFFSET),
         jump(BPF_JEQ, AUDIT_ARCH, 1, 0),
@@ -179,6 +194,7 @@ pub(crate) fn build_program() -> Vec<sock_filter> {
     code.extend(allow_page_syscalls());
     for (calls, action) in [
         (TRAPPED, TRAP),
+        (if has_hosts { TRAPPED_ON_NETWORK } else { &[] }, TRAP),
         (UNSUPPORTED, FAIL_ENOSYS),
         (fsync::SYSCALLS, SKIP),
     ] {
@@ -197,7 +213,39 @@ pub(crate) fn build_program() -> Vec<sock_filter> {
         stmt(BPF_RET, TRAP),
         stmt(BPF_LOAD, NR_OFFSET),
     ]);
+    // A datagram with a destination address could bypass the network, and `SIOCGIFCONF` would list
+    // the interfaces of the real machine.
+    if has_hosts {
+        code.extend([
+            jump(BPF_JEQ, libc::SYS_sendmmsg as u32, 0, 1),
+            stmt(BPF_RET, FAIL_ENOSYS),
+            jump(BPF_JEQ, libc::SYS_sendto as u32, 0, 4),
+            stmt(BPF_LOAD, ARG5_OFFSET),
+            jump(BPF_JEQ, 0, 1, 0),
+            stmt(BPF_RET, TRAP),
+            stmt(BPF_LOAD, NR_OFFSET),
+            jump(BPF_JEQ, libc::SYS_ioctl as u32, 0, 4),
+            stmt(BPF_LOAD, ARG1_OFFSET),
+            jump(BPF_JEQ, libc::SIOCGIFCONF as u32, 0, 1),
+            stmt(BPF_RET, TRAP),
+            stmt(BPF_LOAD, NR_OFFSET),
+        ]);
+    }
+    // TCP and IP options, and `SO_REUSEPORT`, succeed without effect. Unix sockets lack them.
     code.extend([
+        jump(BPF_JEQ, libc::SYS_setsockopt as u32, 0, 9),
+        stmt(BPF_LOAD, ARG1_OFFSET),
+        jump(BPF_JEQ, libc::IPPROTO_IPV6 as u32, 0, 1),
+        stmt(BPF_RET, TRAP),
+        jump(BPF_JEQ, libc::SOL_SOCKET as u32, 1, 0),
+        stmt(BPF_RET, SKIP),
+        stmt(BPF_LOAD, ARG2_OFFSET),
+        jump(BPF_JEQ, libc::SO_REUSEPORT as u32, 0, 1),
+        stmt(BPF_RET, SKIP),
+        stmt(BPF_RET, ALLOW),
+    ]);
+    code.extend([
+        jump(BPF_JEQ, libc::SYS_sendto as u32, 1, 0),
         jump(BPF_JEQ, libc::SYS_write as u32, 0, 3),
         stmt(BPF_LOAD, ARG2_OFFSET),
         jump(BPF_JGE, LARGE_WRITE_BYTES, 0, 1),
@@ -251,7 +299,7 @@ mod tests {
         for (i, arg) in args.iter().enumerate() {
             data[16 + 8 * i..24 + 8 * i].copy_from_slice(&arg.to_le_bytes());
         }
-        let (code, mut pc, mut value) = (build_program(), 0, 0u32);
+        let (code, mut pc, mut value) = (build_program(true), 0, 0u32);
         loop {
             let sock_filter {
                 code: op,

@@ -1,4 +1,4 @@
-//! Virtualizes the host's randomness, CPUs, memory size and network access.
+//! Virtualizes the host's randomness, CPUs, memory size and name.
 
 use super::{Syscall, SyscallAction, fail_with};
 use crate::model::paths::contents::{FREE_BYTES, MEMORY_BYTES};
@@ -7,7 +7,7 @@ use crate::tracer::World;
 /// The maximum number of bytes that one `getrandom` call returns.
 const MAX_RANDOM_BYTES: u64 = 1 << 20;
 
-/// Handles `getrandom`, `sysinfo`, `getcpu`, the CPU affinity calls and `socket`.
+/// Handles `getrandom`, `sysinfo`, `getcpu`, the CPU affinity calls and `uname`.
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
         libc::SYS_getrandom => getrandom(world, call),
@@ -25,7 +25,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
         }
         libc::SYS_sched_setaffinity => SyscallAction::Return(0),
         libc::SYS_sched_getaffinity => sched_getaffinity(world, call),
-        _ => socket(world, call),
+        _ => uname(world, call),
     }
 }
 
@@ -71,18 +71,17 @@ fn sched_getaffinity(world: &World, call: &Syscall) -> SyscallAction {
     }
 }
 
-/// Rejects all sockets except Unix domain sockets, because network timing is nondeterministic.
-fn socket(world: &mut World, call: &Syscall) -> SyscallAction {
-    let family = match call.int_arg(0) {
-        libc::AF_UNIX => return SyscallAction::PassThrough,
-        libc::AF_INET => "IPv4",
-        libc::AF_INET6 => "IPv6",
-        libc::AF_NETLINK => "netlink",
-        _ => "other address family",
-    };
-    let node = world.node_index(call.thread);
-    let message =
-        format!("tried to open a socket ({family}), but virtual time has no network access");
-    world.diagnostics.record_note(Some(node), message);
-    fail_with(libc::EAFNOSUPPORT)
+/// Runs `uname`, and replaces the machine's name with that of the node's host.
+fn uname(world: &mut World, call: &Syscall) -> SyscallAction {
+    const FIELD_BYTES: usize = 65;
+    let result = world
+        .inject(call.thread, call.number, call.args)
+        .unwrap_or(0);
+    if let (0, Some(host)) = (result, world.network.host(world.node_index(call.thread))) {
+        let mut name = host.name.clone().into_bytes();
+        name.truncate(FIELD_BYTES - 1);
+        name.resize(FIELD_BYTES, 0);
+        call.memory.write(call.args[0] + FIELD_BYTES as u64, &name);
+    }
+    SyscallAction::Return(result)
 }

@@ -121,6 +121,58 @@ pub(super) fn socket_type(world: &mut World, call: &Syscall, fd: i32) -> i32 {
     call.memory.read_u32(POLLFD).map_or(0, u32::cast_signed)
 }
 
+/// Returns `SO_SNDTIMEO` or `SO_RCVTIMEO` in nanoseconds, or 0 if there is no timeout or the
+/// descriptor is not a socket.
+pub(super) fn socket_timeout_ns(world: &mut World, call: &Syscall, fd: i32, option: i32) -> u64 {
+    const LENGTH: u64 = POLLFD + 16;
+    call.memory
+        .write(POLLFD, &[0, 0, 16].map(u64::to_le_bytes).concat());
+    let args = [
+        fd as u64,
+        libc::SOL_SOCKET as u64,
+        option as u64,
+        POLLFD,
+        LENGTH,
+        0,
+    ];
+    // On failure, the buffer still contains 0.
+    let _error = world.inject(call.thread, libc::SYS_getsockopt, args);
+    call.memory.read_timeval_ns(POLLFD).unwrap_or(0)
+}
+
+/// Sends `parts`, given as (address, length), on a stream socket without blocking. Returns the
+/// result of `sendmsg`.
+pub(super) fn send_parts(
+    world: &mut World,
+    call: &Syscall,
+    fd: i32,
+    parts: &[(u64, u64)],
+    flags: i32,
+) -> i64 {
+    const MESSAGE: u64 = page::SCRATCH + 128;
+    const MAX_PARTS: usize = 64;
+    let parts = &parts[..parts.len().min(MAX_PARTS)];
+    // A `struct msghdr`, followed by its `iovec` array.
+    let header = [0, 0, MESSAGE + 64, parts.len() as u64, 0, 0, 0, 0];
+    let words = header
+        .into_iter()
+        .chain(parts.iter().flat_map(|(at, length)| [*at, *length]));
+    call.memory.write(
+        MESSAGE,
+        &words.flat_map(u64::to_le_bytes).collect::<Vec<u8>>(),
+    );
+    let args = [
+        fd as u64,
+        MESSAGE,
+        (flags | libc::MSG_DONTWAIT) as u64,
+        0,
+        0,
+        0,
+    ];
+    let result = world.inject(call.thread, libc::SYS_sendmsg, args);
+    result.unwrap_or(-i64::from(libc::EIO))
+}
+
 /// Resets an eventfd counter to 0.
 pub(super) fn drain_eventfd(world: &mut World, call: &Syscall, fd: i32) {
     if poll_fd(world, call, fd, POLLIN) & POLLIN != 0 {

@@ -15,6 +15,7 @@ mod host;
 pub(crate) mod injected_io;
 pub(crate) mod metadata;
 pub(crate) mod multiplex;
+mod net;
 pub(crate) mod nonblocking;
 mod pids;
 mod process_groups;
@@ -138,13 +139,14 @@ fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
         | legacy::SYS_epoll_wait
         | libc::SYS_epoll_pwait
         | libc::SYS_epoll_pwait2 => multiplex::handle(world, call),
-        libc::SYS_read
-        | libc::SYS_readv
-        | libc::SYS_recvfrom
-        | libc::SYS_recvmsg
-        | libc::SYS_accept
-        | libc::SYS_accept4 => reads::handle(world, call),
-        libc::SYS_write => writes::handle(world, call),
+        libc::SYS_read | libc::SYS_readv | libc::SYS_recvfrom | libc::SYS_recvmsg => {
+            reads::handle(world, call)
+        }
+        libc::SYS_write
+        | libc::SYS_writev
+        | libc::SYS_sendto
+        | libc::SYS_sendmsg
+        | libc::SYS_sendfile => writes::handle(world, call),
         libc::SYS_openat | legacy::SYS_open | legacy::SYS_readlink | libc::SYS_readlinkat => {
             files::handle(world, call)
         }
@@ -179,14 +181,25 @@ fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
         | libc::SYS_getcpu
         | libc::SYS_sched_getaffinity
         | libc::SYS_sched_setaffinity
-        | libc::SYS_socket => host::handle(world, call),
+        | libc::SYS_uname => host::handle(world, call),
         _ => dispatch_misc(world, call),
     }
 }
 
-/// Dispatches system calls for files, locks, System V and POSIX IPC, and process IDs.
+/// Dispatches system calls for sockets, files, locks, System V and POSIX IPC, and process IDs.
 fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
+        libc::SYS_socket
+        | libc::SYS_bind
+        | libc::SYS_listen
+        | libc::SYS_accept
+        | libc::SYS_accept4
+        | libc::SYS_connect
+        | libc::SYS_getsockname
+        | libc::SYS_getpeername
+        | libc::SYS_getsockopt
+        | libc::SYS_setsockopt
+        | libc::SYS_ioctl => net::handle(world, call),
         legacy::SYS_stat
         | libc::SYS_fstat
         | legacy::SYS_lstat

@@ -74,6 +74,23 @@ pub(crate) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
     }
 }
 
+/// Returns the result of a wait for I/O whose timeout has expired.
+pub(crate) fn timeout_result(world: &World, id: ThreadId) -> i64 {
+    let thread = world.thread(id);
+    match thread.registers.syscall_number() {
+        legacy::SYS_poll
+        | libc::SYS_ppoll
+        | legacy::SYS_select
+        | libc::SYS_pselect6
+        | legacy::SYS_epoll_wait
+        | libc::SYS_epoll_pwait
+        | libc::SYS_epoll_pwait2 => 0,
+        libc::SYS_connect => -i64::from(libc::EINPROGRESS),
+        _ if thread.bytes_written > 0 => thread.bytes_written.cast_signed(),
+        _ => -i64::from(libc::EAGAIN),
+    }
+}
+
 /// Clears the `select` descriptor sets after a timeout, to report that nothing is ready.
 pub(crate) fn clear_fd_sets(world: &World, id: ThreadId) {
     let call = Syscall::from_thread(world, id, true);

@@ -5,7 +5,7 @@ use libc::{POLLIN, POLLOUT};
 use super::fd_probe::FdProbe;
 use super::{Syscall, SyscallAction, fail_with, fd_probe};
 use crate::tracer::World;
-use crate::tracer::state::{Fixups, SiginfoLocation, WaitReason};
+use crate::tracer::state::{Fixups, SiginfoLocation};
 
 /// A node's stdin is known to be a pipe, so its file type needs no lookup.
 const STDIN: i32 = 0;
@@ -32,19 +32,62 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let probe = FdProbe::new(world, call, fd);
     if probe.poll(world, call, POLLIN) != 0 {
         world.thread_process_mut(call.thread).poll_backoff.reset();
+        if waits_for_all(call)
+            && !probe.is_nonblocking(world, call)
+            && probe.socket_type(world, call) == libc::SOCK_STREAM
+        {
+            return receive_all(world, call, probe);
+        }
         return pass_to_kernel(world, call);
     }
     if has_dontwait_flag(call) || probe.is_nonblocking(world, call) {
         world.charge_empty_poll(call.thread);
         return SyscallAction::PassThrough;
     }
-    world.thread_mut(call.thread).watched_fds = probe.into_watch(POLLIN).into_iter().collect();
-    SyscallAction::Block(WaitReason::Io, None)
+    probe.block(world, call, POLLIN)
+}
+
+fn waits_for_all(call: &Syscall) -> bool {
+    const FLAGS: i32 = libc::MSG_WAITALL | libc::MSG_DONTWAIT | libc::MSG_PEEK;
+    call.number == libc::SYS_recvfrom && call.int_arg(3) & FLAGS == libc::MSG_WAITALL
+}
+
+/// Continues a `recv` with `MSG_WAITALL`, which would block in the kernel for the missing bytes.
+fn receive_all(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallAction {
+    let [fd, address, length, ..] = call.args;
+    let before = world.thread(call.thread).bytes_written;
+    let args = [
+        fd,
+        address + before,
+        length - before,
+        libc::MSG_DONTWAIT as u64,
+        0,
+        0,
+    ];
+    let result = world.inject(call.thread, call.number, args).unwrap_or(0);
+    let total = before + u64::try_from(result).unwrap_or(0);
+    world.thread_mut(call.thread).bytes_written = total;
+    match result {
+        1.. if total < length => probe.block(world, call, POLLIN),
+        _ if total == 0 => SyscallAction::Return(result),
+        _ => SyscallAction::Return(total.cast_signed()),
+    }
 }
 
 /// Passes a call on a ready descriptor to the kernel. For a signalfd read, the sender's PID in the
 /// result is virtualized afterwards.
 fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
+    // TCP reports no source address, whereas the Unix socket behind it would report the hub's path.
+    if let Some(at) = source_length_pointer(call)
+        && let Some(inode) = fd_probe::socket_inode(&fd_probe::fd_target(call, call.int_arg(0)))
+        && world.network.sockets.contains_key(&inode)
+    {
+        call.memory.write(at, &0u32.to_le_bytes());
+        return SyscallAction::PassWithFixups(Fixups {
+            memory: Some((at, 0)),
+            ..Fixups::default()
+        });
+    }
     let process = world.thread_process(call.thread);
     if call.number == libc::SYS_read
         && process.needs_injected_polls
@@ -58,12 +101,25 @@ fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
     SyscallAction::PassThrough
 }
 
-/// Returns whether the descriptor is writable (for `write`) or readable (for other calls).
+/// Returns the location of the address length, if the call asks for the source address.
+fn source_length_pointer(call: &Syscall) -> Option<u64> {
+    match call.number {
+        libc::SYS_recvfrom => (call.args[4] != 0).then_some(call.args[5]),
+        libc::SYS_recvmsg => (call.memory.read_u64(call.args[1])? != 0).then(|| call.args[1] + 8),
+        _ => None,
+    }
+}
+
+/// Returns whether the descriptor of a blocked call is ready for it.
 pub(super) fn is_ready(world: &mut World, call: &Syscall) -> bool {
-    let wanted = if call.number == libc::SYS_write {
-        POLLOUT
-    } else {
-        POLLIN
+    let wanted = match call.number {
+        libc::SYS_write
+        | libc::SYS_writev
+        | libc::SYS_sendto
+        | libc::SYS_sendmsg
+        | libc::SYS_sendfile
+        | libc::SYS_connect => POLLOUT,
+        _ => POLLIN,
     };
     FdProbe::new(world, call, call.int_arg(0)).poll(world, call, wanted) != 0
 }
@@ -104,7 +160,7 @@ fn read_random(world: &mut World, call: &Syscall) -> SyscallAction {
 }
 
 /// Reads the address and length of entry `index` in an `iovec` array.
-fn read_iovec(call: &Syscall, array: u64, index: u64) -> Option<(u64, u64)> {
+pub(super) fn read_iovec(call: &Syscall, array: u64, index: u64) -> Option<(u64, u64)> {
     let at = array.checked_add(index * size_of::<libc::iovec>() as u64)?;
     Some((call.memory.read_u64(at)?, call.memory.read_u64(at + 8)?))
 }

@@ -65,7 +65,7 @@ int main(void) {
         _exit(0);
     }
     wait(NULL);
-    printf("socket %d", socket(AF_INET, SOCK_STREAM, 0));
+    printf("socket %d", socket(AF_INET, SOCK_DGRAM, 0));
     printf(" %s\n", error_name(errno));
     return 0;
 }

@@ -53,11 +53,18 @@ static inline void sleep_ms(long ms) {
 static inline const char *error_name(int number) {
     switch (number) {
     case 0: return "";
+    case EADDRINUSE: return "EADDRINUSE";
+    case EADDRNOTAVAIL: return "EADDRNOTAVAIL";
     case EAGAIN: return "EAGAIN";
+    case EALREADY: return "EALREADY";
     case EAFNOSUPPORT: return "EAFNOSUPPORT";
     case EBADF: return "EBADF";
     case ECHILD: return "ECHILD";
+    case ECONNREFUSED: return "ECONNREFUSED";
+    case ECONNRESET: return "ECONNRESET";
+    case EINPROGRESS: return "EINPROGRESS";
     case EINTR: return "EINTR";
+    case EISCONN: return "EISCONN";
     case EINVAL: return "EINVAL";
     case ENOSYS: return "ENOSYS";
     case EOWNERDEAD: return "EOWNERDEAD";

@@ -72,6 +72,7 @@ function gist(run, message) {
     return parts.filter(Boolean).join(" ");
   }
   for (const head of ["type", "msg_id", "in_reply_to"]) fields.delete(head);
+  if (run.kind(message) === "data" && fields.has("connection")) fields.delete("hash");
   return [run.kind(message), ...[...fields].map((field) => field.join("="))].join(" ");
 }
 

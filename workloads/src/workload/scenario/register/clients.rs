@@ -1,66 +1,76 @@
 //! Generates client operations: reads, and writes of unique values.
 
-use super::mapping::KvOp;
-use super::settings::Settings;
+use protocol::Reply;
+use serde_json::Value;
+
+use super::mapping::{HttpMapping, KvOp};
+use super::settings::{ClientSetup, Settings};
+use crate::client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome};
 use crate::client::values::nth_ascii_key;
-use crate::random::{RandomStream, Seed};
+use crate::options::RunOptions;
+use crate::random::RandomStream;
 
-/// The next operation of a client.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ScheduledOp {
-    /// The delay after the previous operation's scheduled time, in seconds.
-    pub delay_s: f64,
-    /// The target replica, as an index into [`super::ClientSetup::to`].
-    pub replica: usize,
-    /// The operation.
-    pub op: KvOp,
-}
-
-/// The operation generator of one client. Its output is determined by the settings and the seed.
+/// The generator of the `quorum-kv` workload. A written value is the client's name and a counter.
 #[derive(Debug)]
-pub struct Client {
-    name: String,
-    replica_count: usize,
-    read_fraction: f64,
+pub(crate) struct RegisterGenerator {
+    mapping: HttpMapping,
     key_count: u64,
-    mean_delay_s: f64,
-    stream: RandomStream,
-    op_count: usize,
-    write_count: u64,
+    /// Each client, with the number of values that it has written.
+    clients: Vec<(ClientSetup, u64)>,
 }
 
-impl Client {
-    /// Creates the generator for `settings.clients[index]`.
-    #[must_use]
-    pub fn new(settings: &Settings, index: usize, seed: Seed) -> Self {
-        let setup = &settings.clients[index];
+impl RegisterGenerator {
+    pub(crate) fn new(
+        settings: &Settings,
+        clients: Vec<ClientSetup>,
+        options: &RunOptions,
+    ) -> Self {
         Self {
-            name: setup.name.clone(),
-            replica_count: setup.to.len().max(1),
-            read_fraction: setup.reads,
-            key_count: settings.keys.max(1),
-            mean_delay_s: settings.mean_delay_s(),
-            stream: seed.stream(&format!("client/{}", setup.name)),
-            op_count: 0,
-            write_count: 0,
+            mapping: settings.mapping.clone(),
+            key_count: options
+                .key_count
+                .map_or(settings.keys, |count| count as u64),
+            clients: clients.into_iter().map(|client| (client, 0)).collect(),
         }
     }
+}
 
-    /// Generates the next operation. The sequence is infinite.
-    pub fn next_op(&mut self) -> ScheduledOp {
-        let delay_s = self.stream.exponential(self.mean_delay_s);
-        let key = nth_ascii_key(self.stream.below(self.key_count) as usize);
-        let is_read = self.stream.random_bool(self.read_fraction);
-        let value = (!is_read).then(|| {
-            self.write_count += 1;
-            format!("{}-{}", self.name, self.write_count)
+impl Generator for RegisterGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        let (client, write_count) = &mut self.clients[process.slot];
+        let key = nth_ascii_key(random.below(self.key_count) as usize);
+        let is_read_only = random.random_bool(client.reads);
+        let value = (!is_read_only).then(|| {
+            *write_count += 1;
+            format!("{}-{write_count}", client.name)
         });
-        let replica = self.op_count % self.replica_count;
-        self.op_count += 1;
-        ScheduledOp {
-            delay_s,
-            replica,
-            op: KvOp { key, value },
-        }
+        let op = KvOp { key, value };
+        Some(GeneratedOp {
+            f: op.function_name(),
+            request: self.mapping.build_request(&op),
+            key: Some(op.key.into()),
+            value: op.value.into(),
+            reply_kind: "",
+            is_read_only,
+        })
+    }
+
+    fn extract_result(
+        &mut self,
+        _: ClientContext,
+        op: &GeneratedOp,
+        _: &Reply,
+    ) -> Result<Value, String> {
+        Ok(op.value.clone())
+    }
+
+    fn interpret_response(
+        &mut self,
+        _: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        let op = KvOp::from_history(op.key.as_ref(), &op.value);
+        self.mapping.classify_response(&op, &reply.body).outcome
     }
 }

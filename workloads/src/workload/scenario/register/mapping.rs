@@ -1,9 +1,11 @@
 //! Converts operations to HTTP requests, using the same templates as workload files.
 
+use protocol::{Body, Request};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::client::generator::OpOutcome;
 use crate::client::operations::{Exchange, RawExchange, ResponseKind};
 use crate::syntax::pattern::{OwnedBindings, to_plain_string};
 use crate::syntax::toml_file::TomlFile;
@@ -18,6 +20,14 @@ pub struct KvOp {
 }
 
 impl KvOp {
+    /// Creates an operation from the key and the value of its invocation.
+    pub(crate) fn from_history(key: Option<&Value>, value: &Value) -> Self {
+        Self {
+            key: key.map(to_plain_string).unwrap_or_default(),
+            value: value.as_str().map(str::to_owned),
+        }
+    }
+
     /// Returns the function name recorded in histories: `read` or `write`.
     #[must_use]
     pub fn function_name(&self) -> &'static str {
@@ -55,17 +65,13 @@ pub struct HttpMapping {
     pub(crate) read: Exchange,
 }
 
-/// An HTTP request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HttpRequest {
-    /// The method.
-    pub method: String,
-    /// The path and query string.
-    pub path: String,
-    /// Header names and values, including `Content-Type` if there is a body.
-    pub headers: Vec<(String, String)>,
-    /// The body.
-    pub body: String,
+/// The outcome of an operation, and the version that the store reported.
+#[derive(Debug, Clone, PartialEq)]
+pub struct OpCompletion {
+    /// The outcome. A read of a key that was never written returns null.
+    pub outcome: OpOutcome,
+    /// The version of the value, if the response included one.
+    pub version: Option<Value>,
 }
 
 impl RawHttpMapping {
@@ -134,38 +140,33 @@ impl HttpMapping {
         }
     }
 
-    /// Builds the HTTP request for `op`. Keys and values contain only letters, digits and hyphens,
-    /// so they need no escaping in paths or JSON.
+    /// Builds the HTTP request for `op`.
     #[must_use]
-    pub fn build_request(&self, op: &KvOp) -> HttpRequest {
-        let request = self.exchange(op).invoke.fill(&op.bindings());
-        let [method, path, body] = ["method", "path", "body"]
-            .map(|part| request.get(part).map(to_plain_string).unwrap_or_default());
-        let headers = request
-            .get("headers")
-            .and_then(Value::as_object)
-            .into_iter()
-            .flatten();
-        let mut headers: Vec<_> = headers
-            .map(|(name, value)| (name.clone(), to_plain_string(value)))
-            .collect();
-        let content_type = match body.trim_start().chars().next() {
-            _ if headers
-                .iter()
-                .any(|(name, _)| name.eq_ignore_ascii_case("content-type")) =>
-            {
-                None
+    pub fn build_request(&self, op: &KvOp) -> Request {
+        match self.exchange(op).invoke.fill(&op.bindings()) {
+            Value::Object(body) => Request { body },
+            _ => Request::new(""),
+        }
+    }
+
+    /// Returns the outcome of `op`, given the response to its request.
+    #[must_use]
+    pub fn classify_response(&self, op: &KvOp, response: &Body) -> OpCompletion {
+        let exchange = self.exchange(op);
+        match exchange.classify_http(response, &op.bindings(), op.value.is_none()) {
+            Ok(captured) => {
+                // Go encodes an absent value as an empty string, which clients never write.
+                let value = captured.get("value");
+                let value = value.filter(|value| !value.is_null() && *value != "");
+                OpCompletion {
+                    outcome: OpOutcome::Ok(value.cloned().unwrap_or_default()),
+                    version: value.and(captured.get("version")).cloned(),
+                }
             }
-            None => None,
-            Some('{' | '[' | '"') => Some("application/json"),
-            Some(_) => Some("text/plain; charset=utf-8"),
-        };
-        headers.extend(content_type.map(|value| ("Content-Type".to_owned(), value.to_owned())));
-        HttpRequest {
-            method,
-            path,
-            headers,
-            body,
+            Err(outcome) => OpCompletion {
+                outcome,
+                version: None,
+            },
         }
     }
 }

@@ -2,13 +2,13 @@
 
 mod clients;
 mod mapping;
-mod response;
 mod settings;
 
-pub use clients::{Client, ScheduledOp};
+pub(crate) use clients::RegisterGenerator;
+#[cfg(test)]
+pub(crate) use mapping::RawHttpMapping;
 pub(crate) use mapping::request_line;
-pub use mapping::{HttpMapping, HttpRequest, KvOp};
-pub use response::{HttpRequestError, HttpResponse, OpCompletion};
+pub use mapping::{HttpMapping, KvOp, OpCompletion};
 pub use settings::{ClientSetup, Settings};
 
 /// The workload's name in scenario files.

@@ -116,9 +116,13 @@ impl Settings {
         all
     }
 
-    /// Returns the mean time between two operations of one client, in seconds.
-    #[must_use]
-    pub fn mean_delay_s(&self) -> f64 {
-        self.clients.len() as f64 / self.rate
+    /// Returns one client for each program, named `c1`, `c2` and so on.
+    pub(crate) fn clients_per_node(&self, programs: &[String]) -> Vec<ClientSetup> {
+        let client = |(number, program): (usize, &String)| ClientSetup {
+            name: format!("c{number}"),
+            to: vec![program.clone()],
+            reads: self.read_share,
+        };
+        (1..).zip(programs).map(client).collect()
     }
 }

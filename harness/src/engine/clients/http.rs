@@ -1,0 +1,81 @@
+//! Sends the operations of a cluster's clients as HTTP requests.
+
+use checker::history::Invocation;
+use protocol::Reply;
+use workloads::http::decode_response;
+use workloads::{Event, GeneratedOp};
+
+use super::PendingOp;
+use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, Requester, StartLine};
+use crate::engine::recorder::Message;
+use crate::engine::{Engine, NS_PER_MS};
+
+impl Engine<'_> {
+    /// Records an invocation, and sends its request on a new connection.
+    pub(super) fn invoke_over_http(
+        &mut self,
+        slot: usize,
+        op: GeneratedOp,
+        mut invocation: Invocation,
+    ) {
+        let connection = self.open_request(Requester::Client(slot), self.clients[slot].node);
+        invocation.message = Some(self.recorder.next_message_id());
+        self.emit(Event::Invoke(Box::new(invocation.clone())));
+        let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+        let request = op.request.body.clone();
+        self.clients[slot].pending = Some(PendingOp {
+            msg_id: 1,
+            connection: Some(connection),
+            retry_response: None,
+            deadline_ns,
+            op,
+            invocation,
+        });
+        self.arm_timeout(slot, deadline_ns);
+        self.send_request(connection, &request);
+    }
+
+    /// Sends the request of a client's pending operation again.
+    pub(super) fn resend_over_http(&mut self, slot: usize) {
+        let connection = self.open_request(Requester::Client(slot), self.clients[slot].node);
+        if let Some(pending) = &mut self.clients[slot].pending {
+            pending.connection = Some(connection);
+            let request = pending.op.request.body.clone();
+            self.send_request(connection, &request);
+        }
+    }
+
+    /// Completes a client's pending operation with its response.
+    pub(in crate::engine) fn on_http_response(
+        &mut self,
+        slot: usize,
+        message: &Message,
+        response: &HttpMessage,
+    ) {
+        let StartLine::Response { status } = response.start_line else {
+            return;
+        };
+        let reply = Reply::new(decode_response(status, &response.headers, &response.body));
+        if let Some(pending) = self.clients[slot].pending.take() {
+            self.on_expected_reply(slot, self.clients[slot].node, message, pending, Ok(reply));
+        }
+    }
+
+    /// Completes a client's pending operation whose connection has failed.
+    pub(in crate::engine) fn on_http_failure(
+        &mut self,
+        slot: usize,
+        failure: HttpFailure,
+        partial: &PartialResponse,
+    ) {
+        let pending = self.clients[slot].pending.as_ref();
+        // If a resend is refused, the original request has still taken effect.
+        let is_first = pending.is_some_and(|pending| pending.retry_response.is_none());
+        let (name, text) = match (failure, partial) {
+            (HttpFailure::Refused, _) if is_first => ("connection-refused", "connection refused"),
+            (_, PartialResponse::NotHttp(_)) => ("malformed-answer", "the response was not HTTP"),
+            _ => ("connection-reset", "connection closed before the response"),
+        };
+        self.abandon_op(slot, name, text);
+    }
+}

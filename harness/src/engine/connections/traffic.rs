@@ -1,0 +1,287 @@
+//! Records the traffic on a connection as messages, which are sent and then delivered or dropped.
+//!
+//! | `type` | sent when | delivered when |
+//! |---|---|---|
+//! | `connection` | the client connects | the connection has closed normally |
+//! | `request`, `response` | its last byte is sent | its last byte arrives |
+//! | `data` | bytes are sent that complete no HTTP message | the first of them arrives |
+//!
+//! Every byte belongs to a message, so the checks that follow the flow of information see all of
+//! it.
+
+use core::net::SocketAddr;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use vtime::{End, Side};
+use workloads::event::{DropReason, MessageEventKind, MessageNote};
+use workloads::http::decode_response;
+
+use super::Party;
+use super::http::{ConnectionParser, HttpMessage, StartLine};
+use crate::engine::Engine;
+use crate::engine::recorder::Message;
+use crate::engine::router::streams::Route;
+
+/// Number of bytes of a `data` message that the journal shows. A hash stands for the rest.
+const DATA_PREVIEW_BYTES: usize = 120;
+
+/// Number of bytes of an HTTP body that the journal shows.
+const BODY_PREVIEW_BYTES: usize = 4096;
+
+/// Totals of the traffic between the nodes and clients of a run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TrafficCounts {
+    /// The number of connections opened.
+    pub connections: u64,
+    /// The number of connections that did not close normally.
+    pub broken: u64,
+    /// The number of HTTP requests sent.
+    pub requests: u64,
+    /// The number of final HTTP responses sent.
+    pub responses: u64,
+    /// The number of requests and responses that were not delivered.
+    pub lost: u64,
+    /// The number of bytes delivered.
+    pub bytes: u64,
+}
+
+/// The messages of one connection. Arrays are indexed by the side that sends.
+pub(super) struct Traffic {
+    opening: Message,
+    pub(super) parser: ConnectionParser,
+    sent_bytes: [u64; 2],
+    delivered_bytes: [u64; 2],
+    in_flight: [VecDeque<InFlight>; 2],
+    /// The message ID and the text of each request that has no response yet.
+    requests: VecDeque<(u64, String)>,
+    /// The first bytes from the server.
+    pub(super) preview: Vec<u8>,
+}
+
+struct InFlight {
+    /// The number of delivered bytes at which the message has arrived. `None` means at EOF.
+    offset: Option<u64>,
+    message: Message,
+    http: Option<HttpMessage>,
+    /// For a final response, the text of its request.
+    request: Option<String>,
+}
+
+impl Engine<'_> {
+    /// Records that a connection is being opened.
+    pub(super) fn record_open(&mut self, route: Route, to: SocketAddr, client: Party) -> Traffic {
+        let [src, dest] = route.map(|endpoint| Arc::clone(&self.endpoint_names[endpoint]));
+        let body = json!({"type": "connection", "port": to.port()});
+        let opening = self.record_traffic(&src, &dest, &body, client == Party::Program);
+        self.connections.counts.connections += 1;
+        Traffic {
+            opening,
+            parser: match client {
+                Party::Program => ConnectionParser::default(),
+                Party::Harness(_) => ConnectionParser::with_whole_bodies(),
+            },
+            sent_bytes: [0; 2],
+            delivered_bytes: [0; 2],
+            in_flight: Default::default(),
+            requests: VecDeque::new(),
+            preview: Vec::new(),
+        }
+    }
+
+    fn record_traffic(
+        &mut self,
+        src: &Arc<str>,
+        dest: &Arc<str>,
+        body: &Value,
+        is_internal: bool,
+    ) -> Message {
+        let body = serde_json::value::to_raw_value(body).unwrap_or_default();
+        let message = self
+            .recorder
+            .new_message(src, dest, body.into(), is_internal);
+        self.record_message(MessageEventKind::Send, &message, None);
+        message
+    }
+
+    fn traffic(&mut self, end: End) -> Option<&mut Traffic> {
+        self.connections
+            .table
+            .get_mut(&end.connection)?
+            .traffic
+            .as_mut()
+    }
+
+    /// Records the messages that `sender` completes with `bytes`, and the remaining bytes as data.
+    pub(super) fn record_sent(&mut self, sender: End, bytes: &[u8]) -> Option<()> {
+        let traffic = self.traffic(sender)?;
+        let start = traffic.sent_bytes[sender.side as usize];
+        traffic.sent_bytes[sender.side as usize] += bytes.len() as u64;
+        let mut complete = Vec::new();
+        match sender.side {
+            Side::Client => traffic
+                .parser
+                .feed_client(bytes, &mut |it| complete.push(it)),
+            Side::Server => traffic
+                .parser
+                .feed_server(bytes, &mut |it| complete.push(it)),
+        }
+        if sender.side == Side::Server && start == 0 {
+            traffic.preview = bytes[..bytes.len().min(DATA_PREVIEW_BYTES)].to_vec();
+        }
+        let end = complete.last().map_or(start, |last| last.end_offset);
+        for message in complete {
+            self.record_http(sender, Some(message.end_offset), message);
+        }
+        let rest = &bytes[(end - start) as usize..];
+        let body = (!rest.is_empty()).then(|| describe_data(rest))?;
+        self.push_in_flight(sender, Some(end + 1), body, None, None)
+    }
+
+    /// Records a response whose end is marked by the server closing the connection.
+    pub(super) fn record_eof(&mut self, sender: End) -> Option<()> {
+        let mut last = None;
+        let traffic = self
+            .traffic(sender)
+            .filter(|_| sender.side == Side::Server)?;
+        traffic
+            .parser
+            .on_server_eof(&mut |message| last = Some(message));
+        self.record_http(sender, None, last?)
+    }
+
+    fn record_http(&mut self, sender: End, offset: Option<u64>, http: HttpMessage) -> Option<()> {
+        let id = self.recorder.next_message_id();
+        let traffic = self.traffic(sender)?;
+        let preview = &http.body[..http.body.len().min(BODY_PREVIEW_BYTES)];
+        let text = String::from_utf8_lossy(preview);
+        let mut request = None;
+        let mut body = match &http.start_line {
+            StartLine::Request { method, path } => {
+                traffic
+                    .requests
+                    .push_back((id, format!("{method} {path}\n{text}")));
+                self.connections.counts.requests += 1;
+                json!({"type": "request", "msg_id": id, "method": method, "path": path})
+            }
+            StartLine::Response { status } => {
+                let answered = traffic.requests.pop_front_if(|_| *status >= 200);
+                let mut body = json!({"type": "response", "status": status});
+                if let Some((id, text)) = answered {
+                    (body["in_reply_to"], request) = (id.into(), Some(text));
+                }
+                let mut headers = http.headers.clone();
+                headers.retain(|(name, _)| !is_transport_header(name));
+                if !headers.is_empty() {
+                    body["headers"] = decode_response(*status, &headers, &[])["headers"].take();
+                }
+                self.connections.counts.responses += u64::from(*status >= 200);
+                body
+            }
+        };
+        // Rules can then match the fields of a JSON body.
+        let fields = serde_json::from_slice(preview)
+            .ok()
+            .filter(|it: &Value| it.is_object() || it.is_array());
+        body["body"] = fields.unwrap_or_else(|| text.into());
+        body["bytes"] = http.body_bytes.into();
+        self.push_in_flight(sender, offset, body, Some(http), request)
+    }
+
+    fn push_in_flight(
+        &mut self,
+        sender: End,
+        offset: Option<u64>,
+        mut body: Value,
+        http: Option<HttpMessage>,
+        request: Option<String>,
+    ) -> Option<()> {
+        let opening = self.traffic(sender)?.opening.clone();
+        body["connection"] = opening.id.into();
+        let (src, dest) = match sender.side {
+            Side::Client => (&opening.src, &opening.dest),
+            Side::Server => (&opening.dest, &opening.src),
+        };
+        let message = self.record_traffic(src, dest, &body, opening.between_nodes);
+        let entry = InFlight {
+            offset,
+            message,
+            http,
+            request,
+        };
+        self.traffic(sender)?.in_flight[sender.side as usize].push_back(entry);
+        Some(())
+    }
+
+    /// Records that `receiver` got `count` more bytes, or EOF if it is `None`.
+    pub(super) fn record_delivered(&mut self, receiver: End, count: Option<u64>) -> Option<()> {
+        let side = receiver.peer().side as usize;
+        let route = self.connections.table.get(&receiver.connection)?.route;
+        let traffic = self.traffic(receiver)?;
+        traffic.delivered_bytes[side] += count.unwrap_or(0);
+        let (delivered, is_complete) = (
+            traffic.delivered_bytes[side],
+            traffic.delivered_bytes[side] == traffic.sent_bytes[side],
+        );
+        let has_arrived = |it: &mut InFlight| {
+            it.offset
+                .map_or(count.is_none() && is_complete, |at| at <= delivered)
+        };
+        if let Some(count) = count {
+            self.connections.counts.bytes += count;
+            self.on_data_delivered(route);
+        }
+        while let Some(entry) = self.traffic(receiver)?.in_flight[side].pop_front_if(has_arrived) {
+            self.record_message(MessageEventKind::Deliver, &entry.message, None);
+            if let Some(http) = entry.http
+                && let StartLine::Response {
+                    status: status @ 200..,
+                } = http.start_line
+            {
+                self.complete_request(receiver, &entry.message, &http);
+                let acknowledged = entry.request.filter(|_| status < 300);
+                self.on_response_delivered(route, acknowledged.as_deref());
+            }
+        }
+        Some(())
+    }
+
+    /// Records the end of a connection, and drops its messages that are still in flight.
+    pub(super) fn record_closed(&mut self, traffic: Traffic, reason: Option<DropReason>) {
+        let mut lost: Vec<InFlight> = traffic.in_flight.into_iter().flatten().collect();
+        lost.sort_unstable_by_key(|entry| entry.message.id);
+        for entry in lost {
+            self.connections.counts.lost += u64::from(entry.http.is_some());
+            self.record_drop(&entry.message, reason.unwrap_or(DropReason::ResetByPeer));
+        }
+        self.connections.counts.broken += u64::from(reason.is_some());
+        let kind = reason.map_or(MessageEventKind::Deliver, |_| MessageEventKind::Drop);
+        let bytes = traffic.delivered_bytes;
+        self.record_message(
+            kind,
+            &traffic.opening,
+            Some(MessageNote::Closed { reason, bytes }),
+        );
+    }
+}
+
+/// Returns whether a header is one that HTTP libraries add to every response. The journal omits it.
+fn is_transport_header(name: &str) -> bool {
+    const NAMES: &str =
+        "connection content-length content-type date keep-alive server transfer-encoding";
+    NAMES
+        .split(' ')
+        .any(|known| name.eq_ignore_ascii_case(known))
+}
+
+/// Returns the body of a `data` message, with non-printable bytes escaped.
+fn describe_data(bytes: &[u8]) -> Value {
+    let preview = &bytes[..bytes.len().min(DATA_PREVIEW_BYTES)];
+    let text = preview.escape_ascii().to_string();
+    let mut body = json!({"type": "data", "bytes": bytes.len(), "text": text});
+    if preview.len() < bytes.len() {
+        body["hash"] = blake3::hash(bytes).to_hex()[..8].into();
+    }
+    body
+}

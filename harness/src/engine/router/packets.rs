@@ -1,0 +1,61 @@
+//! Applies the latency and the faults of links to the packets of TCP connections.
+
+use workloads::scenario::LinkFault;
+
+use super::streams::{Links, Route};
+use super::{Router, sample_latency_ns};
+use crate::engine::{NS_PER_MS, TimeNs};
+
+/// The latency within a host, and the minimum between hosts.
+const MIN_LATENCY_NS: TimeNs = 20_000;
+
+impl Links for Router {
+    fn latency_ns(&mut self, from: usize, to: usize, is_data: bool) -> TimeNs {
+        if from == to {
+            return MIN_LATENCY_NS;
+        }
+        let link = from * self.endpoint_count + to;
+        let effect = self.links.effect(link);
+        // `--latency` applies between nodes, not to clients.
+        let mean_ms = match from.max(to) < self.node_count {
+            true => self.latency.packet_mean_ms,
+            false => super::DEFAULT_PACKET_LATENCY_MS,
+        };
+        let random = &mut self.links.get_or_init(link).1;
+        let latency_ns = sample_latency_ns(self.latency.dist, mean_ms, random).max(MIN_LATENCY_NS);
+        // TCP restores the order, so a reordered packet delays those behind it.
+        let is_reordered = random.next_f64() * 100.0 < effect.reorder_percent as f64;
+        let reorder_ns = random.next_f64() * (effect.reorder_ms * NS_PER_MS) as f64;
+        let extra_ns = effect.delay_ms * NS_PER_MS + u64::from(is_reordered) * reorder_ns as TimeNs;
+        latency_ns + u64::from(is_data) * extra_ns
+    }
+
+    fn drops_packet(&mut self, from: usize, to: usize) -> bool {
+        if from == to || from.max(to) >= self.node_count {
+            return false;
+        }
+        let link = from * self.endpoint_count + to;
+        let effect = self.links.effect(link);
+        let probability = self.loss.max(effect.loss_percent as f64 / 100.0);
+        effect.cut || probability > 0.0 && self.links.get_or_init(link).1.next_f64() < probability
+    }
+
+    fn connection_faults(&self, route: Route) -> Vec<(usize, LinkFault)> {
+        let faults = self
+            .connection_faults
+            .iter()
+            .filter(|(_, (own, _))| *own == route);
+        faults.map(|(index, (_, fault))| (*index, *fault)).collect()
+    }
+
+    fn sample_unit(&mut self, [client, server]: Route) -> f64 {
+        // Connections within a node must not shift the latencies of its messages to itself.
+        if client == server {
+            return 0.0;
+        }
+        self.links
+            .get_or_init(client * self.endpoint_count + server)
+            .1
+            .next_f64()
+    }
+}

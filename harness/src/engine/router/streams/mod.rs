@@ -1,0 +1,278 @@
+//! TCP connections as a pure model: ordered byte streams with a handshake, latency, retransmission,
+//! flow control and resets.
+//!
+//! Each connection has one [`Pipe`] per direction. A segment is queued with its arrival time, and
+//! its fate is decided when it arrives. If the link drops it then, it is retransmitted with backoff
+//! and holds up the segments behind it. A reset is never retransmitted, so losing one leaves the
+//! connection half-open until its other end sends something.
+//!
+//! The model has no sequence numbers, acknowledgements or congestion control. All operations take
+//! O(log connections) time, except `on_faults_changed`.
+
+mod arrival;
+mod pipe;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use vtime::{ConnectError, ConnectionId, End, Side};
+use workloads::event::DropReason;
+use workloads::scenario::{FailureMode, LinkFault};
+
+use crate::engine::TimeNs;
+use pipe::{Pipe, Segment};
+
+/// The endpoint indexes of a connection's client and server.
+pub(in crate::engine) type Route = [usize; 2];
+
+/// The network that connections run over.
+pub(in crate::engine) trait Links {
+    /// Samples the latency of a packet. Faults that add delay apply only if it `is_data`.
+    fn latency_ns(&mut self, from: usize, to: usize, is_data: bool) -> TimeNs;
+    /// Decides whether a packet that arrives now is lost.
+    fn drops_packet(&mut self, from: usize, to: usize) -> bool;
+    /// Returns the active faults on the connections of a route, each with its index in the plan.
+    fn connection_faults(&self, route: Route) -> Vec<(usize, LinkFault)>;
+    /// Samples a number in `[0, 1)` from the route's random stream.
+    fn sample_unit(&mut self, route: Route) -> f64;
+}
+
+/// Something that the owner of the model must do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::engine) enum Effect {
+    /// Offer the connection to the server, and call `on_accepted` or `on_refused`.
+    Arrived(ConnectionId),
+    /// The client's `connect` succeeds.
+    Established(ConnectionId),
+    /// The client's `connect` fails.
+    Failed(ConnectionId, ConnectError),
+    /// This end receives bytes.
+    Data(End, Bytes),
+    /// This end receives EOF.
+    Eof(End),
+    /// This end receives a reset.
+    Reset(End),
+    /// This end must stop (`true`) or may resume (`false`) sending.
+    Throttle(End, bool),
+    /// Call `on_timer` for this sender at this time.
+    Timer(End, TimeNs),
+    /// The connection no longer exists. Holds the reason, unless it closed normally.
+    Closed(ConnectionId, Option<DropReason>),
+}
+
+/// All open connections.
+#[derive(Default)]
+pub(in crate::engine) struct Streams {
+    connections: BTreeMap<ConnectionId, Connection>,
+    /// The number of connections that each loss fault has dropped.
+    loss_counts: BTreeMap<usize, u64>,
+    /// The effects that the owner has not taken yet, in order.
+    pub(in crate::engine) effects: std::collections::VecDeque<Effect>,
+}
+
+struct Connection {
+    route: Route,
+    /// The pipes, indexed by the side that sends.
+    pipes: [Pipe; 2],
+    /// Whether each end exists. The server's does not until the handshake reaches it.
+    is_alive: [bool; 2],
+    is_accepted: bool,
+    /// Whether the client's `connect` has succeeded.
+    is_established: bool,
+    /// Whether a fault has removed the server's end, and discards what the client still sends.
+    is_discarding: bool,
+    opened_ns: TimeNs,
+    /// A loss fault applies to the connection if this is below its probability.
+    loss_sample: f64,
+    failure: Option<DropReason>,
+}
+
+impl Connection {
+    fn pipe(&mut self, sender: End) -> &mut Pipe {
+        &mut self.pipes[sender.side as usize]
+    }
+
+    /// Returns the endpoints of a packet from `sender`, as (from, to).
+    fn direction(&self, sender: End) -> (usize, usize) {
+        (
+            self.route[sender.side as usize],
+            self.route[sender.peer().side as usize],
+        )
+    }
+}
+
+/// The time and the network of one step.
+pub(in crate::engine) struct Step<'a> {
+    pub(in crate::engine) now_ns: TimeNs,
+    pub(in crate::engine) links: &'a mut dyn Links,
+}
+
+impl Streams {
+    /// Starts the handshake of a new connection.
+    pub(in crate::engine) fn connect(
+        &mut self,
+        step: &mut Step<'_>,
+        id: ConnectionId,
+        route: Route,
+    ) {
+        let connection = Connection {
+            route,
+            pipes: Default::default(),
+            is_alive: [true, false],
+            is_accepted: false,
+            is_established: false,
+            is_discarding: false,
+            opened_ns: step.now_ns,
+            loss_sample: step.links.sample_unit(route),
+            failure: None,
+        };
+        let previous = self.connections.insert(id, connection);
+        debug_assert!(previous.is_none(), "connection {id} is opened twice");
+        self.enqueue(step, End::client(id), Segment::Syn);
+    }
+
+    /// Continues the handshake after a listener took the connection. Returns false if the
+    /// connection no longer wants a server.
+    pub(in crate::engine) fn on_accepted(&mut self, step: &mut Step<'_>, id: ConnectionId) -> bool {
+        let Some(connection) = self.alive(End::server(id)) else {
+            return false;
+        };
+        connection.is_accepted = true;
+        self.enqueue(step, End::server(id), Segment::SynAck);
+        self.deliver_due(step, End::client(id));
+        true
+    }
+
+    /// Answers the handshake with a refusal.
+    pub(in crate::engine) fn on_refused(
+        &mut self,
+        step: &mut Step<'_>,
+        id: ConnectionId,
+        reason: DropReason,
+    ) {
+        if let Some(connection) = self.alive(End::server(id)) {
+            connection.is_alive[Side::Server as usize] = false;
+            connection.failure = Some(reason);
+            self.enqueue(step, End::server(id), Segment::Refusal);
+            self.close_if_finished(id);
+        }
+    }
+
+    /// Sends bytes. A client's bytes wait until the server has accepted the connection.
+    pub(in crate::engine) fn send(&mut self, step: &mut Step<'_>, sender: End, bytes: Bytes) {
+        if self.alive(sender).is_some_and(|it| !it.is_discarding) {
+            self.enqueue(step, sender, Segment::Data(bytes));
+        }
+    }
+
+    /// Sends EOF.
+    pub(in crate::engine) fn shut_down(&mut self, step: &mut Step<'_>, sender: End) {
+        match self.alive(sender).map(|it| it.is_discarding) {
+            Some(true) => self.reset(step, sender),
+            Some(false) => self.enqueue(step, sender, Segment::Fin),
+            None => {}
+        }
+    }
+
+    /// Removes an end, and sends a reset after the bytes that it has already sent.
+    pub(in crate::engine) fn reset(&mut self, step: &mut Step<'_>, end: End) {
+        if let Some(connection) = self.alive(end) {
+            connection.is_alive[end.side as usize] = false;
+            connection.failure.get_or_insert(DropReason::ResetByPeer);
+            // Nothing waits for room in an end that no longer exists.
+            connection.pipe(end.peer()).is_blocked = false;
+            self.enqueue(step, end, Segment::Reset);
+            self.deliver_due(step, end.peer());
+            self.close_if_finished(end.connection);
+        }
+    }
+
+    /// Removes an end together with the bytes that it has in flight, and sends a reset.
+    pub(in crate::engine) fn crash(&mut self, step: &mut Step<'_>, end: End) {
+        if let Some(connection) = self.alive(end) {
+            connection.pipe(end).clear();
+            self.reset(step, end);
+        }
+    }
+
+    /// Stops or resumes the delivery of bytes to `receiver`.
+    pub(in crate::engine) fn set_congested(
+        &mut self,
+        step: &mut Step<'_>,
+        receiver: End,
+        is_congested: bool,
+    ) {
+        if let Some(connection) = self.alive(receiver) {
+            connection.pipe(receiver.peer()).is_blocked = is_congested;
+            self.deliver_due(step, receiver.peer());
+        }
+    }
+
+    /// Handles an [`Effect::Timer`].
+    pub(in crate::engine) fn on_timer(&mut self, step: &mut Step<'_>, sender: End) {
+        self.deliver_due(step, sender);
+    }
+
+    /// Aborts the connections on links that a fault has just cut.
+    pub(in crate::engine) fn on_faults_changed(&mut self, step: &Step<'_>) {
+        let connections = self.connections.iter();
+        let modes =
+            connections.map(|(id, it)| (*id, cut_mode(&step.links.connection_faults(it.route))));
+        for (id, mode) in modes.collect::<Vec<_>>() {
+            if let Some(mode) = mode.filter(|mode| *mode != FailureMode::BlackHole) {
+                self.abort(id, mode);
+            }
+        }
+    }
+
+    fn alive(&mut self, end: End) -> Option<&mut Connection> {
+        let connection = self.connections.get_mut(&end.connection);
+        connection.filter(|it| it.is_alive[end.side as usize])
+    }
+
+    fn enqueue(&mut self, step: &mut Step<'_>, sender: End, segment: Segment) {
+        let Some(connection) = self.connections.get_mut(&sender.connection) else {
+            return;
+        };
+        let (from, to) = connection.direction(sender);
+        let is_data = matches!(segment, Segment::Data(_));
+        let latency_ns = step.links.latency_ns(from, to, is_data);
+        let faults = step.links.connection_faults(connection.route);
+        connection
+            .pipe(sender)
+            .push(step.now_ns, latency_ns, &faults, segment);
+        self.deliver_due(step, sender);
+    }
+
+    /// Removes a connection once neither end exists, or both have received EOF.
+    fn close_if_finished(&mut self, id: ConnectionId) {
+        let Some(connection) = self.connections.get(&id) else {
+            return;
+        };
+        let is_closed = connection.pipes.iter().all(|pipe| pipe.is_finished);
+        if is_closed || connection.is_alive == [false; 2] {
+            let failure = connection.failure.filter(|_| !is_closed);
+            self.connections.remove(&id);
+            self.effects.push_back(Effect::Closed(id, failure));
+        }
+    }
+}
+
+/// Returns the failure mode if one of `faults` cuts the link. A reset takes precedence over a
+/// close, and a close over a black hole.
+fn cut_mode(faults: &[(usize, LinkFault)]) -> Option<FailureMode> {
+    let is_active = |mode: &FailureMode| {
+        faults
+            .iter()
+            .any(|(_, it)| *it == LinkFault::Cut { how: *mode })
+    };
+    [
+        FailureMode::Reset,
+        FailureMode::Close,
+        FailureMode::BlackHole,
+    ]
+    .into_iter()
+    .find(is_active)
+}

@@ -1,0 +1,199 @@
+//! Evaluates the checks of a scenario, in rounds, until each one passes or its time is up.
+
+use std::io;
+
+use checker::report::AnomalyKind;
+use protocol::Body;
+use workloads::event::{CheckEvent, NodeEventKind};
+use workloads::scenario::{Check, CheckTarget};
+
+use super::verdicts::{self, Outcome};
+use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, Requester};
+use crate::engine::phases::Phase;
+use crate::engine::{Engine, NS_PER_MS, Output, TimeNs, Timer};
+
+/// The shortest pause between two rounds. Later pauses are a quarter of the time so far.
+const MIN_PAUSE_NS: TimeNs = 50 * NS_PER_MS;
+
+/// The time in which a `get` check must have a complete response.
+pub(super) const PROBE_TIMEOUT_S: u64 = 5;
+
+impl Engine<'_> {
+    /// Starts a round of checks.
+    pub(in crate::engine) fn start_check_round(&mut self) {
+        self.scenario.outcomes.clear();
+        self.evaluate_next_check();
+    }
+
+    fn current_check(&self) -> Option<&'static Check> {
+        self.scenario.checks.get(self.scenario.outcomes.len())
+    }
+
+    fn node_named(&self, name: &str) -> usize {
+        self.nodes
+            .iter()
+            .position(|node| *node.id == *name)
+            .unwrap_or(0)
+    }
+
+    /// Evaluates checks until one has to wait for a file or a response.
+    fn evaluate_next_check(&mut self) {
+        while let Some(check) = self.current_check() {
+            let outcome = match &check.target {
+                CheckTarget::File { path, .. } => {
+                    return self.outputs.push(Output::ReadFile(path.clone()));
+                }
+                CheckTarget::Http { process, path, .. } => return self.send_probe(process, path),
+                CheckTarget::Exit { process, code } => {
+                    verdicts::check_exit(&self.nodes[self.node_named(process)], *code)
+                }
+                CheckTarget::Traffic(all) => match all.iter().find(|it| !self.is_traffic_met(it)) {
+                    Some(missing) => Err((
+                        AnomalyKind::NoTraffic,
+                        format!("No {missing} crossed a link."),
+                    )),
+                    None => Ok(()),
+                },
+            };
+            self.scenario
+                .outcomes
+                .push(verdicts::conclude(check, outcome));
+        }
+        self.finish_check_round();
+    }
+
+    fn complete_check(&mut self, evaluate: impl FnOnce(&Self, &'static Check) -> Outcome) {
+        if let Some(check) = self.current_check() {
+            let outcome = verdicts::conclude(check, evaluate(self, check));
+            self.scenario.outcomes.push(outcome);
+            self.evaluate_next_check();
+        }
+    }
+
+    /// Handles the contents of the file that the current check asked for.
+    pub(in crate::engine) fn on_file(&mut self, contents: &io::Result<Vec<u8>>) {
+        self.complete_check(|engine, check| {
+            verdicts::check_file(check, contents, &engine.nodes, engine.scenario.processes)
+        });
+    }
+
+    /// Sends the request of a `get` check, which no fault affects.
+    fn send_probe(&mut self, process: &str, path: &str) {
+        let connection = self.open_request(Requester::Check, self.node_named(process));
+        self.scenario.probe = Some(connection);
+        let deadline_ns = self.now_ns + PROBE_TIMEOUT_S * 1_000 * NS_PER_MS;
+        self.timers.schedule(deadline_ns, Timer::Probe(connection));
+        let fields = [("method", "GET"), ("path", path)];
+        self.send_request(
+            connection,
+            &Body::from_iter(fields.map(|(name, text)| (name.to_owned(), text.into()))),
+        );
+    }
+
+    pub(in crate::engine) fn on_probe_response(&mut self, response: &HttpMessage) {
+        self.scenario.probe = None;
+        self.complete_check(|_, check| verdicts::check_response(check, Ok(response)));
+    }
+
+    pub(in crate::engine) fn on_probe_failure(
+        &mut self,
+        failure: HttpFailure,
+        partial: &PartialResponse,
+    ) {
+        self.scenario.probe = None;
+        self.complete_check(|_, check| verdicts::check_response(check, Err((failure, partial))));
+    }
+
+    pub(in crate::engine) fn on_probe_timeout(&mut self, connection: vtime::ConnectionId) {
+        if self.scenario.probe == Some(connection) {
+            let partial = self.cancel_request(connection);
+            self.on_probe_failure(HttpFailure::TimedOut, &partial);
+        }
+    }
+
+    /// Schedules another round if a failing check still has time, and otherwise reports the
+    /// outcomes.
+    fn finish_check_round(&mut self) {
+        let Phase::Checks { start_ns } = self.phase else {
+            return;
+        };
+        let results = self.scenario.checks.iter().zip(&self.scenario.outcomes);
+        let failing = results.filter(|(_, outcome)| outcome.is_err());
+        let deadline_ns = failing
+            .map(|(check, _)| start_ns + (check.within_s * 1e9) as TimeNs)
+            .max();
+        if let Some(deadline_ns) =
+            deadline_ns.filter(|ns| *ns > self.now_ns && !self.scenario.has_failed_to_start)
+        {
+            let pause_ns = MIN_PAUSE_NS.max((self.now_ns - start_ns) / 4);
+            return self
+                .timers
+                .schedule(deadline_ns.min(self.now_ns + pause_ns), Timer::CheckRound);
+        }
+        self.report_unstarted_faults();
+        for (index, outcome) in std::mem::take(&mut self.scenario.outcomes)
+            .into_iter()
+            .enumerate()
+        {
+            let node = self.subject(&self.scenario.checks[index]);
+            let (anomaly, summary) = match outcome {
+                Ok(()) => (
+                    None,
+                    format!("Check passed: {}.", self.scenario.checks[index].name),
+                ),
+                Err((kind, summary)) => (Some(kind), summary),
+            };
+            let check = Some(index);
+            self.record_node_event(
+                node,
+                NodeEventKind::Checked(CheckEvent {
+                    check,
+                    anomaly,
+                    summary,
+                }),
+            );
+        }
+        self.scenario.is_checked = true;
+    }
+
+    /// Returns the node under which the journal records the outcome of a check.
+    fn subject(&self, check: &Check) -> usize {
+        match &check.target {
+            CheckTarget::Http { process, .. } | CheckTarget::Exit { process, .. } => {
+                self.node_named(process)
+            }
+            CheckTarget::File { path, .. } => {
+                verdicts::find_owner(path, self.scenario.processes).unwrap_or(0)
+            }
+            CheckTarget::Traffic(_) => 0,
+        }
+    }
+
+    fn report_unstarted_faults(&mut self) {
+        let scripted = || {
+            self.plan
+                .faults
+                .iter()
+                .enumerate()
+                .filter(|(_, it)| it.is_scripted())
+        };
+        let unstarted: Vec<_> = scripted()
+            .filter(|(index, _)| !self.nemesis.started.contains(index))
+            .collect();
+        if let Some((_, first)) = unstarted.first() {
+            let summary = format!(
+                "Faults not tested: {} of {} never started (first: {} {}).",
+                unstarted.len(),
+                scripted().count(),
+                first.fault,
+                first.what
+            );
+            let event = CheckEvent {
+                check: None,
+                anomaly: None,
+                summary,
+            };
+            self.record_node_event(0, NodeEventKind::Checked(event));
+        }
+    }
+}

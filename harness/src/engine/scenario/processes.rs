@@ -1,0 +1,182 @@
+//! The lifecycle of servers and tasks.
+
+use core::net::SocketAddr;
+use std::collections::BTreeSet;
+
+use checker::formatting::format_list;
+use checker::report::display_text;
+use workloads::event::{NodeEventKind, Problem};
+
+use super::Setup;
+use crate::engine::diagnose::output::format_output_tail;
+use crate::engine::node_state::{NodeState, TaskOutcome};
+use crate::engine::phases::Phase;
+use crate::engine::recorder::ProblemDetails;
+use crate::engine::{Engine, ExitInfo, Output};
+use crate::plan::Role;
+
+impl Engine<'_> {
+    /// Reports the failures from preparing the programs. Returns whether they can be started.
+    pub(in crate::engine) fn apply_setup(&mut self) -> bool {
+        match std::mem::take(&mut self.scenario.setup) {
+            Setup::Ready => return true,
+            Setup::Failed(failures) => {
+                for (node, problem, description) in failures {
+                    self.report_process_problem(node, problem, description);
+                }
+            }
+            Setup::Stopped => {
+                self.checks.on_interrupt();
+                self.abort_reason = Some("the run was stopped");
+            }
+        }
+        false
+    }
+
+    fn report_process_problem(&mut self, node: usize, problem: Problem, description: String) {
+        self.scenario.has_failed_to_start |= self.phase == Phase::Boot;
+        let details = ProblemDetails {
+            hint: Some(String::new()),
+            ..ProblemDetails::default()
+        };
+        self.report_problem(node, problem, description, details);
+    }
+
+    pub(in crate::engine) fn on_process_started(&mut self, node: usize) {
+        match self.nodes[node].role {
+            Role::Task => self.nodes[node].state = NodeState::Up,
+            Role::Node | Role::Server => self.update_readiness(node),
+        }
+    }
+
+    pub(in crate::engine) fn on_listening(&mut self, node: usize, address: SocketAddr) {
+        if self.nodes[node].role == Role::Server
+            && self.nodes[node].state == NodeState::Initializing
+        {
+            self.nodes[node].listening.push(address);
+            self.update_readiness(node);
+        }
+    }
+
+    fn update_readiness(&mut self, node: usize) {
+        if self.first_closed_port(node).is_none() {
+            self.on_node_initialized(node);
+        }
+    }
+
+    /// Returns the first port of a server on which it does not listen.
+    fn first_closed_port(&self, node: usize) -> Option<u16> {
+        let is_open = |port| {
+            self.nodes[node]
+                .listening
+                .iter()
+                .any(|it| it.port() == port)
+        };
+        self.plan.processes[node]
+            .ports
+            .iter()
+            .copied()
+            .find(|port| !is_open(*port))
+    }
+
+    pub(in crate::engine) fn on_process_start_failed(
+        &mut self,
+        node: usize,
+        error: &str,
+        hint: &str,
+    ) {
+        let reason = if hint.is_empty() {
+            display_text(error).into_owned()
+        } else {
+            format!("{} ({})", display_text(error), display_text(hint))
+        };
+        let description = format!("{} could not be started: {reason}.", self.nodes[node].id);
+        self.nodes[node].outcome = Some(TaskOutcome::StartFailed(reason));
+        self.report_process_problem(node, Problem::NeverReady, description);
+    }
+
+    pub(in crate::engine) fn on_process_exited(&mut self, node: usize, exit: &ExitInfo) {
+        let state = std::mem::replace(&mut self.nodes[node].state, NodeState::Dead);
+        self.nodes[node].paused = false;
+        self.nodes[node].outcome = Some(TaskOutcome::Exited(exit.clone()));
+        if self.nodes[node].role == Role::Task {
+            return self.record_node_event(node, NodeEventKind::Exited(exit.description.clone()));
+        }
+        let (problem, when) = match state {
+            NodeState::Starting | NodeState::Initializing => {
+                (Problem::NeverReady, "before it was ready")
+            }
+            _ => (Problem::ExitedEarly, "during the run"),
+        };
+        let (id, output) = (&self.nodes[node].id, format_output_tail(&exit.output));
+        let status = exit.code.map_or_else(
+            || display_text(&exit.description),
+            |code| format!("code {code}").into(),
+        );
+        let description = format!("{id} exited with {status} {when}.{output}");
+        self.report_process_problem(node, problem, description);
+    }
+
+    /// Reports a server that is not ready in time, or stops a task that has not exited.
+    pub(in crate::engine) fn on_process_timeout(&mut self, node: usize) {
+        let (state, spec) = (&mut self.nodes[node], &self.plan.processes[node]);
+        let (id, limit_s) = (state.id.clone(), spec.timeout_ms as f64 / 1e3);
+        if state.role == Role::Task && state.kill() {
+            (state.state, state.outcome) = (NodeState::Dead, Some(TaskOutcome::TimedOut));
+            self.outputs.push(Output::Kill(node));
+            self.crash_connections(node);
+            if !spec.may_time_out {
+                let description =
+                    format!("{id} did not exit within {limit_s} s. See nodes/{id}.stderr.log.");
+                self.report_process_problem(node, Problem::TimedOut, description);
+            }
+        } else if matches!(state.state, NodeState::Starting | NodeState::Initializing)
+            && !state.paused
+        {
+            state.state = NodeState::InitTimedOut;
+            let description = self.describe_not_listening(node);
+            self.report_process_problem(node, Problem::NeverReady, description);
+        }
+    }
+
+    fn describe_not_listening(&self, node: usize) -> String {
+        let (state, spec) = (&self.nodes[node], &self.plan.processes[node]);
+        // In real time, the numbers of assigned ports differ from those in the plan.
+        let has_own_ports = self
+            .scenario
+            .processes
+            .get(node)
+            .is_some_and(|it| !it.listen.is_empty());
+        let expected = match self.first_closed_port(node) {
+            Some(port) if has_own_ports => format!("port {port}"),
+            _ if spec.ports.len() > 1 => {
+                "all ports given by the PORTS environment variable".to_owned()
+            }
+            _ => "the port given by the PORT environment variable".to_owned(),
+        };
+        let others: BTreeSet<u16> = state.listening.iter().map(SocketAddr::port).collect();
+        let others = others.iter().filter(|port| !spec.ports.contains(port));
+        let others: Vec<String> = others.map(ToString::to_string).collect();
+        let (id, limit_s) = (&state.id, spec.timeout_ms as f64 / 1e3);
+        let actual = match others.is_empty() {
+            true => format!("See nodes/{id}.stderr.log."),
+            false => format!("It listens on {} instead.", format_list(&others)),
+        };
+        format!("{id} did not listen on {expected} within {limit_s} s. {actual}")
+    }
+
+    /// Starts the next task, unless one is running. Returns whether all tasks have ended.
+    pub(in crate::engine) fn advance_tasks(&mut self) -> bool {
+        let is_unfinished = |node: &usize| {
+            let node = &self.nodes[*node];
+            node.role == Role::Task && (node.state == NodeState::Queued || !node.has_stopped())
+        };
+        let Some(node) = (0..self.plan.processes.len()).find(is_unfinished) else {
+            return true;
+        };
+        if self.nodes[node].state == NodeState::Queued {
+            self.start_node(node);
+        }
+        false
+    }
+}

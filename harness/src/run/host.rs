@@ -1,0 +1,105 @@
+//! Runs the driver for the selected clock, and owns the resources that it needs.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+
+use vtime::World;
+use workloads::{Event, Workload};
+
+use super::clock::{Reproducibility, SelectedClock};
+use crate::driver::real_time::Proxy;
+use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
+use crate::engine::EngineOutcome;
+use crate::plan::{Plan, ipv4_address};
+
+/// The machine that the programs of a run see.
+pub(super) enum Host {
+    /// Virtual time, with working directories whose paths are the same in every run.
+    Virtual(Box<World>, WorkDirs),
+    /// Real time, with the reason why virtual time is not used. `drive` takes the proxy.
+    Real(String, Option<Box<Proxy>>),
+}
+
+impl Host {
+    /// Creates the working directories, or reserves the ports, of a run.
+    pub(super) async fn open(
+        clock: SelectedClock,
+        plan: &Plan,
+        workload: &Workload,
+        nodes_dir: &Path,
+    ) -> io::Result<Self> {
+        std::fs::create_dir_all(nodes_dir)?;
+        Ok(match clock {
+            SelectedClock::Virtual(world) => {
+                Self::Virtual(world, WorkDirs::acquire(nodes_dir, plan)?)
+            }
+            SelectedClock::Real(reason) => Self::Real(
+                reason,
+                Some(Box::new(Proxy::open(plan, workload.scenario).await?)),
+            ),
+        })
+    }
+
+    /// Returns the first working directory, if it is outside the run directory.
+    pub(super) fn work_dir(&self) -> Option<&Path> {
+        match self {
+            Self::Virtual(_, work_dirs) => Some(work_dirs.directory(0)),
+            Self::Real(..) => None,
+        }
+    }
+
+    /// Returns the ports on which a process of a cluster must listen.
+    pub(super) fn ports(&self, plan: &Plan, node: usize) -> Vec<u16> {
+        match self {
+            Self::Real(_, Some(proxy)) => proxy.ports(node),
+            _ => plan.processes[node].ports.clone(),
+        }
+    }
+
+    /// Returns the address at which a process of a cluster reaches `peer`.
+    pub(super) fn address(&self, plan: &Plan, node: usize, peer: usize) -> SocketAddr {
+        match self {
+            Self::Real(_, Some(proxy)) => proxy.address(node, peer),
+            _ => (
+                ipv4_address(peer),
+                plan.processes[peer].ports.first().copied().unwrap_or(0),
+            )
+                .into(),
+        }
+    }
+
+    /// Executes the run. Must be called only once.
+    pub(super) async fn drive(
+        &mut self,
+        spec: &RunSpec<'_>,
+        sink: &mut dyn FnMut(&Event),
+        mut stop: StopHandle<'_>,
+    ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
+        match self {
+            Self::Virtual(world, work_dirs) => {
+                virtual_time::run(spec, world, work_dirs, sink, &mut stop).await
+            }
+            Self::Real(_, proxy) => {
+                let proxy = proxy.take().expect("a host executes one run");
+                real_time::run(spec, *proxy, sink, &mut stop).await
+            }
+        }
+    }
+
+    /// Returns the determinism level of the finished run.
+    pub(super) fn reproducibility(&self, plan: &Plan) -> Reproducibility {
+        match self {
+            Self::Virtual(world, _) => Reproducibility::for_virtual_time(world, plan),
+            Self::Real(reason, _) => Reproducibility::for_real_time(reason.clone(), plan),
+        }
+    }
+
+    /// Moves the nodes' files to the run directory.
+    pub(super) fn close(self) -> io::Result<()> {
+        match self {
+            Self::Virtual(_, work_dirs) => work_dirs.persist(),
+            Self::Real(..) => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! The interface between the TCP sockets of programs and the network that the caller simulates.
+//!
+//! A world only moves bytes. It reports what programs do as [`SocketEvent`]s, and the caller
+//! decides with [`SocketCommand`]s when and whether the other end sees it.
+//!
+//! ```text
+//! client ─ Connect ─► caller ─ Open ─► server's host ─ Accepted ─► caller ─ Establish ─► client
+//! ```
+
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use bytes::Bytes;
+
+/// Identifies a connection. Programs open connections with even IDs, and the caller may use odd
+/// ones for its own.
+pub type ConnectionId = u64;
+
+/// One of the two parties of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Side {
+    /// The party that opened the connection.
+    Client,
+    /// The party that accepted it.
+    Server,
+}
+
+/// One end of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct End {
+    /// The connection.
+    pub connection: ConnectionId,
+    /// The party that owns this end.
+    pub side: Side,
+}
+
+impl End {
+    /// Returns the client's end of a connection.
+    #[must_use]
+    pub fn client(connection: ConnectionId) -> Self {
+        let side = Side::Client;
+        Self { connection, side }
+    }
+
+    /// Returns the server's end of a connection.
+    #[must_use]
+    pub fn server(connection: ConnectionId) -> Self {
+        let side = Side::Server;
+        Self { connection, side }
+    }
+
+    /// Returns the other end of the same connection.
+    #[must_use]
+    pub fn peer(self) -> Self {
+        match self.side {
+            Side::Client => Self::server(self.connection),
+            Side::Server => Self::client(self.connection),
+        }
+    }
+}
+
+/// A machine on the simulated network. Nodes on the same host share its ports and its loopback
+/// addresses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Host {
+    /// The host name, which resolves to `ipv4`. `NAME.ipv6` resolves to `ipv6`.
+    pub name: String,
+    /// The IPv4 address.
+    pub ipv4: Ipv4Addr,
+    /// The IPv6 address.
+    pub ipv6: Ipv6Addr,
+    /// Ports on which a loopback listener also accepts connections from other hosts.
+    pub forwarded_ports: Vec<u16>,
+    /// The nodes that run on this host.
+    pub nodes: Vec<usize>,
+}
+
+/// Something that happened at a program's socket.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SocketEvent {
+    /// The program listens on this address.
+    Listening(SocketAddr),
+    /// The program started to connect.
+    Connect {
+        /// The new connection.
+        connection: ConnectionId,
+        /// The program's address.
+        from: SocketAddr,
+        /// The address that it connects to.
+        to: SocketAddr,
+    },
+    /// A listener took the connection of a [`SocketCommand::Open`].
+    Accepted(ConnectionId),
+    /// Nothing listens at the address of a [`SocketCommand::Open`].
+    Refused(ConnectionId),
+    /// The program sent these bytes.
+    Data(End, Bytes),
+    /// The program will send nothing more.
+    Eof(End),
+    /// The program closed its socket with unread data, or data arrived after it had closed it. The
+    /// end no longer exists.
+    Reset(End),
+    /// The program's receive buffer became full (`true`) or has room again (`false`).
+    Congested(End, bool),
+}
+
+/// The reason why a connection could not be established.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConnectError {
+    /// `ECONNREFUSED`.
+    Refused,
+    /// `ETIMEDOUT`.
+    TimedOut,
+}
+
+/// An action on a program's socket. Commands for an end that no longer exists are ignored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SocketCommand {
+    /// Offers a connection to the listeners on a node's host.
+    Open {
+        /// The connection.
+        connection: ConnectionId,
+        /// A node on the server's host.
+        node: usize,
+        /// The client's address.
+        from: SocketAddr,
+        /// The server's address.
+        to: SocketAddr,
+    },
+    /// Completes the client's `connect`.
+    Establish(ConnectionId),
+    /// Fails the client's `connect`, and removes its end.
+    Fail(ConnectionId, ConnectError),
+    /// Gives the program these bytes to read.
+    Write(End, Bytes),
+    /// Lets the program read EOF after all earlier bytes.
+    Shutdown(End),
+    /// Lets the program's next read fail with `ECONNRESET`, and removes the end.
+    Reset(End),
+    /// Stops (`true`) or resumes (`false`) taking data from the program, so that its send buffer
+    /// fills.
+    Throttle(End, bool),
+    /// Removes the end once the program has received all bytes.
+    Release(End),
+}

@@ -1,0 +1,221 @@
+//! Executes the caller's commands on the sockets of programs.
+
+use std::net::SocketAddr;
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::net::UnixStream;
+
+use nix::errno::Errno;
+use nix::sys::socket::{MsgFlags, recv};
+
+use super::{SocketOwner, SocketState, TracerEnd};
+use crate::image::page;
+use crate::socket::{ConnectError, ConnectionId, End, SocketCommand, SocketEvent};
+use crate::sys::fd::{pidfd_getfd, send_nonblocking};
+use crate::tracer::World;
+use crate::tracer::syscalls::fd_probe::socket_inode;
+
+/// Size of an end's outbox above which it counts as congested.
+const MAX_OUTBOX_BYTES: usize = 64 << 10;
+
+/// Maximum number of connections that wait for one listener, as `net.core.somaxconn`.
+const MAX_BACKLOG: usize = 4096;
+
+impl World {
+    /// Executes a command on a program's socket. Its results are reported by the next
+    /// [`World::run`].
+    pub fn execute(&mut self, command: SocketCommand) {
+        self.network.has_pending_work = true;
+        match command {
+            SocketCommand::Open {
+                connection,
+                node,
+                from,
+                to,
+            } => self.offer(connection, node, from, to),
+            SocketCommand::Establish(connection) => self.establish(End::client(connection)),
+            SocketCommand::Fail(connection, error) => {
+                let errno = match error {
+                    ConnectError::Refused => libc::ECONNREFUSED,
+                    ConnectError::TimedOut => libc::ETIMEDOUT,
+                };
+                // Closing with the plug unread makes the program's socket report an error.
+                self.set_socket_state(End::client(connection), SocketState::Failed(errno));
+                self.close_end(End::client(connection));
+            }
+            SocketCommand::Write(end, bytes) => {
+                self.update_end(end, |it| it.outbox.extend(&bytes[..]));
+            }
+            SocketCommand::Shutdown(end) => self.update_end(end, |it| it.is_shut_down = true),
+            SocketCommand::Release(end) => self.update_end(end, |it| it.is_released = true),
+            SocketCommand::Throttle(end, is_on) => {
+                self.update_end(end, |it| it.is_throttled = is_on);
+            }
+            SocketCommand::Reset(end) => self.reset(end),
+        }
+    }
+
+    fn update_end(&mut self, end: End, change: impl FnOnce(&mut TracerEnd)) {
+        if let Some(state) = self.network.ends.get_mut(&end) {
+            change(state);
+            self.flush_end(end);
+        }
+    }
+
+    fn close_end(&mut self, end: End) {
+        if let Some(state) = self.network.remove_end(end) {
+            self.nodes[state.node].may_wake = true;
+        }
+    }
+
+    fn set_socket_state(&mut self, end: End, state: SocketState) {
+        let socket = self
+            .network
+            .ends
+            .get(&end)
+            .and_then(|it| it.socket.as_ref());
+        if let Some(socket) =
+            socket.and_then(|(_, owner)| self.network.sockets.get_mut(&owner.inode))
+        {
+            socket.state = state;
+        }
+    }
+
+    /// Adds a connection to the backlog of the listener at `to`, or reports that there is none.
+    fn offer(&mut self, connection: ConnectionId, node: usize, from: SocketAddr, to: SocketAddr) {
+        self.remove_closed_listeners();
+        let network = &self.network;
+        let is_forwarded = network
+            .host(node)
+            .is_some_and(|host| host.forwarded_ports.contains(&to.port()));
+        let exact = network
+            .listeners_near(node)
+            .find(|(_, it)| it.binding.accepts(to));
+        let forwarded = || {
+            let mut listeners = network.listeners_near(node).filter(|_| is_forwarded);
+            listeners.find(|(_, it)| it.binding.address.port() == to.port())
+        };
+        let found = exact.or_else(forwarded);
+        let Some((index, _)) = found.filter(|(_, it)| it.backlog.len() < MAX_BACKLOG) else {
+            return self.report_socket_event(node, SocketEvent::Refused(connection));
+        };
+        let listener = &mut self.network.listeners[index];
+        listener.backlog.push_back((connection, from, to));
+        // One byte keeps the socket readable. If the buffer is full, `accept` sends it again.
+        let _ = send_nonblocking(listener.stream.as_fd(), &[0]);
+        let node = listener.node;
+        let state = TracerEnd {
+            node,
+            ..TracerEnd::default()
+        };
+        self.network.ends.insert(End::server(connection), state);
+        self.nodes[node].may_wake = true;
+        self.report_socket_event(node, SocketEvent::Accepted(connection));
+    }
+
+    /// Pairs the server's end of a connection with the socket that `accept` returns. If the
+    /// connection is already gone, the program reads EOF.
+    pub(crate) fn attach_server_end(&mut self, end: End, socket: (UnixStream, SocketOwner)) {
+        self.update_end(end, |state| state.socket = Some(socket));
+    }
+
+    /// Drains the plug, which makes the client's socket writable.
+    fn establish(&mut self, end: End) {
+        self.set_socket_state(end, SocketState::JustConnected);
+        let Some(state) = self.network.ends.get_mut(&end) else {
+            return;
+        };
+        let mut left = state.plug_bytes.take().unwrap_or(0);
+        while let (1.., Some((stream, _))) = (left, &state.socket) {
+            let length = left.min(self.buffer.len());
+            match recv(
+                stream.as_raw_fd(),
+                &mut self.buffer[..length],
+                MsgFlags::MSG_DONTWAIT,
+            ) {
+                Ok(count @ 1..) => left -= count,
+                _ => break,
+            }
+        }
+        self.nodes[state.node].may_wake = true;
+        self.network.readable.insert(end);
+    }
+
+    /// Writes an end's outbox to the program's socket, as far as it fits.
+    pub(super) fn flush_end(&mut self, end: End) {
+        let Some(state) = self.network.ends.get_mut(&end) else {
+            return;
+        };
+        let node = state.node;
+        if let Some((stream, _)) = &state.socket {
+            while !state.outbox.is_empty() {
+                match send_nonblocking(stream.as_fd(), state.outbox.as_slices().0) {
+                    Ok(count) => drop(state.outbox.drain(..count)),
+                    Err(Errno::EAGAIN) => break,
+                    Err(_) => return self.on_end_broken(end),
+                }
+                self.nodes[node].may_wake = true;
+            }
+            if state.outbox.is_empty() && std::mem::take(&mut state.is_shut_down) {
+                // This fails only if the program has closed its socket.
+                let _ = stream.shutdown(std::net::Shutdown::Write);
+                self.nodes[node].may_wake = true;
+            }
+            if state.outbox.is_empty() && state.is_released {
+                return self.close_end(end);
+            }
+        }
+        match state.outbox.is_empty() {
+            true => self.network.backlogged.remove(&end),
+            false => self.network.backlogged.insert(end),
+        };
+        let is_congested = state.outbox.len() > MAX_OUTBOX_BYTES;
+        if std::mem::replace(&mut state.is_congested, is_congested) != is_congested {
+            self.report_socket_event(node, SocketEvent::Congested(end, is_congested));
+        }
+    }
+
+    /// Handles a write to a socket that the program has closed. What it sent before is reported
+    /// first.
+    fn on_end_broken(&mut self, end: End) {
+        while self.read_end(end) {}
+        if let Some(state) = self.network.remove_end(end) {
+            self.report_socket_event(state.node, SocketEvent::Reset(end));
+        }
+    }
+
+    /// Closes an end so that the program gets `ECONNRESET`. The kernel reports that error only if
+    /// the tracer leaves data unread, so one byte is first sent from the program's socket. If the
+    /// socket cannot be found, the program reads EOF instead.
+    fn reset(&mut self, end: End) {
+        let state = self.network.ends.get(&end);
+        if state.is_some_and(|it| it.plug_bytes.is_some()) {
+            self.set_socket_state(end, SocketState::Failed(libc::ECONNRESET));
+        } else if let Some(&TracerEnd {
+            node,
+            socket: Some((_, owner)),
+            ..
+        }) = state
+        {
+            self.send_from_program(node, owner);
+        }
+        self.close_end(end);
+    }
+
+    /// Sends one byte from a program's socket, which a forked child may have inherited.
+    fn send_from_program(&mut self, node: usize, owner: SocketOwner) -> Option<()> {
+        let (&id, process) = self.processes.iter().find(|(_, process)| {
+            let link = || std::fs::read_link(format!("/proc/{}/fd/{}", process.tid, owner.fd));
+            let inode = || socket_inode(link().ok()?.as_os_str().as_bytes());
+            process.node == node && inode() == Some(owner.inode)
+        })?;
+        if self.capabilities.has_pidfd_getfd {
+            let socket = pidfd_getfd(process.pidfd.as_ref()?, owner.fd).ok()?;
+            return send_nonblocking(socket.as_fd(), &[0]).ok().map(drop);
+        }
+        let thread = self.find_injectable_thread(id)?;
+        let flags = (libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL) as u64;
+        let args = [owner.fd as u64, page::LOCAL_TIME, 1, flags, 0, 0];
+        self.inject(thread, libc::SYS_sendto, args).map(drop)
+    }
+}

@@ -1,0 +1,120 @@
+//! Collects what programs have sent on their sockets.
+
+use std::os::fd::{AsFd, AsRawFd};
+
+use bytes::Bytes;
+use nix::errno::Errno;
+use nix::sys::epoll::{EpollEvent, EpollTimeout};
+use nix::sys::socket::{MsgFlags, recv};
+
+use super::{LISTENER_KEY, key_to_end};
+use crate::command::Event;
+use crate::socket::{End, SocketEvent};
+use crate::sys::fd::poll_all;
+use crate::tracer::World;
+
+/// Maximum number of reads from one end before the caller gets a chance to throttle it.
+const MAX_READS: usize = 4;
+
+impl World {
+    /// Appends the socket events that have not been reported yet. Call it when no thread is
+    /// runnable, so that the boundaries between chunks are the same in every run.
+    pub(in crate::tracer) fn emit_socket_events(&mut self, events: &mut Vec<Event>) {
+        self.network.has_pending_work = false;
+        let mut has_closed_listener = false;
+        let mut ready = [EpollEvent::empty(); 64];
+        while let Some(hub) = &self.network.hub {
+            let count = hub.epoll.wait(&mut ready, EpollTimeout::ZERO).unwrap_or(0);
+            for key in ready[..count].iter().map(EpollEvent::data) {
+                match key {
+                    LISTENER_KEY => has_closed_listener = true,
+                    _ => drop(self.network.readable.insert(key_to_end(key))),
+                }
+            }
+            if count < ready.len() {
+                break;
+            }
+        }
+        if has_closed_listener {
+            self.remove_closed_listeners();
+        }
+        for end in std::mem::take(&mut self.network.readable) {
+            let is_throttled = self
+                .network
+                .ends
+                .get(&end)
+                .is_some_and(|it| it.is_throttled);
+            if is_throttled || (0..MAX_READS).all(|_| self.read_end(end)) {
+                self.network.readable.insert(end);
+            }
+        }
+        events.append(&mut self.network.events);
+    }
+
+    /// Reads once from an end and reports the result. Returns whether there may be more.
+    pub(super) fn read_end(&mut self, end: End) -> bool {
+        let state = self.network.ends.get_mut(&end);
+        let Some(state) = state.filter(|it| it.plug_bytes.is_none() && !it.has_seen_eof) else {
+            return false;
+        };
+        let Some((stream, owner)) = &state.socket else {
+            return false;
+        };
+        let (node, inode) = (state.node, owner.inode);
+        let event = match recv(stream.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
+            Err(Errno::EAGAIN) => return false,
+            Ok(0) => {
+                state.has_seen_eof = true;
+                SocketEvent::Eof(end)
+            }
+            Ok(count) => SocketEvent::Data(end, Bytes::copy_from_slice(&self.buffer[..count])),
+            Err(_) => {
+                self.network.remove_end(end);
+                SocketEvent::Reset(end)
+            }
+        };
+        // Reading makes room in the program's send buffer.
+        let has_data = matches!(event, SocketEvent::Data(..));
+        if has_data {
+            self.nodes[node].may_wake = true;
+            self.network.has_pending_work = true;
+            self.retry_blocked_writers(inode);
+        }
+        self.report_socket_event(node, event);
+        has_data
+    }
+
+    /// Removes the listeners that their programs have closed, and resets their backlogs.
+    pub(crate) fn remove_closed_listeners(&mut self) {
+        let listeners = &mut self.network.listeners;
+        let streams = listeners
+            .iter()
+            .map(|it| (Some(it.stream.as_fd()), libc::POLLRDHUP));
+        let mut is_closed = poll_all(&streams.collect::<Vec<_>>()).into_iter();
+        let closed: Vec<_> = listeners
+            .extract_if(.., |_| is_closed.next() == Some(true))
+            .collect();
+        for listener in closed {
+            for (connection, ..) in listener.backlog {
+                let end = End::server(connection);
+                if self.network.remove_end(end).is_some() {
+                    self.report_socket_event(listener.node, SocketEvent::Reset(end));
+                }
+            }
+        }
+    }
+
+    /// Writes the outboxes whose programs may have made room.
+    pub(in crate::tracer) fn flush_sockets(&mut self) {
+        for end in self.network.backlogged.clone() {
+            if self
+                .network
+                .ends
+                .get(&end)
+                .is_some_and(|it| self.nodes[it.node].may_wake)
+            {
+                self.flush_end(end);
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Handles `connect` on TCP sockets.
+
+use std::net::{IpAddr, SocketAddr};
+use std::os::fd::AsFd;
+
+use libc::POLLOUT;
+
+use super::{NetResult, Target, create_socket, inject, pair_with_tracer, report_unsupported};
+use crate::arch::page::ADDRESS;
+use crate::model::addresses::loopback_like;
+use crate::socket::{End, SocketEvent};
+use crate::sys::fd::send_nonblocking;
+use crate::tracer::World;
+use crate::tracer::network::SocketState;
+use crate::tracer::syscalls::fd_probe::FdProbe;
+use crate::tracer::syscalls::{Syscall, SyscallAction, injected_io};
+
+/// The unit in which a socket is plugged. One is enough for the default size of the send buffer.
+static PLUG: [u8; 56 << 10] = [0; _];
+
+pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
+    match target.socket.state {
+        SocketState::Fresh => {}
+        SocketState::Failed(0) => replace_socket(world, call, &mut target)?,
+        SocketState::Failed(errno) => {
+            target.socket.state = SocketState::Failed(0);
+            target.save(world);
+            return Err(errno);
+        }
+        SocketState::JustConnected => {
+            target.socket.state = SocketState::Connected;
+            target.save(world);
+            return Ok(SyscallAction::Return(0));
+        }
+        SocketState::Connecting => {
+            let probe = FdProbe::new(world, call, target.owner.fd);
+            return wait(world, call, probe, libc::EALREADY);
+        }
+        SocketState::Connected | SocketState::Listening => return Err(libc::EISCONN),
+    }
+    let mut to = target.read_address(call)?;
+    if to.ip().is_unspecified() {
+        to.set_ip(loopback_like(to.ip()));
+    }
+    let Some(from) = choose_source(world, &target, to.ip()) else {
+        let description = format!("connect() to {to}, which is outside the simulated network");
+        report_unsupported(world, call, &description);
+        return Err(libc::ENETUNREACH);
+    };
+    let connection = world.network.allocate_connection();
+    let (end, fd) = (End::client(connection), target.owner.fd);
+    let probe = FdProbe::new(world, call, fd);
+    let stream = pair_with_tracer(world, call, (fd, &probe), Some(end))?;
+    let plug_bytes = plug(world, call, &probe);
+    world
+        .network
+        .add_client_end(end, target.node, (stream, target.owner), plug_bytes);
+    (target.socket.local, target.socket.peer) = (Some(from), Some(to));
+    target.socket.state = SocketState::Connecting;
+    target.save(world);
+    world.report_socket_event(
+        target.node,
+        SocketEvent::Connect {
+            connection,
+            from,
+            to,
+        },
+    );
+    wait(world, call, probe, libc::EINPROGRESS)
+}
+
+/// Blocks until the socket is writable, or fails with `errno` if it is non-blocking.
+fn wait(world: &mut World, call: &Syscall, probe: FdProbe, errno: i32) -> NetResult {
+    match probe.is_nonblocking(world, call) {
+        true => Err(errno),
+        false => Ok(probe.block(world, call, POLLOUT)),
+    }
+}
+
+/// Returns the local address for a connection to `to`, or `None` if there is no route to it.
+fn choose_source(world: &mut World, target: &Target, to: IpAddr) -> Option<SocketAddr> {
+    let network = &mut world.network;
+    let ip = match to {
+        _ if to.is_loopback() => loopback_like(to),
+        _ if !network.hosts.iter().any(|host| host.has_address(to)) => return None,
+        IpAddr::V4(_) => network.host(target.node)?.ipv4.into(),
+        IpAddr::V6(_) => network.host(target.node)?.ipv6.into(),
+    };
+    let port = target.socket.local.map(|local| local.port());
+    Some(SocketAddr::new(
+        ip,
+        port.unwrap_or_else(|| network.allocate_port(target.node)),
+    ))
+}
+
+/// Sends bytes until the socket is no longer writable, and returns their number.
+fn plug(world: &mut World, call: &Syscall, probe: &FdProbe) -> usize {
+    const PAGE_BYTES: u64 = 4096;
+    let mut total = 0;
+    loop {
+        let sent = match probe.descriptor() {
+            Some(socket) => send_nonblocking(socket.as_fd(), &PLUG).unwrap_or(0),
+            None => {
+                let parts = [(ADDRESS, PAGE_BYTES); PLUG.len() / PAGE_BYTES as usize];
+                let result = injected_io::send_parts(world, call, call.int_arg(0), &parts, 0);
+                usize::try_from(result).unwrap_or(0)
+            }
+        };
+        total += sent;
+        if sent == 0 || probe.poll(world, call, POLLOUT) == 0 {
+            return total;
+        }
+    }
+}
+
+/// Puts a new socket in place of one that failed to connect. Linux lets a program try again with
+/// the same TCP socket, but a Unix socket can be connected only once.
+fn replace_socket(world: &mut World, call: &Syscall, target: &mut Target) -> Result<(), i32> {
+    let fd = call.args[0];
+    let status = inject(world, call, libc::SYS_fcntl, &[fd, libc::F_GETFL as u64])?;
+    let is_cloexec = inject(world, call, libc::SYS_fcntl, &[fd, libc::F_GETFD as u64])? != 0;
+    let new = create_socket(world, call, status as i32 & libc::SOCK_NONBLOCK)?;
+    let flags = if is_cloexec { libc::O_CLOEXEC } else { 0 };
+    inject(
+        world,
+        call,
+        libc::SYS_dup3,
+        &[new.fd as u64, fd, flags as u64],
+    )?;
+    inject(world, call, libc::SYS_close, &[new.fd as u64])?;
+    target.owner.inode = new.inode;
+    target.socket.state = SocketState::Fresh;
+    target.save(world);
+    Ok(())
+}

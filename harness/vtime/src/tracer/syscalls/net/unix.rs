@@ -1,0 +1,81 @@
+//! Handles calls on a program's own Unix sockets, which the kernel implements.
+//!
+//! The hosts of a network can read each other's directories. To keep traffic from bypassing the
+//! network, a program may only reach a name that was bound on its own host.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use super::{inject, report_unsupported};
+use crate::tracer::World;
+use crate::tracer::syscalls::{Syscall, SyscallAction, fail_with, reads};
+
+/// Size of `struct sockaddr_un`.
+const SOCKADDR_UN_BYTES: usize = 110;
+
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let host = world.network.host_index(world.node_index(call.thread));
+    let address = (call.args[1], call.args[2] as u32);
+    match call.number {
+        libc::SYS_accept | libc::SYS_accept4 => reads::handle(world, call),
+        _ if world.network.hosts.is_empty() => SyscallAction::PassThrough,
+        libc::SYS_bind => {
+            let result = inject(world, call, call.number, &call.args);
+            let name = identify(call, address).filter(|_| result.is_ok());
+            world
+                .network
+                .unix_names
+                .extend(name.map(|name| (host, name)));
+            result.map_or_else(fail_with, SyscallAction::Return)
+        }
+        libc::SYS_connect => check_access(world, call, "connect", address)
+            .map_or_else(fail_with, |()| SyscallAction::PassThrough),
+        _ => SyscallAction::PassThrough,
+    }
+}
+
+/// Returns an errno unless the socket at `address`, given as (pointer, length), was bound on the
+/// caller's host.
+pub(super) fn check_access(
+    world: &mut World,
+    call: &Syscall,
+    call_name: &str,
+    address: (u64, u32),
+) -> Result<(), i32> {
+    let host = world.network.host_index(world.node_index(call.thread));
+    let key = (host, identify(call, address).ok_or(libc::ENOENT)?);
+    let names = &world.network.unix_names;
+    if names.contains(&key) {
+        return Ok(());
+    }
+    if names.iter().any(|(_, name)| *name == key.1) {
+        let description = format!(
+            "{call_name}() to a Unix socket of another node, which would bypass the network"
+        );
+        report_unsupported(world, call, &description);
+    }
+    Err(libc::ECONNREFUSED)
+}
+
+/// Returns a key for a `sockaddr_un`: an abstract name, or the device and inode of a path.
+fn identify(call: &Syscall, (pointer, length): (u64, u32)) -> Option<Vec<u8>> {
+    let length = (length as usize).min(SOCKADDR_UN_BYTES);
+    let address = call.memory.read_vec(pointer, length)?;
+    let name = address.get(2..)?;
+    if *name.first()? == 0 {
+        return Some(name.to_vec());
+    }
+    let path = Path::new(OsStr::from_bytes(name.split(|byte| *byte == 0).next()?));
+    let (base, rest) = match (path.strip_prefix("/proc/self"), path.strip_prefix("/")) {
+        (Ok(rest), _) => ("", rest),
+        (_, Ok(rest)) => ("root", rest),
+        _ => ("cwd", path),
+    };
+    let file = Path::new(&format!("/proc/{}/{base}", call.memory.0))
+        .join(rest)
+        .metadata()
+        .ok()?;
+    Some(format!("{}:{}", file.dev(), file.ino()).into_bytes())
+}

@@ -1,0 +1,159 @@
+//! Tests TCP and Unix sockets between two nodes, which are connected by a [`Relay`].
+
+use std::io::ErrorKind;
+use std::net::TcpListener;
+use std::os::unix::net::{UnixDatagram, UnixListener};
+use std::path::Path;
+
+use sandbox::{Access, Layers, Policy, Sandbox, View};
+use vtime::{ExitStatus, SchedulingPolicy, Settings, World};
+
+use crate::relay::Relay;
+use crate::run::{MAX_DURATION_NS, Program, RunOutput, collect_output, expected_stdout};
+
+/// Returns a sandbox in which only `directory` is writable.
+fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sandbox {
+    let mut view = View::with_system_defaults();
+    view.set_access(Access::Read, world.stub_directory());
+    view.set_access(Access::Device, world.socket_hub());
+    view.set_access(Access::Write, [directory]);
+    let policy = Policy {
+        view,
+        working_dir: directory.to_owned(),
+        has_network: false,
+        is_traced: true,
+        max_memory_bytes: u64::MAX,
+    };
+    Sandbox::new(&policy, layers).expect("a sandbox")
+}
+
+/// Runs the program twice, as a server on `n1` and with `args` on `n2`. Asserts that the runs are
+/// identical and that `n2` succeeds.
+fn run_pair(
+    program: &Program,
+    settings: &Settings,
+    layers: Option<Layers>,
+    args: &[&str],
+) -> RunOutput {
+    let once = || {
+        program.remove_file("server.sock");
+        program.remove_file("own.sock");
+        let mut relay = Relay::new(settings, 2);
+        for (node, args) in [&["server"], args].into_iter().enumerate() {
+            let mut command = program.command(args);
+            command.sandbox = layers.map(|it| confine(&mut relay.world, &command.directory, it));
+            relay.world.start(node, &command).expect("the node starts");
+        }
+        relay.run_until(MAX_DURATION_NS);
+        collect_output(&relay.world, relay.events)
+    };
+    let (first, second) = (once(), once());
+    let stdout = first.stdout(0) + &first.stdout(1);
+    let status = first.exit_time_and_status(1).map(|(_, status)| status);
+    assert_eq!(status, Some(ExitStatus::Code(0)), "{stdout}");
+    assert!(!first.is_nondeterministic, "{:?}", first.diagnostics);
+    // The events contain megabytes of data, which `assert_eq!` would print.
+    assert!(first == second, "two runs differ: {stdout}");
+    first
+}
+
+fn assert_tcp_conforms(settings: &Settings) {
+    let Some(program) = Program::compile("sockets") else {
+        return;
+    };
+    let output = run_pair(&program, settings, None, &["client"]);
+    assert_eq!(output.stdout(1), expected_stdout("sockets"));
+    assert_eq!(output.diagnostics, [""; 0]);
+}
+
+#[test]
+fn tcp_conforms() {
+    assert_tcp_conforms(&Settings::default());
+}
+
+#[test]
+fn tcp_conforms_with_injected_polls() {
+    assert_tcp_conforms(&Settings {
+        force_injected_polls: true,
+        ..Settings::default()
+    });
+}
+
+#[test]
+fn tcp_conforms_under_random_schedule() {
+    let schedule = SchedulingPolicy::Explore {
+        seed: 1,
+        yield_one_in: 4,
+    };
+    assert_tcp_conforms(&Settings {
+        schedule,
+        ..Settings::default()
+    });
+}
+
+#[test]
+fn tcp_works_in_a_sandbox() {
+    let Some(program) = Program::compile("sockets") else {
+        return;
+    };
+    let mut partial = Layers::probe();
+    partial.namespaces = false;
+    for layers in [Layers::probe(), partial] {
+        for force_injected_polls in [false, true] {
+            let settings = Settings {
+                force_injected_polls,
+                ..Settings::default()
+            };
+            let output = run_pair(&program, &settings, Some(layers), &["tcp"]);
+            let stdout = output.stdout(1);
+            assert!(expected_stdout("sockets").starts_with(&stdout), "{stdout}");
+        }
+    }
+}
+
+#[test]
+fn traffic_cannot_leave_the_network() {
+    let Some(program) = Program::compile("sockets") else {
+        return;
+    };
+    let directory = tempfile::tempdir().unwrap();
+    let [stream, datagram] = ["stream", "datagram"].map(|name| directory.path().join(name));
+    let tcp = TcpListener::bind("127.0.0.1:0").unwrap();
+    let unix = UnixListener::bind(&stream).unwrap();
+    let receiver = UnixDatagram::bind(&datagram).unwrap();
+    tcp.set_nonblocking(true).unwrap();
+    unix.set_nonblocking(true).unwrap();
+    receiver.set_nonblocking(true).unwrap();
+    let port = tcp.local_addr().unwrap().port().to_string();
+    let [stream, datagram] = [&stream, &datagram].map(|path| path.to_str().unwrap());
+    let output = run_pair(
+        &program,
+        &Settings::default(),
+        None,
+        &["escape", &port, stream, datagram],
+    );
+    assert_eq!(tcp.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+    assert_eq!(unix.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+    let received = receiver.recv(&mut [0]);
+    assert_eq!(received.unwrap_err().kind(), ErrorKind::WouldBlock);
+    insta::assert_snapshot!(output.diagnostics.join("\n"), @r"
+    program called bind() for UDP, but virtual time only simulates TCP and Unix sockets
+    program called connect() for UDP, but virtual time only simulates TCP and Unix sockets
+    program called connect() to 192.0.2.1:80, which is outside the simulated network
+    program called connect() to a Unix socket of another node, which would bypass the network
+    program called ioctl() for interface lists, but virtual time only simulates TCP and Unix sockets
+    program called sendto() for UDP, but virtual time only simulates TCP and Unix sockets
+    program called sendto() for netlink, but virtual time only simulates TCP and Unix sockets
+    ");
+}
+
+#[test]
+fn go_http_client_reaches_go_server() {
+    let Some(program) = Program::compile_go("http") else {
+        return;
+    };
+    let output = run_pair(&program, &Settings::default(), None, &["client"]);
+    let expected = "10.0.0.2 sent 5 bytes\n10.0.0.2 sent 3000000 bytes\nfd00::2 sent 0 bytes\n";
+    assert_eq!(output.stdout(1), expected);
+    assert_eq!(output.diagnostics, [""; 0]);
+}

@@ -1,0 +1,148 @@
+//! HTTP as a transport for client operations.
+//!
+//! A request is a filled template with the fields `method`, `path`, `headers` and `body`. A
+//! response has `status`, `headers` and `body`, in the JSON form that patterns match.
+
+use std::fmt::Write as _;
+
+use checker::history::OpError;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use protocol::Body;
+use serde_json::{Value, json};
+
+use super::generator::OpOutcome;
+use super::operations::{Exchange, ResponseKind};
+use crate::syntax::pattern::{OwnedBindings, to_plain_string};
+
+/// The 4xx statuses that indicate a timeout. The server may still apply the request.
+const TIMEOUT_STATUSES: [i64; 2] = [408, 499];
+
+/// The characters of a substituted value that cannot appear in a request line.
+const UNSAFE_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'#');
+
+/// Maximum length of the body in an error text.
+const MAX_EXCERPT_CHARS: usize = 60;
+
+/// Serializes a request as HTTP/1.1 with `Connection: close`. Adds a `Content-Type` that fits the
+/// body, unless the request has one.
+#[must_use]
+pub fn encode_request(request: &Body, host: &str) -> String {
+    let [method, path, body] = ["method", "path", "body"]
+        .map(|part| request.get(part).map(to_plain_string).unwrap_or_default());
+    let path = utf8_percent_encode(&path, UNSAFE_IN_PATH);
+    let mut text = format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\n");
+    let headers = request.get("headers").and_then(Value::as_object);
+    let mut has_type = false;
+    for (name, value) in headers.into_iter().flatten() {
+        has_type |= name.eq_ignore_ascii_case("content-type");
+        let value = to_plain_string(value).replace(['\r', '\n'], " ");
+        // Writing to a `String` cannot fail.
+        let _ = write!(text, "{name}: {value}\r\n");
+    }
+    text += match body.trim_start().chars().next().filter(|_| !has_type) {
+        None => "",
+        Some('{' | '[' | '"') => "Content-Type: application/json\r\n",
+        Some(_) => "Content-Type: text/plain; charset=utf-8\r\n",
+    };
+    if !body.is_empty() || method != "GET" {
+        let _ = write!(text, "Content-Length: {}\r\n", body.len());
+    }
+    text + "Connection: close\r\n\r\n" + &body
+}
+
+/// Converts a response to the form that patterns match. Header names are lowercased, and a body
+/// that is not JSON becomes a trimmed string.
+#[must_use]
+pub fn decode_response(status: u16, headers: &[(String, String)], body: &[u8]) -> Body {
+    let text = || String::from_utf8_lossy(body).trim().into();
+    let body: Value = serde_json::from_slice(body).unwrap_or_else(|_| text());
+    let headers = headers.iter();
+    let headers = headers.map(|(name, value)| (name.to_lowercase(), value.trim()));
+    Body::from_iter([
+        ("status".to_owned(), json!(status)),
+        ("headers".to_owned(), headers.collect()),
+        ("body".to_owned(), body),
+    ])
+}
+
+impl Exchange {
+    /// Returns the variables that a successful response captures, or else the outcome.
+    ///
+    /// If no pattern matches, a 4xx status other than a timeout means that the operation failed,
+    /// and any other status leaves it indeterminate. A read-only operation always counts as failed,
+    /// because it has no effect.
+    pub(crate) fn classify_http(
+        &self,
+        response: &Body,
+        bindings: &OwnedBindings,
+        is_read_only: bool,
+    ) -> Result<OwnedBindings, OpOutcome> {
+        let response = Value::Object(response.clone());
+        let status = response["status"].as_i64().unwrap_or_default();
+        let matched = self.match_response(&response, bindings);
+        let mut error = OpError {
+            code: Some(status),
+            name: "status".to_owned(),
+            text: format!("answered {status}{}", excerpt(&response["body"])),
+        };
+        let has_failed = match matched {
+            Some((ResponseKind::Ok, captured)) => return Ok(captured),
+            Some((kind, _)) => {
+                if kind == ResponseKind::Fail {
+                    "refused".clone_into(&mut error.name);
+                }
+                kind == ResponseKind::Fail
+            }
+            None if (200..300).contains(&status) => {
+                let comparisons = self.responses[0].1.compare(&response, bindings);
+                for field in comparisons.iter().filter(|field| !field.is_match) {
+                    error.text += &format!(" without {} in `{}`", field.expected, field.path);
+                }
+                "malformed-answer".clone_into(&mut error.name);
+                false
+            }
+            None => (400..500).contains(&status) && !TIMEOUT_STATUSES.contains(&status),
+        };
+        Err(match has_failed || is_read_only {
+            true => OpOutcome::Fail(error),
+            false => OpOutcome::Info(error),
+        })
+    }
+}
+
+/// Returns the start of a body in backticks, with a leading space, or an empty string if the body
+/// is blank.
+fn excerpt(body: &Value) -> String {
+    let text = to_plain_string(body);
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    match text.char_indices().nth(MAX_EXCERPT_CHARS) {
+        _ if text.is_empty() => String::new(),
+        Some((end, _)) => format!(" `{}...`", &text[..end]),
+        None => format!(" `{text}`"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn encode(request: &Value) -> String {
+        encode_request(request.as_object().unwrap(), "10.0.0.1:80")
+    }
+
+    #[test]
+    fn encodes_json_body_with_type_and_length() {
+        let request = json!({"method": "POST", "path": "/kv/a b", "body": {"value": 1}});
+        assert_eq!(
+            encode(&request),
+            "POST /kv/a%20b HTTP/1.1\r\nHost: 10.0.0.1:80\r\nContent-Type: application/json\r\n\
+             Content-Length: 11\r\nConnection: close\r\n\r\n{\"value\":1}"
+        );
+    }
+
+    #[test]
+    fn header_values_cannot_add_lines() {
+        let request = json!({"method": "GET", "path": "/", "headers": {"X": "a\r\nY: b"}});
+        assert!(encode(&request).contains("\r\nX: a  Y: b\r\nConnection"));
+    }
+}
