@@ -35,7 +35,7 @@ pub(in crate::engine) enum HttpFailure {
     TimedOut,
 }
 
-/// What had arrived of a response when its request failed.
+/// The part of a response that was received before its request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::engine) enum PartialResponse {
     Nothing,

@@ -190,7 +190,7 @@ impl Network {
     }
 
     /// Returns the path of the hub, which is created in `directory` on first use. Discards any
-    /// connection that a program has made to the hub by itself.
+    /// connection to the hub that the tracer did not initiate.
     pub(crate) fn prepare_hub(&mut self, directory: &Path) -> io::Result<PathBuf> {
         let hub = match &mut self.hub {
             Some(hub) => hub,

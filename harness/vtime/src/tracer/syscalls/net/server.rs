@@ -115,7 +115,7 @@ pub(super) fn accept(world: &mut World, call: &Syscall, target: &Target) -> NetR
 
 /// Removes the first connection from a listener's backlog, and one byte from its socket.
 fn pop_backlog(world: &mut World, call: &Syscall, probe: &FdProbe, index: usize) {
-    // A failure means that the program has read the byte by itself.
+    // A failure means that the program has already consumed the byte.
     if let Some(socket) = probe.descriptor() {
         let _ = recv(socket.as_raw_fd(), &mut [0], MsgFlags::MSG_DONTWAIT);
     } else {
