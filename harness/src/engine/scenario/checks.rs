@@ -7,16 +7,13 @@ use protocol::Body;
 use workloads::event::{CheckEvent, NodeEventKind};
 use workloads::scenario::{Check, CheckTarget};
 
-use super::verdicts::{self, Outcome};
+use super::verdicts::{self, Outcome, PROBE_TIMEOUT_S};
 use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, Requester};
 use crate::engine::phases::Phase;
 use crate::engine::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 
 /// The shortest pause between two rounds. Later pauses are a quarter of the time so far.
 const MIN_PAUSE_NS: TimeNs = 50 * NS_PER_MS;
-
-/// The time in which a `get` check must have a complete response.
-pub(super) const PROBE_TIMEOUT_S: u64 = 5;
 
 impl Engine<'_> {
     /// Starts a round of checks.

@@ -7,9 +7,11 @@ use checker::formatting::format_list;
 use checker::report::{AnomalyKind, display_text};
 use workloads::scenario::{Check, CheckTarget, Process};
 
-use super::checks::PROBE_TIMEOUT_S;
 use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, StartLine};
 use crate::engine::node_state::{Node, NodeState, TaskOutcome};
+
+/// The time in which a `get` check must have a complete response.
+pub(super) const PROBE_TIMEOUT_S: u64 = 5;
 
 /// The outcome of a check. A failure has the kind of anomaly and a message.
 pub(super) type Outcome = Result<(), (AnomalyKind, String)>;
