@@ -8,6 +8,7 @@
 //! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.
 //! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
+//! - `user`: a non-root user for servers that refuse root.
 //! - `sys`: async-signal-safe system call wrappers.
 //! - `linux`: combines the layers. `unsupported`: a stub for other platforms.
 #![expect(
@@ -31,6 +32,7 @@ cfg_if::cfg_if! {
         mod namespaces;
         mod ruleset;
         mod sys;
+        mod user;
         mod view;
 
         pub use linux::{IS_SUPPORTED, Sandbox};
@@ -63,6 +65,9 @@ pub struct Policy {
     pub has_network: bool,
     /// Whether the parent traces the program and handles its `socket` calls.
     pub is_traced: bool,
+    /// Whether the program runs as `nobody` if this process is root. The program stays root if user
+    /// namespaces are unavailable.
+    pub is_unprivileged: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
     pub max_memory_bytes: u64,
 }

@@ -10,6 +10,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::layers::LANDLOCK_ABI_REFER;
+use crate::user::NobodyMapping;
 use crate::{ForkResult, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset, sys};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
@@ -20,7 +21,8 @@ pub const IS_SUPPORTED: bool = true;
 pub struct Sandbox {
     namespaces: Option<(namespaces::Namespaces, mounts::MountPlan)>,
     working_dir: CString,
-    limits: limits::ResourceLimits,
+    limits: Option<limits::ResourceLimits>,
+    user: Option<NobodyMapping>,
     ruleset: Option<ruleset::Ruleset>,
     filters: Vec<seccompiler::BpfProgram>,
     allows_unix_sockets: bool,
@@ -41,10 +43,26 @@ impl Sandbox {
         Ok(Self {
             namespaces: layers.namespaces.then(namespaces),
             working_dir: path_to_cstring(&policy.working_dir),
-            limits: limits::ResourceLimits::new(policy, layers),
+            limits: Some(limits::ResourceLimits::new(policy, layers)),
+            user: NobodyMapping::new().filter(|_| policy.is_unprivileged),
             ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
+        })
+    }
+
+    /// Prepares a sandbox that only applies [`Policy::is_unprivileged`]. Returns `None` if this
+    /// process is not root.
+    #[must_use]
+    pub fn unprivileged_only(working_dir: &Path) -> Option<Self> {
+        Some(Self {
+            namespaces: None,
+            working_dir: path_to_cstring(working_dir),
+            limits: None,
+            user: Some(NobodyMapping::new()?),
+            ruleset: None,
+            filters: Vec::new(),
+            allows_unix_sockets: true,
         })
     }
 
@@ -59,6 +77,15 @@ impl Sandbox {
     #[must_use]
     pub fn allows_unix_sockets(&self) -> bool {
         self.allows_unix_sockets
+    }
+
+    /// Returns the user and group ID under which the confined process `pid` sees every file, or
+    /// `None` if it sees the real owners.
+    #[must_use]
+    pub fn file_owner(&self, pid: libc::pid_t) -> Option<u32> {
+        self.user
+            .as_ref()
+            .and_then(|_| NobodyMapping::file_owner(pid))
     }
 
     /// Returns the path of the working directory inside the sandbox, if it has its own mounts.
@@ -110,11 +137,18 @@ impl Sandbox {
     /// # Errors
     /// Returns the first system call error. The caller must not exec the program after an error.
     pub fn confine(&self) -> io::Result<()> {
-        self.limits.apply()?;
+        if let Some(limits) = &self.limits {
+            limits.apply()?;
+        }
+        let user = (self.user.as_ref()).map(|user| (user, NobodyMapping::open_proc_dir()));
         if let Some((_, mounts)) = &self.namespaces {
             mounts.apply()?;
         }
         sys::chdir(&self.working_dir)?;
+        if let Some((user, Ok(proc_dir))) = user {
+            // Most servers also run as root, and the others report the problem themselves.
+            let _ = user.apply(&proc_dir);
+        }
         limits::drop_privileges()?;
         if let Some(ruleset) = &self.ruleset {
             ruleset.apply()?;
@@ -157,6 +191,7 @@ impl Layers {
             working_dir: "/".into(),
             has_network: false,
             is_traced: false,
+            is_unprivileged: false,
             max_memory_bytes: u64::MAX,
         };
         Sandbox::new(&policy, self).is_ok_and(|sandbox| {

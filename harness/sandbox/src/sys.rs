@@ -151,6 +151,13 @@ pub(crate) fn open(path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
     }
 }
 
+/// Opens an existing file in the directory `dir`.
+pub(crate) fn openat(dir: BorrowedFd<'_>, path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
+    let (dir, flags) = (dir.as_raw_fd(), flags | libc::O_CLOEXEC);
+    // SAFETY: `path` is a C string, and the new descriptor has no other owner.
+    unsafe { syscall!(SYS_openat, dir, path.as_ptr(), flags, 0).map(|fd| OwnedFd::from_raw_fd(fd)) }
+}
+
 /// Makes a single `write` call.
 pub(crate) fn write(fd: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<()> {
     // SAFETY: the pointer and length describe `bytes`.

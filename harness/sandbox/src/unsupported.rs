@@ -1,6 +1,7 @@
 //! Stub for unsupported platforms. Programs run unconfined, and the verdict records that.
 
 use std::io;
+use std::path::Path;
 use std::process::Command;
 
 use crate::{Layers, Policy};
@@ -19,6 +20,12 @@ impl Sandbox {
     /// Never fails on this platform.
     pub fn new(_policy: &Policy, _layers: Layers) -> io::Result<Self> {
         Ok(Self(()))
+    }
+
+    /// Returns `None`, because this platform cannot change a program's user.
+    #[must_use]
+    pub fn unprivileged_only(_working_dir: &Path) -> Option<Self> {
+        None
     }
 
     /// Leaves the command unchanged.

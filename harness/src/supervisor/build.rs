@@ -1,6 +1,6 @@
 //! Helpers for building a program: copying its directory and running a command to completion.
 
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
@@ -34,14 +34,20 @@ fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
 }
 
 /// Recursively copies a directory, except for `.git` and `runs`, up to `MAX_COPY_BYTES` in total.
-/// Symbolic links are copied, not followed.
+/// Symbolic links are copied, not followed. New directories keep their permissions, which servers
+/// such as PostgreSQL check, but their owner always has full access.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     copy_tree_with_quota(from, to, MAX_COPY_BYTES).map(drop)
 }
 
 /// Copies a directory within a byte quota, and returns the remaining quota.
 fn copy_tree_with_quota(from: &Path, to: &Path, mut remaining_bytes: u64) -> io::Result<u64> {
-    fs::create_dir_all(to)?;
+    to.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let mode = from.metadata()?.mode() & 0o777 | 0o700;
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(mode)
+        .create(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();

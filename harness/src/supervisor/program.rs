@@ -27,6 +27,10 @@ pub struct Program {
     pub cluster_dir: Option<PathBuf>,
     /// The program's access to the shared Go caches.
     pub go_cache: GoCacheAccess,
+    /// Whether the program runs as the user `nobody` when Splitbrain is root, because some servers
+    /// refuse root. It then owns all of root's files. Requires user namespaces.
+    #[serde(default)]
+    pub is_unprivileged: bool,
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,

@@ -244,7 +244,7 @@ impl SandboxFactory {
     }
 
     /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
-    /// disabled.
+    /// disabled and the program keeps the current user.
     ///
     /// Builds and cluster programs can also write to their source directory. In real time, they
     /// can use the network of the host.
@@ -254,10 +254,12 @@ impl SandboxFactory {
     /// Fails if the source directory is a symlink that leaves the program's folder, or if the
     /// sandbox cannot be set up.
     pub(crate) fn create(&self, node_dir: &Path) -> io::Result<Option<Sandbox>> {
-        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
-            return Ok(None);
-        };
         let Program { dir, folder, .. } = &self.program;
+        let is_unprivileged = self.program.is_unprivileged;
+        let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
+        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
+            return Ok(Sandbox::unprivileged_only(&directory).filter(|_| is_unprivileged));
+        };
         if dir
             .as_ref()
             .zip(folder.as_ref())
@@ -265,7 +267,6 @@ impl SandboxFactory {
         {
             return Err(io::Error::other("its directory is a link to elsewhere"));
         }
-        let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
         if self.is_traced && layers.namespaces {
             let root = folder.as_deref().filter(|_| dir.is_some());
             let root = root.unwrap_or(node_dir);
@@ -287,6 +288,7 @@ impl SandboxFactory {
             working_dir: directory,
             has_network: dir.is_some() && !self.is_traced,
             is_traced: self.is_traced,
+            is_unprivileged,
             max_memory_bytes: u64::from(
                 SETTINGS
                     .get()

@@ -1,5 +1,6 @@
 //! Tests of the supervisor with real processes.
 
+mod build;
 mod errors;
 mod lines;
 mod orphans;

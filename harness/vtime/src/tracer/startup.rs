@@ -63,6 +63,7 @@ impl World {
             .is_some_and(sandbox::Sandbox::confines_files);
         let sandbox = command.sandbox.as_ref();
         self.nodes[node].forbids_unix_sockets = sandbox.is_some_and(|it| !it.allows_unix_sockets());
+        self.nodes[node].file_owner = sandbox.and_then(|it| it.file_owner(tracee.tid));
         let canonical = command.directory.canonicalize();
         self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
         let mount_point = command

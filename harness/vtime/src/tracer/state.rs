@@ -250,6 +250,8 @@ pub(crate) struct Node {
     pub(crate) is_confined: bool,
     /// Whether the sandbox relies on the tracer to deny named Unix sockets.
     pub(crate) forbids_unix_sockets: bool,
+    /// The user and group ID that owns every file in the node's user namespace, if it has one.
+    pub(crate) file_owner: Option<u32>,
     pub(crate) stdin: Option<File>,
     /// Input that does not yet fit in the stdin pipe.
     pub(crate) stdin_buffer: VecDeque<u8>,

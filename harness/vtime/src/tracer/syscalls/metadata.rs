@@ -130,7 +130,8 @@ fn emulate_stat(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
     if metadata.blksize() == PROCFS_BLOCK_BYTES {
         return None;
     }
-    let mut buffer = encode_stat(&metadata);
+    let owner = world.nodes[world.node_index(call.thread)].file_owner;
+    let mut buffer = encode_stat(&metadata, owner);
     virtualize(world, call, &mut buffer, &STAT, || {
         creation_time_ns(&metadata)
     });
@@ -210,8 +211,8 @@ fn creation_time_ns(metadata: &std::fs::Metadata) -> i128 {
     metadata.created().map_or(0, to_unix_ns)
 }
 
-/// Encodes metadata as a `struct stat`.
-fn encode_stat(metadata: &std::fs::Metadata) -> [u8; STAT.bytes] {
+/// Encodes metadata as a `struct stat`. `owner` replaces the user and group IDs.
+fn encode_stat(metadata: &std::fs::Metadata, owner: Option<u32>) -> [u8; STAT.bytes] {
     let mut buffer = [0; STAT.bytes];
     let u64_fields = [
         (STAT.device, metadata.dev()),
@@ -233,8 +234,14 @@ fn encode_stat(metadata: &std::fs::Metadata) -> [u8; STAT.bytes] {
     let u32_fields = [
         (offset_of!(libc::stat, st_nlink), metadata.nlink() as u32),
         (offset_of!(libc::stat, st_mode), metadata.mode()),
-        (offset_of!(libc::stat, st_uid), metadata.uid()),
-        (offset_of!(libc::stat, st_gid), metadata.gid()),
+        (
+            offset_of!(libc::stat, st_uid),
+            owner.unwrap_or(metadata.uid()),
+        ),
+        (
+            offset_of!(libc::stat, st_gid),
+            owner.unwrap_or(metadata.gid()),
+        ),
         (
             offset_of!(libc::stat, st_blksize),
             metadata.blksize() as u32,
