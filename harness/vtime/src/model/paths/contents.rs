@@ -186,6 +186,7 @@ pub(super) fn process_stub(name: &str, id: i32, view: &ProcView) -> Option<Strin
         // The JVM reads this file. The time that it takes to do so must not depend on the host or
         // the sandbox.
         "mountinfo" => "1 1 0:1 / / rw - rootfs rootfs rw\n".to_owned(),
+        "smaps" | "smaps_rollup" => process_smaps(),
         "schedstat" => "0 0 1\n".to_owned(),
         "sched" => format!(
             "node ({id}, #threads: 1)\n{}\n\
@@ -203,6 +204,27 @@ pub(super) fn process_stub(name: &str, id: i32, view: &ProcView) -> Option<Strin
         _ => return None,
     };
     Some(text)
+}
+
+/// Generates `/proc/PID/smaps`, with one mapping that covers the address space. The real counts
+/// depend on the host's page cache, and Redis reports them in `INFO`. On AArch64, Redis refuses to
+/// start unless a page that it shares with a child counts as `Shared_Dirty`.
+fn process_smaps() -> String {
+    let resident = RESIDENT_BYTES / KIB;
+    let lines = [
+        ("Size", VIRTUAL_BYTES / KIB),
+        ("Rss", resident),
+        ("Pss", resident),
+        ("Shared_Clean", 0),
+        ("Shared_Dirty", resident / 2),
+        ("Private_Clean", 0),
+        ("Private_Dirty", resident / 2),
+        ("Anonymous", resident),
+        ("AnonHugePages", 0),
+        ("Swap", 0),
+    ];
+    let lines = lines.map(|(name, kib)| format!("{:<16}{kib:>8} kB\n", format!("{name}:")));
+    "00000000-1000000000000 rw-p 00000000 00:00 0\n".to_owned() + &lines.concat()
 }
 
 /// Generates the 52 fields of `/proc/PID/stat`. Addresses are 0, as for an unprivileged reader.

@@ -102,6 +102,7 @@ fn process_files_contain_virtual_ids() {
     assert!(status.contains("\nVmRSS:\t   20000 kB\n"));
     assert!(status.contains("\nCpus_allowed:\tf\nCpus_allowed_list:\t0-3\n"));
     assert_eq!(content("/proc/self/statm"), "25000 5000 500 100 0 5000 0\n");
+    assert!(content("/proc/self/smaps").contains("\nPrivate_Dirty:     10000 kB\n"));
     assert_eq!(content("/proc/self/schedstat"), "0 0 1\n");
     assert!(content("/proc/self/sched").starts_with("node (10000, #threads: 1)\n"));
     assert!(content("/proc/self/io").starts_with("rchar: 0\nwchar: 0\n"));
