@@ -34,7 +34,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, kind: StubKind) -> NetRe
             }
         }
         (libc::SYS_connect, _) => "connect",
-        (libc::SYS_sendto, StubKind::Netlink) if is_glibc_request(call) => {
+        (libc::SYS_sendto, StubKind::Netlink) if is_optional_request(call) => {
             return Err(libc::EOPNOTSUPP);
         }
         (libc::SYS_sendto, _) => "sendto",
@@ -56,8 +56,12 @@ pub(super) fn report(world: &mut World, call: &Syscall, name: &str, feature: &st
     report_unsupported(world, call, &description);
 }
 
-fn is_glibc_request(call: &Syscall) -> bool {
+/// Returns whether a netlink request is one that programs work without: glibc's list of addresses,
+/// or the routing table, from which servers such as etcd guess a default for their own address.
+fn is_optional_request(call: &Syscall) -> bool {
     let header = call.memory.read_array::<6>(call.args[1]);
-    call.args[2] == GLIBC_REQUEST_BYTES
-        && header.is_some_and(|it| it[4..] == libc::RTM_GETADDR.to_le_bytes())
+    match header.map(|it| u16::from_le_bytes([it[4], it[5]])) {
+        Some(libc::RTM_GETADDR) => call.args[2] == GLIBC_REQUEST_BYTES,
+        kind => kind == Some(libc::RTM_GETROUTE),
+    }
 }
