@@ -119,7 +119,8 @@ pub enum SocketCommand {
     Open {
         /// The connection.
         connection: ConnectionId,
-        /// A node on the server's host.
+        /// Any node on the server's host, even one that is not running. The address alone selects
+        /// the listener. `Accepted` is an event of the listener's node, and `Refused` of this one.
         node: usize,
         /// The client's address.
         from: SocketAddr,

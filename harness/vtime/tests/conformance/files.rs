@@ -1,8 +1,13 @@
-//! Tests for file metadata and shared memory names.
+//! Tests for file metadata, file owners and shared memory names.
 
 use std::path::Path;
 
-use crate::run::assert_conforms;
+use sandbox::{Layers, Sandbox};
+use vtime::{Settings, World};
+
+use crate::run::{MAX_DURATION_NS, assert_conforms, collect_output, command, run_until};
+use crate::skip;
+use crate::sockets::confine;
 
 #[test]
 fn file_timestamps_use_virtual_time() {
@@ -13,4 +18,29 @@ fn file_timestamps_use_virtual_time() {
 fn shared_memory_names_are_private_to_node() {
     assert_conforms("names");
     assert!(!Path::new("/dev/shm/splitbrain-names").exists());
+}
+
+#[test]
+fn unprivileged_program_is_not_root_and_owns_its_files() {
+    if vtime::probe().is_err() || !Layers::probe().namespaces {
+        return skip::report("virtual time or namespaces are unavailable");
+    }
+    // The tracer emulates the `stat` of the shell, and the kernel executes the `statx` of `stat`.
+    let script = r#"touch file; [ "$(id -u)" != 0 ] && [ -O file ] && [ -G . ] &&
+        [ "$(stat -c %u file)" = "$(id -u)" ] && echo owner"#;
+    for is_confined in [true, false] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut world = World::new(Settings::default(), 1).expect("virtual time");
+        let mut command = command("/bin/sh", &["-c", script]);
+        command.directory = directory.path().to_owned();
+        command.sandbox = match is_confined {
+            true => Some(confine(&mut world, directory.path(), Layers::probe())),
+            false => Sandbox::unprivileged_only(directory.path()),
+        };
+        world.start(0, &command).expect("the node starts");
+        let mut events = Vec::new();
+        run_until(&mut world, &mut events, MAX_DURATION_NS);
+        let output = collect_output(&world, events);
+        assert_eq!(output.stdout(0), "owner\n", "{output:?}");
+    }
 }

@@ -11,7 +11,8 @@ use vtime::{
 /// The one-way latency of every connection, including those within a node.
 const LATENCY_NS: u64 = 10_000_000;
 
-/// A world in which node `i` runs on the host `n{i+1}`, at `10.0.0.{i+1}` and `fd00::{i+1}`.
+/// A world in which host `i` has the name `n{i+1}` and the addresses `10.0.0.{i+1}` and
+/// `fd00::{i+1}`.
 pub(crate) struct Relay {
     pub(crate) world: World,
     pub(crate) events: Vec<Event>,
@@ -23,16 +24,17 @@ pub(crate) struct Relay {
 }
 
 impl Relay {
-    /// Creates a world whose nodes have not started yet.
-    pub(crate) fn new(settings: &Settings, nodes: usize) -> Self {
-        let host = |number: u8| Host {
+    /// Creates a world whose nodes have not started yet. `hosts` lists the nodes of each host.
+    pub(crate) fn new(settings: &Settings, hosts: &[&[usize]]) -> Self {
+        let host = |(number, nodes): (u8, &&[usize])| Host {
             name: format!("n{number}"),
             ipv4: Ipv4Addr::new(10, 0, 0, number),
             ipv6: Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, number.into()),
             forwarded_ports: Vec::new(),
-            nodes: vec![usize::from(number) - 1],
+            nodes: nodes.to_vec(),
         };
-        let hosts: Vec<Host> = (1..).map(host).take(nodes).collect();
+        let nodes = hosts.concat().len();
+        let hosts: Vec<Host> = (1..).zip(hosts).map(host).collect();
         let mut world = World::new(settings.clone(), nodes).expect("virtual time");
         world.set_hosts(hosts.clone());
         Self {
@@ -44,7 +46,7 @@ impl Relay {
         }
     }
 
-    /// Runs until the last node exits, or until nothing is due by `end_ns`.
+    /// Runs until a node on the last host exits, or until nothing is due by `end_ns`.
     pub(crate) fn run_until(&mut self, end_ns: u64) {
         loop {
             let mut events = Vec::new();
@@ -53,7 +55,9 @@ impl Relay {
             for event in &events {
                 match &event.kind {
                     EventKind::Socket(socket) => self.forward(event, socket.clone()),
-                    EventKind::Exited(_) => has_exited |= event.node + 1 == self.hosts.len(),
+                    EventKind::Exited(_) => {
+                        has_exited |= self.hosts[self.hosts.len() - 1].nodes.contains(&event.node);
+                    }
                     EventKind::Stdout(_) | EventKind::Stderr(_) => {}
                 }
             }
@@ -79,7 +83,8 @@ impl Relay {
                 to,
             } => {
                 let is_target = |host: &Host| to.ip() == host.ipv4 || to.ip() == host.ipv6;
-                let node = self.hosts.iter().position(is_target).unwrap_or(event.node);
+                let node = self.hosts.iter().find(|host| is_target(host));
+                let node = node.map_or(event.node, |host| host.nodes[0]);
                 vec![SocketCommand::Open {
                     connection,
                     node,

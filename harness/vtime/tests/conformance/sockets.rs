@@ -6,13 +6,13 @@ use std::os::unix::net::{UnixDatagram, UnixListener};
 use std::path::Path;
 
 use sandbox::{Access, Layers, Policy, Sandbox, View};
-use vtime::{ExitStatus, SchedulingPolicy, Settings, World};
+use vtime::{EventKind, ExitStatus, SchedulingPolicy, Settings, SocketEvent, World};
 
 use crate::relay::Relay;
-use crate::run::{MAX_DURATION_NS, Program, RunOutput, collect_output, expected_stdout};
+use crate::run::{MAX_DURATION_NS, NS_PER_MS, Program, RunOutput, collect_output, expected_stdout};
 
-/// Returns a sandbox in which only `directory` is writable.
-fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sandbox {
+/// Returns a sandbox in which only `directory` is writable, and the program is not root.
+pub(crate) fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sandbox {
     let mut view = View::with_system_defaults();
     view.set_access(Access::Read, world.stub_directory());
     view.set_access(Access::Device, world.socket_hub());
@@ -22,6 +22,7 @@ fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sandbox {
         working_dir: directory.to_owned(),
         has_network: false,
         is_traced: true,
+        is_unprivileged: true,
         max_memory_bytes: u64::MAX,
     };
     Sandbox::new(&policy, layers).expect("a sandbox")
@@ -38,7 +39,7 @@ fn run_pair(
     let once = || {
         program.remove_file("server.sock");
         program.remove_file("own.sock");
-        let mut relay = Relay::new(settings, 2);
+        let mut relay = Relay::new(settings, &[&[0], &[1]]);
         for (node, args) in [&["server"], args].into_iter().enumerate() {
             let mut command = program.command(args);
             command.sandbox = layers.map(|it| confine(&mut relay.world, &command.directory, it));
@@ -145,6 +146,40 @@ fn traffic_cannot_leave_the_network() {
     program called sendto() for UDP, but virtual time only simulates TCP and Unix sockets
     program called sendto() for netlink, but virtual time only simulates TCP and Unix sockets
     ");
+}
+
+#[test]
+fn nodes_on_one_host_share_its_ports() {
+    let Some(program) = Program::compile("shared_host") else {
+        return;
+    };
+    let mut relay = Relay::new(&Settings::default(), &[&[0, 1], &[2]]);
+    for (node, role) in ["first", "second", "remote"].into_iter().enumerate() {
+        let started = relay.world.start(node, &program.command(&[role]));
+        started.expect("the node starts");
+    }
+    relay.run_until(900 * NS_PER_MS);
+    relay.world.kill(0);
+    relay.run_until(MAX_DURATION_NS);
+    let output = collect_output(&relay.world, relay.events);
+    insta::assert_snapshot!(output.stdout(1) + &output.stdout(2), @r"
+    127.0.0.1:80: first sees 127.0.0.1
+    10.0.0.1:80: first sees 10.0.0.1
+    10.0.0.1:80: first sees 10.0.0.2
+    10.0.0.1:81: second sees 10.0.0.2
+    10.0.0.1:82: ECONNREFUSED
+    10.0.0.1:80: ECONNREFUSED
+    10.0.0.1:81: second sees 10.0.0.2
+    ");
+    // The relay offers every connection from `n2` to node 0, even after that node is killed.
+    let answers = output.events.iter().filter_map(|event| match event.kind {
+        EventKind::Socket(SocketEvent::Accepted(_)) => Some(Ok(event.node)),
+        EventKind::Socket(SocketEvent::Refused(_)) => Some(Err(event.node)),
+        _ => None,
+    });
+    let expected = [Ok(0), Ok(0), Ok(0), Ok(1), Err(0), Err(0), Ok(1)];
+    assert_eq!(answers.collect::<Vec<_>>(), expected);
+    assert_eq!(output.diagnostics, [""; 0]);
 }
 
 #[test]
