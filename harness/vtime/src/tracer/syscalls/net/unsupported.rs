@@ -4,6 +4,8 @@
 //! of hosts, `socket` therefore returns a stub: an unconnected Unix datagram socket. Only an
 //! attempt to use the stub for another purpose is reported.
 
+use std::net::SocketAddr;
+
 use super::{NetResult, report_unsupported};
 use crate::model::addresses::{self, SOCKADDR_IN6_BYTES};
 use crate::tracer::World;
@@ -12,6 +14,9 @@ use crate::tracer::syscalls::{Syscall, SyscallAction};
 
 /// The port to which musl connects a UDP socket to find out whether there is a route.
 const MUSL_PROBE_PORT: u16 = 65_535;
+
+/// The port of DNS servers. A query means that the program looks up an unknown name.
+const DNS_PORT: u16 = 53;
 
 /// The size of the `RTM_GETADDR` request in glibc's `getaddrinfo`.
 const GLIBC_REQUEST_BYTES: u64 = 20;
@@ -28,6 +33,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, kind: StubKind) -> NetRe
             let bytes = call.memory.read_vec(call.args[1], length);
             match bytes.and_then(|bytes| addresses::decode(&bytes, family)) {
                 Some(to) if to.port() == MUSL_PROBE_PORT => return Ok(SyscallAction::Return(0)),
+                Some(to) if is_route_probe(world, to) => return Err(libc::EOPNOTSUPP),
                 Some(to) if !to.ip().is_unspecified() => "connect",
                 // glibc sorts the wildcard addresses of both families by their routes.
                 _ => return Err(libc::ENETUNREACH),
@@ -54,6 +60,13 @@ pub(super) fn report(world: &mut World, call: &Syscall, name: &str, feature: &st
     let description =
         format!("{name}() for {feature}, but virtual time only simulates TCP and Unix sockets");
     report_unsupported(world, call, &description);
+}
+
+/// Returns whether a UDP `connect` may only look for a route, as c-ares and gRPC do to sort the
+/// results of a name lookup. If a host really serves UDP at `to`, its `bind` is reported instead.
+fn is_route_probe(world: &World, to: SocketAddr) -> bool {
+    let mut hosts = world.network.hosts.iter();
+    to.port() != DNS_PORT && (to.ip().is_loopback() || hosts.any(|it| it.has_address(to.ip())))
 }
 
 /// Returns whether a netlink request is one that programs work without: glibc's list of addresses,
