@@ -8,7 +8,7 @@
 //! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.
 //! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
-//! - `user`: a non-root user for servers that refuse root.
+//! - `user`: a user namespace for servers that refuse root.
 //! - `sys`: async-signal-safe system call wrappers.
 //! - `linux`: combines the layers. `unsupported`: a stub for other platforms.
 #![expect(

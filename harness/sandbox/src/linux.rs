@@ -10,7 +10,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::layers::LANDLOCK_ABI_REFER;
-use crate::user::NobodyMapping;
+use crate::user::UserNamespace;
 use crate::{ForkResult, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset, sys};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
@@ -22,7 +22,7 @@ pub struct Sandbox {
     namespaces: Option<(namespaces::Namespaces, mounts::MountPlan)>,
     working_dir: CString,
     limits: Option<limits::ResourceLimits>,
-    user: Option<NobodyMapping>,
+    user: Option<UserNamespace>,
     ruleset: Option<ruleset::Ruleset>,
     filters: Vec<seccompiler::BpfProgram>,
     allows_unix_sockets: bool,
@@ -44,26 +44,26 @@ impl Sandbox {
             namespaces: layers.namespaces.then(namespaces),
             working_dir: path_to_cstring(&policy.working_dir),
             limits: Some(limits::ResourceLimits::new(policy, layers)),
-            user: NobodyMapping::new().filter(|_| policy.is_unprivileged),
+            user: (policy.is_unprivileged && (crate::is_root() || !layers.namespaces))
+                .then(UserNamespace::new),
             ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
         })
     }
 
-    /// Prepares a sandbox that only applies [`Policy::is_unprivileged`]. Returns `None` if this
-    /// process is not root.
+    /// Prepares a sandbox that only applies [`Policy::is_unprivileged`].
     #[must_use]
-    pub fn unprivileged_only(working_dir: &Path) -> Option<Self> {
-        Some(Self {
+    pub fn unprivileged_only(working_dir: &Path) -> Self {
+        Self {
             namespaces: None,
             working_dir: path_to_cstring(working_dir),
             limits: None,
-            user: Some(NobodyMapping::new()?),
+            user: Some(UserNamespace::new()),
             ruleset: None,
             filters: Vec::new(),
             allows_unix_sockets: true,
-        })
+        }
     }
 
     /// Returns whether the file system view is enforced.
@@ -85,7 +85,7 @@ impl Sandbox {
     pub fn file_owner(&self, pid: libc::pid_t) -> Option<u32> {
         self.user
             .as_ref()
-            .and_then(|_| NobodyMapping::file_owner(pid))
+            .and_then(|_| UserNamespace::file_owner(pid))
     }
 
     /// Returns the path of the working directory inside the sandbox, if it has its own mounts.
@@ -140,14 +140,14 @@ impl Sandbox {
         if let Some(limits) = &self.limits {
             limits.apply()?;
         }
-        let user = (self.user.as_ref()).map(|user| (user, NobodyMapping::open_proc_dir()));
+        let user = (self.user.as_ref()).map(|user| (user, UserNamespace::open_proc_dir()));
         if let Some((_, mounts)) = &self.namespaces {
             mounts.apply()?;
         }
         sys::chdir(&self.working_dir)?;
         if let Some((user, Ok(proc_dir))) = user {
             // Most servers also run as root, and the others report the problem themselves.
-            let _ = user.apply(&proc_dir);
+            let _ = user.enter(&proc_dir);
         }
         limits::drop_privileges()?;
         if let Some(ruleset) = &self.ruleset {

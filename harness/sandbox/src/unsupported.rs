@@ -22,10 +22,10 @@ impl Sandbox {
         Ok(Self(()))
     }
 
-    /// Returns `None`, because this platform cannot change a program's user.
+    /// Creates a no-op sandbox, because this platform cannot change a program's user.
     #[must_use]
-    pub fn unprivileged_only(_working_dir: &Path) -> Option<Self> {
-        None
+    pub fn unprivileged_only(_working_dir: &Path) -> Self {
+        Self(())
     }
 
     /// Leaves the command unchanged.

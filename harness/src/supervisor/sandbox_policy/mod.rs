@@ -244,7 +244,7 @@ impl SandboxFactory {
     }
 
     /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
-    /// disabled and the program keeps the current user.
+    /// disabled and the program is not unprivileged.
     ///
     /// Builds and cluster programs can also write to their source directory. In real time, they
     /// can use the network of the host.
@@ -258,7 +258,7 @@ impl SandboxFactory {
         let is_unprivileged = self.program.is_unprivileged;
         let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
         let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
-            return Ok(Sandbox::unprivileged_only(&directory).filter(|_| is_unprivileged));
+            return Ok(is_unprivileged.then(|| Sandbox::unprivileged_only(&directory)));
         };
         if dir
             .as_ref()
