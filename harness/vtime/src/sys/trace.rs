@@ -98,6 +98,20 @@ pub(crate) fn pending_signals(tid: Tid) -> u64 {
     field("SigPnd:") | field("ShdPnd:")
 }
 
+/// Returns whether a stopped thread or its process has a queued signal, or that is unknown. This is
+/// much cheaper than [`pending_signals`].
+pub(crate) fn may_have_pending_signal(tid: Tid) -> bool {
+    const PEEKSIGINFO_SHARED: u32 = 1;
+    [0, PEEKSIGINFO_SHARED].into_iter().any(|flags| {
+        // `struct ptrace_peeksiginfo_args`: a 64-bit offset, the flags and the number of signals.
+        let (args, mut info): ([u32; 4], SignalInfo) = ([0, 0, flags, 1], [0; 128]);
+        let (args_at, info_at) = (args.as_ptr() as usize, info.as_mut_ptr() as usize);
+        // SAFETY: `args` is readable, and `info` has room for the one `siginfo_t` that it requests.
+        let result = unsafe { ptrace(libc::PTRACE_PEEKSIGINFO, tid, args_at, info_at) };
+        result.is_err() || info != [0; 128]
+    })
+}
+
 /// The raw bytes of a `siginfo_t`.
 pub(crate) type SignalInfo = [u8; 128];
 

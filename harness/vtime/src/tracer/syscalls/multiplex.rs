@@ -7,7 +7,8 @@ use super::injected_io::{MAX_POLL_FDS, fd_set_size};
 use super::{Syscall, SyscallAction, fail_with, injected_io, reads};
 use crate::arch::legacy;
 use crate::command::TimeNs;
-use crate::sys::trace::pending_signals;
+use crate::sys::fd;
+use crate::sys::trace::{may_have_pending_signal, pending_signals};
 use crate::tracer::World;
 use crate::tracer::state::{ThreadId, WaitReason, WatchedFd};
 
@@ -129,13 +130,34 @@ fn poll_nonblocking(
     watched: &mut WatchList,
 ) -> Result<i64, i32> {
     if !world.can_poll_directly(call.thread) {
-        return injected_io::poll_nonblocking(world, call);
+        return match is_idle_epoll(world, call) {
+            true => Ok(0),
+            false => injected_io::poll_nonblocking(world, call),
+        };
     }
     match call.number {
         legacy::SYS_poll | libc::SYS_ppoll => poll(world, call, watched),
         legacy::SYS_select | libc::SYS_pselect6 => select(world, call, watched),
         _ => epoll(world, call, watched),
     }
+}
+
+/// Returns whether the call is a blocked `epoll_wait` that certainly has no events. This spares
+/// most injected calls in processes with a signalfd, such as every process of PostgreSQL.
+///
+/// Signals are checked first. If the tracer polled a signalfd that is ready for the tracee, the
+/// kernel would remove it from the epoll's ready list, and the event would be lost.
+fn is_idle_epoll(world: &World, call: &Syscall) -> bool {
+    let is_epoll = matches!(
+        call.number,
+        legacy::SYS_epoll_wait | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2
+    );
+    let can_check = call.is_retry && is_epoll && world.capabilities.has_pidfd_getfd;
+    let pidfd = world.thread_process(call.thread).pidfd.as_ref();
+    pidfd
+        .filter(|_| can_check && !may_have_pending_signal(call.memory.0))
+        .and_then(|pidfd| fd::pidfd_getfd(pidfd, call.int_arg(0)).ok())
+        .is_some_and(|epoll| fd::poll(&epoll, POLLIN) == 0)
 }
 
 /// The descriptors to watch, with `None` for each one that cannot be watched.

@@ -47,6 +47,10 @@ static void descriptors(sigset_t *set) {
     MUST(read(fd, &info, sizeof info) == sizeof info);
     printf("value %d\n", info.ssi_int);
     TOOK("epoll in vain", epoll_wait(epoll, &found, 1, 35));
+    child(15, kills, getpid());
+    TOOK("blocked epoll", epoll_wait(epoll, &found, 1, 100));
+    MUST(read(fd, &info, sizeof info) == sizeof info);
+    wait(NULL);
 
     id = child(45, getpgid, 0);
     int process = syscall(SYS_pidfd_open, id, 0);
