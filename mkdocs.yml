@@ -44,6 +44,7 @@ nav:
       - how-to/ci.md
       - how-to/browse-results.md
       - how-to/test-a-cluster.md
+      - how-to/power-loss.md
       - how-to/maelstrom.md
       - how-to/labrpc.md
       - how-to/troubleshooting.md

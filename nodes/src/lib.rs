@@ -37,5 +37,6 @@ pub use runtime::context::Context;
 pub use runtime::instance::{Instance, InstanceConfig, Outputs};
 pub use runtime::message::Message;
 pub use runtime::node::{ErrorReply, HandlerResult, Node};
+pub use runtime::storage::SyncPolicy;
 pub use services::{ServiceReply, Services};
-pub use stdio::{StdioError, run_stdio};
+pub use stdio::{STORAGE_FILE, StdioError, run_stdio};

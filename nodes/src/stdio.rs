@@ -13,10 +13,10 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::reference::{BuildNodeError, build};
 use crate::runtime::instance::{Instance, InstanceConfig, Outputs};
-use crate::runtime::storage;
+use crate::runtime::storage::{self, SyncPolicy};
 
 /// The name of the node's storage file, relative to its working directory.
-const STORAGE_FILE: &str = "node-storage.jsonl";
+pub const STORAGE_FILE: &str = "node-storage.jsonl";
 /// The number of buffered stdout bytes above which the outputs are flushed without waiting for the
 /// end of the event loop iteration.
 const MAX_BUFFERED_BYTES: usize = 64 * 1024;
@@ -57,7 +57,9 @@ pub fn run_stdio(
         started: Instant::now(),
         buffered: Outputs::default(),
         file,
+        is_name_durable: false,
     };
+    process.sync_if(SyncPolicy::BeforeSending)?;
     match process.run(&mut io::stdin().lock(), poll_input) {
         // The reader closed stdout, so the run is over.
         Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -70,6 +72,8 @@ struct Process {
     started: Instant,
     buffered: Outputs,
     file: Option<File>,
+    /// Whether this process has synced the directory of `file`.
+    is_name_durable: bool,
 }
 
 impl Process {
@@ -114,13 +118,13 @@ impl Process {
     }
 
     /// Writes the buffered outputs. Storage goes first, so that acknowledged operations survive a
-    /// kill.
+    /// kill or a power loss.
     fn flush(&mut self) -> io::Result<()> {
         let Outputs {
             stored,
             stdout,
             stderr,
-        } = &mut self.buffered;
+        } = std::mem::take(&mut self.buffered);
         if !stored.is_empty() {
             let file = match &mut self.file {
                 Some(file) => file,
@@ -128,20 +132,34 @@ impl Process {
                     .file
                     .insert(storage::open_or_create(Path::new(STORAGE_FILE))?),
             };
-            file.write_all(stored)?;
+            file.write_all(&stored)?;
+            self.sync_if(SyncPolicy::BeforeSending)?;
         }
         if !stdout.is_empty() {
             let mut pipe = io::stdout().lock();
-            pipe.write_all(stdout)?;
+            pipe.write_all(&stdout)?;
             pipe.flush()?;
         }
         if !stderr.is_empty() {
-            io::stderr().lock().write_all(stderr)?;
+            io::stderr().lock().write_all(&stderr)?;
         }
-        for buffer in [stored, stdout, stderr] {
-            buffer.clear();
+        if !stored.is_empty() {
+            self.sync_if(SyncPolicy::AfterSending)?;
         }
         Ok(())
+    }
+
+    /// Syncs the storage file, if it exists and the node has this policy.
+    fn sync_if(&mut self, policy: SyncPolicy) -> io::Result<()> {
+        match &self.file {
+            Some(file) if self.instance.sync_policy() == policy => {
+                match std::mem::replace(&mut self.is_name_durable, true) {
+                    true => file.sync_data(),
+                    false => storage::sync_with_directory(file, Path::new(STORAGE_FILE)),
+                }
+            }
+            _ => Ok(()),
+        }
     }
 
     fn next_timeout(&self) -> Option<Duration> {

@@ -1,7 +1,7 @@
 //! The logic that all drivers share: stepping the engine and executing its outputs.
 
 use tracing::debug;
-use vtime::SocketCommand;
+use vtime::{LostChange, SocketCommand};
 use workloads::Event;
 
 use super::spec::ClusterFiles;
@@ -27,6 +27,12 @@ pub(super) trait NodeBackend {
     fn socket(&mut self, command: SocketCommand);
     /// Kills a node's process.
     fn kill(&mut self, node: usize);
+
+    /// Undoes unsynced changes to the files of a killed node, and returns them. The default does
+    /// nothing, because plans that lose power are refused in real time.
+    fn lose_power(&mut self, _node: usize, _now_ns: TimeNs) -> Vec<LostChange> {
+        Vec::new()
+    }
 
     /// Pauses a node's process.
     fn pause(&mut self, node: usize);
@@ -126,6 +132,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     fn execute_outputs(&mut self) {
         let (mut not_reading, mut file) = (None, None);
+        let mut losses = Vec::new();
         for output in self.out.drain(..) {
             match output {
                 Output::Event(event) => (self.sink)(&event),
@@ -141,12 +148,17 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::Socket(command) => self.backend.socket(command),
                 Output::ReadFile(name) => file = self.files.as_ref().map(|files| files.read(&name)),
                 Output::Kill(node) => self.backend.kill(node),
+                Output::LosePower(node) => {
+                    let changes = self.backend.lose_power(node, self.now_ns);
+                    losses.push(Input::ChangesLost(node, changes));
+                }
                 Output::Pause(node) => self.backend.pause(node),
                 Output::Resume(node) => self.backend.resume(node),
                 Output::Skew(node, change) => self.backend.skew(node, change, self.now_ns),
                 Output::Done => self.is_done = true,
             }
         }
+        losses.into_iter().for_each(|input| self.step(input));
         if let Some(node) = not_reading {
             self.step(Input::NotReading(node));
         }

@@ -17,6 +17,7 @@
 //! - `services`: `lin-kv` and the other services that nodes can call.
 //! - `service_memory`: the memory budget of services.
 //! - `nemesis`: starts and ends the planned faults.
+//! - `power`: power loss, and faults that wait for a sync.
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
 //! - `lines`: parses and routes the lines that nodes write.
@@ -34,6 +35,7 @@ mod nemesis;
 mod node_state;
 mod nodes;
 mod phases;
+mod power;
 mod recorder;
 mod router;
 mod scenario;
@@ -45,7 +47,7 @@ mod timers;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use vtime::{SocketCommand, SocketEvent};
+use vtime::{LostChange, SocketCommand, SocketEvent};
 use workloads::checks::{RunChecks, RunReport};
 use workloads::suite::transcript::Case;
 use workloads::{Event, Generator, RunSetup, Workload};
@@ -96,6 +98,10 @@ pub enum Input<'a> {
     Computing(usize, Computation),
     /// Something happened at one of a node's TCP sockets.
     Socket(usize, SocketEvent),
+    /// A node started a sync that completes at the given time.
+    Sync(usize, TimeNs),
+    /// The changes that [`Output::LosePower`] undid.
+    ChangesLost(usize, Vec<LostChange>),
     /// The contents of the file that [`Output::ReadFile`] asked for.
     File(std::io::Result<Vec<u8>>),
     /// Time has passed without any other event.
@@ -134,6 +140,8 @@ pub enum Output {
     ReadFile(String),
     /// Kill a node's process.
     Kill(usize),
+    /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
+    LosePower(usize),
     /// Suspend a node's process.
     Pause(usize),
     /// Resume a suspended node's process.
@@ -172,6 +180,8 @@ pub struct EngineOutcome {
     pub exceeded_limit: Option<String>,
     /// The totals of a cluster's traffic.
     pub traffic: TrafficCounts,
+    /// The number of syncs in the main phase, if the plan can lose power.
+    pub syncs: Option<u64>,
     /// The output of a transcript, and the reason why it ended unless it was interrupted.
     pub script: Option<(OutputBuffer, Option<ScriptEnd>)>,
 }
@@ -199,6 +209,7 @@ pub struct Engine<'a> {
     omitted_fields: diagnose::field_encoding::OmittedFields,
     timers: TimerQueue,
     nemesis: Nemesis<'a>,
+    syncs: power::SyncCounter,
     phase: Phase,
     /// See [`Workload::converges_without_reads`].
     converges_without_reads: bool,
@@ -247,6 +258,7 @@ impl<'a> Engine<'a> {
             omitted_fields: diagnose::field_encoding::OmittedFields::new(),
             timers: TimerQueue::default(),
             nemesis: Nemesis::default(),
+            syncs: power::SyncCounter::default(),
             phase: Phase::Boot,
             converges_without_reads: workload.converges_without_reads(),
             unanswered_final_ops: 0,
@@ -339,6 +351,8 @@ impl<'a> Engine<'a> {
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Socket(node, event) => self.on_socket_event(node, event),
+            Input::Sync(node, end_ns) => self.on_sync(node, end_ns),
+            Input::ChangesLost(node, changes) => self.on_changes_lost(node, &changes),
             Input::File(contents) => self.on_file(&contents),
             Input::Tick => {}
             Input::Interrupt(reason) => {
@@ -400,6 +414,7 @@ impl<'a> Engine<'a> {
             violation_time_ns: self.violation_time_ns,
             exceeded_limit: self.services.memory.limit_error(),
             traffic: self.connections.counts,
+            syncs: self.plan.can_lose_power().then_some(self.syncs.total),
             script: self.script.map(|script| (script.output, script.end)),
         }
     }

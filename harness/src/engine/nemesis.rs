@@ -45,7 +45,7 @@ impl Engine<'_> {
             match &fault.trigger {
                 Trigger::Boot => self.inject_fault(index),
                 Trigger::After(responses) => self.nemesis.await_responses(index, responses),
-                Trigger::MainPhase => {}
+                Trigger::MainPhase | Trigger::Sync { .. } => {}
             }
         }
     }
@@ -58,6 +58,7 @@ impl Engine<'_> {
                     .timers
                     .schedule(self.now_ns + fault.begin_ns, Timer::FaultStart(index)),
                 Trigger::Boot => self.schedule_end(index),
+                Trigger::Sync { timeout_ns, .. } => self.await_sync(index, timeout_ns),
                 Trigger::After(_) => {}
             }
         }
@@ -85,6 +86,10 @@ impl Engine<'_> {
     /// Injects a planned fault and schedules its end. Only a scenario's own faults can start
     /// outside the main phase.
     pub(super) fn start_fault(&mut self, index: usize) {
+        // A fault that waits for a sync has a second timer, for its timeout.
+        if self.nemesis.started.contains(&index) {
+            return;
+        }
         if matches!(self.phase, Phase::Main { .. }) || self.plan.faults[index].is_scripted() {
             self.schedule_end(index);
             self.inject_fault(index);
@@ -120,6 +125,7 @@ impl Engine<'_> {
                 self.on_connection_faults_changed();
             }
             FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.kill_node(n)),
+            FaultAction::Power(nodes) => self.cut_power(nodes),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.pause_node(n)),
             FaultAction::Skew { nodes, change } => self.skew_nodes(nodes, *change),
         }
@@ -136,7 +142,8 @@ impl Engine<'_> {
         match &fault.action {
             FaultAction::Links { .. } => self.router.links.remove_fault(index),
             FaultAction::Connections { .. } => drop(self.router.connection_faults.remove(&index)),
-            FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.restart_node(n)),
+            FaultAction::Kill(nodes) => self.restart_nodes(nodes, false),
+            FaultAction::Power(nodes) => self.restart_nodes(nodes, true),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.resume_node(n)),
             FaultAction::Skew { nodes, .. } => self.skew_nodes(nodes, ClockSkew::default()),
         }
@@ -157,7 +164,7 @@ impl Engine<'_> {
         self.outputs.extend(skews);
     }
 
-    fn kill_node(&mut self, node: usize) {
+    pub(super) fn kill_node(&mut self, node: usize) {
         if self.nodes[node].kill() {
             self.record_node_event(node, NodeEventKind::Killed);
             self.outputs.push(Output::Kill(node));

@@ -155,7 +155,7 @@ impl Engine<'_> {
     /// runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
         let plan = self.plan;
-        if !plan.is_cluster() || !plan.clients.is_empty() || !plan.options.nemesis.is_empty() {
+        if !plan.is_cluster() || !plan.clients.is_empty() || plan.options.has_faults() {
             return (plan.options.time_limit * 1e9) as TimeNs;
         }
         let has_tasks = plan

@@ -4,6 +4,7 @@ mod names;
 mod nemesis;
 mod omitted_ops;
 mod partition;
+mod power;
 mod processes;
 mod reduce;
 mod scenario;
@@ -79,6 +80,15 @@ pub enum PlanError {
         /// The reason why virtual time is not used.
         reason: String,
     },
+    /// Power loss was requested for a real-time run.
+    #[error(
+        "Power loss requires virtual time, but this run would use real time: {reason}. Use \
+         `--nemesis kill` instead, or run `splitbrain doctor` to check for virtual time support."
+    )]
+    PowerInRealTime {
+        /// The reason why virtual time is not used.
+        reason: String,
+    },
     /// An option is out of range.
     #[error(transparent)]
     OutOfRange(#[from] OutOfRangeError),
@@ -120,6 +130,9 @@ impl Plan {
         let targets = &plan.node_ids[..plan.options.node_count];
         plan.faults
             .extend(nemesis::generate_schedule(seed, &plan.options, targets));
+        let crash_point = plan.options.power_at_sync;
+        plan.faults
+            .extend(crash_point.map(|number| power::crash_point(number, targets)));
         plan.faults.sort_by_key(|fault| fault.begin_ns);
         Ok(plan)
     }
@@ -142,11 +155,15 @@ impl Plan {
 ///
 /// # Errors
 ///
-/// Fails if the nemesis includes clock skew.
+/// Fails if the nemesis includes clock skew or power loss.
 pub(crate) fn validate_for_real_time(options: &RunOptions, reason: &str) -> Result<(), PlanError> {
     if options.nemesis.contains(&Fault::Skew) {
         let reason = reason.to_owned();
         return Err(PlanError::SkewInRealTime { reason });
+    }
+    if options.nemesis.contains(&Fault::Power) || options.power_at_sync.is_some() {
+        let reason = reason.to_owned();
+        return Err(PlanError::PowerInRealTime { reason });
     }
     Ok(())
 }
@@ -155,7 +172,7 @@ fn validate_options(options: &RunOptions) -> Result<(), PlanError> {
     options.validate()?;
     for &fault in &options.nemesis {
         match fault {
-            Fault::Kill | Fault::Pause | Fault::Skew => {}
+            _ if fault.targets_nodes() => {}
             _ if options.node_count < 2 => {
                 return Err(PlanError::TooFewNodes {
                     fault,

@@ -7,8 +7,8 @@ use workloads::random::{RandomStream, Seed};
 use workloads::scenario::{LinkFault, ResponseCount};
 
 use super::names::{format_links, format_nodes};
-use super::partition;
 use super::skew::ClockSkew;
+use super::{partition, power};
 
 /// A fault and its time window, in nanoseconds since its trigger.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -50,6 +50,14 @@ pub enum Trigger {
     Boot,
     /// The delivery of a number of HTTP responses.
     After(ResponseCount),
+    /// A sync by one of the nodes of a power fault. The fault starts just before the sync
+    /// completes, and lasts for the length of its time window.
+    Sync {
+        /// The position of the sync, from 1, among those after `begin_ns` of the main phase.
+        number: u64,
+        /// The time after `begin_ns` at which the fault starts even without that sync.
+        timeout_ns: Option<u64>,
+    },
 }
 
 /// The condition that heals a fault.
@@ -94,6 +102,9 @@ pub enum FaultAction {
     /// Kills these nodes, and restarts them at the end.
     #[serde(rename = "kill")]
     Kill(Vec<usize>),
+    /// Kills these nodes, undoes unsynced changes to their files, and restarts them at the end.
+    #[serde(rename = "power")]
+    Power(Vec<usize>),
     /// Pauses these nodes, and resumes them at the end.
     #[serde(rename = "pause")]
     Pause(Vec<usize>),
@@ -120,7 +131,10 @@ impl FaultAction {
         let mut nodes: Vec<usize> = match self {
             Self::Links { links, .. } => links.iter().flat_map(|(a, b)| [*a, *b]).collect(),
             Self::Connections { link, .. } => vec![link.0, link.1],
-            Self::Kill(nodes) | Self::Pause(nodes) | Self::Skew { nodes, .. } => nodes.clone(),
+            Self::Kill(nodes)
+            | Self::Power(nodes)
+            | Self::Pause(nodes)
+            | Self::Skew { nodes, .. } => nodes.clone(),
         };
         nodes.sort_unstable();
         nodes.dedup();
@@ -197,7 +211,7 @@ pub(super) fn generate_schedule(
             };
             let until_ns = (at_ns + length_ns).min(end_ns);
             let (description, action) = sample_action(fault, ids, &mut random);
-            all.push(PlannedFault {
+            let planned = PlannedFault {
                 begin_ns: at_ns as u64,
                 end_ns: until_ns as u64,
                 trigger: Trigger::MainPhase,
@@ -205,7 +219,8 @@ pub(super) fn generate_schedule(
                 fault,
                 what: description,
                 action,
-            });
+            };
+            all.push(power::aim_at_sync(planned, &mut random));
             at_ns = until_ns + (0.5 + random.next_f64()) * mean_ns;
         }
     }
@@ -266,6 +281,10 @@ fn sample_action(fault: Fault, ids: &[String], random: &mut RandomStream) -> (St
         Fault::Kill => {
             let victims = sample_victims(nodes, random);
             (format_nodes(&victims, ids), FaultAction::Kill(victims))
+        }
+        Fault::Power => {
+            let victims = power::sample_victims(nodes, random);
+            (format_nodes(&victims, ids), FaultAction::Power(victims))
         }
         Fault::Pause => {
             let victims = sample_victims(nodes, random);
@@ -356,7 +375,7 @@ mod tests {
         super::generate_schedule(seed, options, &options.node_ids())
     }
 
-    const KINDS: [Fault; 10] = [
+    const KINDS: [Fault; 11] = [
         Fault::Isolate,
         Fault::Partition,
         Fault::Oneway,
@@ -367,6 +386,7 @@ mod tests {
         Fault::Kill,
         Fault::Pause,
         Fault::Skew,
+        Fault::Power,
     ];
 
     #[test]

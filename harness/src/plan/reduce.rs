@@ -14,6 +14,9 @@ impl Plan {
         plan.options
             .nemesis
             .retain(|kind| faults.iter().any(|f| f.fault == *kind));
+        if !faults.iter().any(PlannedFault::is_crash_point) {
+            plan.options.power_at_sync = None;
+        }
         plan.faults = faults;
         plan
     }
@@ -126,6 +129,7 @@ impl PlannedFault {
             }
             FaultAction::Connections { .. } => self.action.clone(),
             FaultAction::Kill(nodes) => FaultAction::Kill(nodes_below(nodes, count)),
+            FaultAction::Power(nodes) => FaultAction::Power(nodes_below(nodes, count)),
             FaultAction::Pause(nodes) => FaultAction::Pause(nodes_below(nodes, count)),
             FaultAction::Skew { nodes, change } => FaultAction::Skew {
                 nodes: nodes_below(nodes, count),
@@ -151,7 +155,9 @@ impl PlannedFault {
                 format!("{} links slower by {} ms", links.len(), effect.delay_ms)
             }
             FaultAction::Links { .. } | FaultAction::Connections { .. } => self.what.clone(),
-            FaultAction::Kill(nodes) | FaultAction::Pause(nodes) => names::format_nodes(nodes, ids),
+            FaultAction::Kill(nodes) | FaultAction::Power(nodes) | FaultAction::Pause(nodes) => {
+                names::format_nodes(nodes, ids)
+            }
             FaultAction::Skew { nodes, change } => change.describe(nodes, ids),
         }
     }

@@ -3,7 +3,9 @@
 use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S};
 use workloads::resolve_workload;
 
-use super::{ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, validate_options};
+use super::{
+    ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, Trigger, validate_options,
+};
 
 /// The schema identifier of plan files.
 pub(super) const SCHEMA: &str = "splitbrain/plan/1";
@@ -72,10 +74,14 @@ impl PlannedFault {
                 nodes - 1
             ));
         }
+        if matches!(self.trigger, Trigger::Sync { .. }) && !self.action.is_power() {
+            return Some("waits for a sync, but only a power fault can".to_owned());
+        }
         let is_valid = match &self.action {
             FaultAction::Links { effect, .. } => effect.is_valid(),
             FaultAction::Skew { change, .. } => change.is_valid(),
             FaultAction::Connections { .. } | FaultAction::Kill(_) | FaultAction::Pause(_) => true,
+            FaultAction::Power(_) => true,
         };
         (!is_valid).then(|| format!("has a value that is out of range: {}", self.what))
     }

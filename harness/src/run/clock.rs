@@ -49,6 +49,7 @@ pub(super) fn select_clock(clock: ClockMode, plan: &Plan) -> Result<SelectedCloc
         seed: plan.seed.stream("entropy").next_u64(),
         schedule: plan.thread_schedule(),
         stagger_nodes: true,
+        simulates_disks: plan.can_lose_power(),
         ..Settings::default()
     };
     match World::new(settings, plan.node_ids.len()) {

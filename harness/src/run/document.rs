@@ -42,6 +42,7 @@ pub(super) fn write_verdict(
         violation_time_ns,
         exceeded_limit: limit,
         traffic,
+        syncs,
         ..
     } = run.outcome;
     let limit = limit.map(StopReason::Limit);
@@ -76,6 +77,7 @@ pub(super) fn write_verdict(
         stats: build_stats(
             report.stats,
             plan.is_cluster().then_some(traffic),
+            syncs,
             run.wall_s,
             run.reproducibility.virtual_s,
         ),
@@ -192,10 +194,12 @@ fn to_node_exit(status: ExitStatus) -> NodeExit {
 fn build_stats(
     stats: checks::Stats,
     traffic: Option<TrafficCounts>,
+    syncs: Option<u64>,
     wall_s: f64,
     virtual_s: Option<f64>,
 ) -> Stats {
     Stats {
+        syncs,
         ops: stats.ops,
         by_f: stats.by_f,
         during_faults: stats.during_faults,

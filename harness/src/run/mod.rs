@@ -57,7 +57,7 @@ use host::Host;
 pub use journal_diff::{Comparison, Divergence, compare_journals};
 pub use recheck::recheck;
 use recorder::RunRecorder;
-pub use verify::REPLAY_CHECK_NAME;
+pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, depends_on_other_runs, with_check};
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]

@@ -7,7 +7,7 @@ use workloads::checks::RunChecks;
 use workloads::{RunSetup, resolve_workload};
 
 use super::event_reader::replay_events;
-use super::{REPLAY_CHECK_NAME, RunError};
+use super::{RunError, depends_on_other_runs};
 use crate::run::recorded_run::RecordedRun;
 
 /// Runs the workload's checks on the events of a recorded run. The result equals the recorded
@@ -40,12 +40,11 @@ pub fn recheck(
         // which node wrote a message, so the side-channel check cannot be recomputed.
         check_results.retain(|check| check.name != workloads::SIDE_CHANNEL);
     }
-    // The replay check cannot be recomputed from the recorded events, so copy its result.
-    let replay_checks = verdict
+    let copied = verdict
         .checks
         .iter()
-        .filter(|check| check.name == REPLAY_CHECK_NAME);
-    check_results.extend(replay_checks.cloned());
+        .filter(|check| depends_on_other_runs(check));
+    check_results.extend(copied.cloned());
     updated_verdict(recorded, verdict, check_results).map_err(RunError::Directory)
 }
 

@@ -146,6 +146,7 @@ fn node_line(kind: &NodeEventKind) -> (Cow<'_, str>, Option<Box<RawValue>>) {
         ),
         NodeEventKind::Ready => plain(READY_TEXT),
         NodeEventKind::Killed => plain(KILLED_TEXT),
+        NodeEventKind::LostChanges(changes) => (Cow::Owned(format!("it lost {changes}")), None),
         NodeEventKind::Paused => plain(PAUSED_TEXT),
         NodeEventKind::Resumed => plain(RESUMED_TEXT),
         NodeEventKind::Exited(status) => (Cow::Owned(format!("it exited with {status}")), None),

@@ -16,7 +16,15 @@ use crate::run::journal_diff::{Comparison, compare_journals};
 use crate::supervisor::Program;
 
 /// The name of the check that compares a run with its second execution.
-pub const REPLAY_CHECK_NAME: &str = "replay";
+const REPLAY_CHECK_NAME: &str = "replay";
+
+/// The name of the check that summarizes a crash-point sweep.
+pub(crate) const CRASH_POINTS_CHECK_NAME: &str = "crash-points";
+
+/// Returns whether a check describes other runs, so that the run's own events cannot reproduce it.
+pub(crate) fn depends_on_other_runs(check: &CheckResult) -> bool {
+    [REPLAY_CHECK_NAME, CRASH_POINTS_CHECK_NAME].contains(&check.name.as_str())
+}
 
 /// Executes `plan` a second time, and adds a `replay` check to the verdict of the first run.
 ///
@@ -97,7 +105,7 @@ fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
 }
 
 /// Appends `check` to the document, and updates its overall verdict and summary.
-fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocument {
+pub(crate) fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocument {
     verdict.checks.push(check);
     let merged = Verdict::merge(verdict.checks.iter().map(|c| c.verdict));
     verdict.verdict = verdict.verdict.max(merged);

@@ -206,7 +206,10 @@ fn paused_node_is_stopped_and_resumed() {
 
 #[test]
 fn reference_node_passes_under_every_fault() {
-    let kinds = Fault::ALL.iter().filter(|fault| **fault != Fault::Skew);
+    let needs_virtual_time = [Fault::Skew, Fault::Power];
+    let kinds = Fault::ALL
+        .iter()
+        .filter(|it| !needs_virtual_time.contains(it));
     let programs = kinds.map(|fault| (fault, Program::reference("broadcast")));
     let programs: Vec<_> = programs.collect();
     assert_eq!(programs.len(), 9);

@@ -8,6 +8,7 @@ mod exercises;
 mod explanations;
 mod limits;
 mod mutation;
+mod power_loss;
 mod replay;
 mod requirements;
 #[path = "../support/mod.rs"]

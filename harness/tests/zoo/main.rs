@@ -39,10 +39,7 @@ fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
 /// Returns the fault sets to test: each applicable fault alone, no faults, and all of them
 /// together.
 fn fault_sets(node_count: usize) -> Vec<Vec<Fault>> {
-    let is_applicable = |f: &Fault| match f {
-        Fault::Kill | Fault::Pause | Fault::Skew => true,
-        _ => node_count > 1,
-    };
+    let is_applicable = |f: &Fault| f.targets_nodes() || node_count > 1;
     let all: Vec<Fault> = Fault::ALL.iter().copied().filter(is_applicable).collect();
     let mut sets: Vec<Vec<Fault>> = all.iter().map(|f| vec![*f]).collect();
     sets.push(Vec::new());

@@ -31,6 +31,9 @@ pub struct Settings {
     /// offset below a microsecond. Otherwise, programs that seed a generator from the clock all get
     /// the same seed.
     pub stagger_nodes: bool,
+    /// Whether to track unsynced changes for `World::lose_power`. Syncs then take virtual time, and
+    /// every write is trapped.
+    pub simulates_disks: bool,
 }
 
 impl Default for Settings {
@@ -42,6 +45,7 @@ impl Default for Settings {
             force_injected_polls: false,
             lookahead_ns: 1_000_000,
             stagger_nodes: false,
+            simulates_disks: false,
         }
     }
 }
@@ -108,8 +112,25 @@ pub enum EventKind {
     Stderr(Bytes),
     /// Something happened at one of the node's TCP sockets.
     Socket(SocketEvent),
+    /// The node started a sync that completes at this time. Requires [`Settings::simulates_disks`].
+    Sync(TimeNs),
     /// The node's initial process exited. The rest of its process tree is killed.
     Exited(ExitStatus),
+}
+
+/// An unsynced change that a power loss undid. Paths are relative to the working directory.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum LostChange {
+    /// This many bytes of a file were cut off or returned to their earlier values.
+    Bytes(PathBuf, u64),
+    /// The truncation of a file, and all later writes to it.
+    Truncation(PathBuf),
+    /// The creation of a file, directory or link.
+    Creation(PathBuf),
+    /// The removal of a file, directory or link.
+    Removal(PathBuf),
+    /// A rename from the first path to the second.
+    Rename(PathBuf, PathBuf),
 }
 
 /// Exit status of a process.
@@ -162,6 +183,21 @@ impl fmt::Display for ExitStatus {
         match self {
             Self::Code(code) => write!(f, "exit code {code}"),
             Self::Signal(number) => write!(f, "signal {number}"),
+        }
+    }
+}
+
+impl fmt::Display for LostChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bytes(path, 1) => write!(f, "1 unsynced byte in {}", path.display()),
+            Self::Bytes(path, count) => write!(f, "{count} unsynced bytes in {}", path.display()),
+            Self::Truncation(path) => write!(f, "the truncation of {}", path.display()),
+            Self::Creation(path) => write!(f, "the creation of {}", path.display()),
+            Self::Removal(path) => write!(f, "the removal of {}", path.display()),
+            Self::Rename(from, to) => {
+                write!(f, "the rename of {} to {}", from.display(), to.display())
+            }
         }
     }
 }

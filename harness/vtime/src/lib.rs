@@ -53,8 +53,8 @@ cfg_if::cfg_if! {
 
 pub use capabilities::HostCapabilities;
 pub use command::{
-    ClockSkew, Command, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings,
-    TimeNs,
+    ClockSkew, Command, Error, Event, EventKind, ExitStatus, LostChange, Progress,
+    SchedulingPolicy, Settings, TimeNs,
 };
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics};
 pub use socket::{ConnectError, ConnectionId, End, Host, Side, SocketCommand, SocketEvent};

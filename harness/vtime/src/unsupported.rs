@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::capabilities::HostCapabilities;
-use crate::command::{ClockSkew, Command, Error, Event, Progress, Settings, TimeNs};
+use crate::command::{ClockSkew, Command, Error, Event, LostChange, Progress, Settings, TimeNs};
 use crate::model::determinism::{Determinism, Diagnostics};
 use crate::socket::{Host, SocketCommand};
 
@@ -77,6 +77,7 @@ impl World {
         fn execute(SocketCommand);
         fn set_hosts(Vec<Host>);
         fn kill(usize);
+        fn lose_power(usize) -> Vec<LostChange>;
         fn pause(usize);
         fn resume(usize);
         fn run(&mut Vec<Event>) -> Progress;

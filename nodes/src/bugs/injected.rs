@@ -5,6 +5,8 @@
 pub(crate) enum Bug {
     // Shared by several nodes.
     ForgetsOnKill,
+    SkipsFsync,
+    AcksBeforeFsync,
     NoGossip,
     NoRetry,
     NeedsPeers,

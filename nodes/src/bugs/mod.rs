@@ -55,6 +55,8 @@ pub(crate) const BUGS: &[(&str, &str, Bug)] = &[
     ("lin-kv", "ignores-from", Bug::IgnoresFrom),
     ("lin-kv", "executes-twice", Bug::ExecutesTwice),
     ("lin-kv", "forgets-on-kill", Bug::ForgetsOnKill),
+    ("lin-kv", "skips-fsync", Bug::SkipsFsync),
+    ("lin-kv", "acks-before-fsync", Bug::AcksBeforeFsync),
     ("lin-kv", "reads-null", Bug::ReadsNull),
     ("lin-kv", "misses-keys", Bug::MissesKeys),
     ("lin-kv", "refuses-cas", Bug::RefusesCas),

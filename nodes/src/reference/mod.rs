@@ -22,6 +22,7 @@ use protocol::Service;
 use crate::bugs::{BUGS, Bug, InjectedBug};
 use crate::runtime::instance::{Instance, InstanceConfig};
 use crate::runtime::node::Node;
+use crate::runtime::storage::SyncPolicy;
 use crate::state_machine::{Bank, Kv, Lists, Logs};
 
 /// The name, description and constructor of a reference node.
@@ -174,7 +175,13 @@ pub fn build(
     if bugs.has(Bug::NeedsPeers) {
         node = Box::new(needs_peers::NeedsPeers::new(node));
     }
-    Ok(Instance::new(node, config))
+    let mut instance = Instance::new(node, config);
+    instance.sync_policy = match bugs.0 {
+        Some(Bug::SkipsFsync) => SyncPolicy::Never,
+        Some(Bug::AcksBeforeFsync) => SyncPolicy::AfterSending,
+        _ => SyncPolicy::BeforeSending,
+    };
+    Ok(instance)
 }
 
 fn find_bug(def: &NodeDef, bug: &str) -> Result<InjectedBug, BuildNodeError> {

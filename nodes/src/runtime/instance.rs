@@ -6,6 +6,7 @@ use serde::Deserialize;
 use crate::runtime::context::{Context, INCARNATION_MARKER};
 use crate::runtime::message::Message;
 use crate::runtime::node::{ErrorReply, Node};
+use crate::runtime::storage::SyncPolicy;
 
 /// The configuration of an [`Instance`].
 #[derive(Debug, Clone, Copy, Default)]
@@ -48,6 +49,7 @@ impl Outputs {
 pub struct Instance {
     node: Box<dyn Node>,
     ctx: Context,
+    pub(crate) sync_policy: SyncPolicy,
 }
 
 impl Instance {
@@ -63,7 +65,17 @@ impl Instance {
             }
         }
         let ctx = Context::new(config.seed, config.wall_offset_ns, incarnations);
-        Self { node, ctx }
+        Self {
+            node,
+            ctx,
+            sync_policy: SyncPolicy::default(),
+        }
+    }
+
+    /// Returns the point at which the node's storage must be synced.
+    #[must_use]
+    pub fn sync_policy(&self) -> SyncPolicy {
+        self.sync_policy
     }
 
     /// Sets the offset of the wall clock from the monotonic clock, in nanoseconds.

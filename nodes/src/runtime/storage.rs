@@ -4,8 +4,21 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::path::Path;
 
+/// The point at which a node syncs the records that it has appended.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum SyncPolicy {
+    /// Before it sends the messages that depend on them. The other policies are bugs.
+    #[default]
+    BeforeSending,
+    /// After it has sent those messages.
+    AfterSending,
+    /// The node never syncs.
+    Never,
+}
+
 /// Reads the storage file and opens it for appending. Returns its complete lines and the open file.
-/// An incomplete last line, left by a torn write, is removed from the file.
+/// An incomplete last line, left by a torn write, is removed from the file. The caller must sync
+/// the file before it acts on the lines, because their writer may have been killed before it did.
 ///
 /// Returns no data and `None` if the file does not exist, which is the case until the first record
 /// is written.
@@ -29,6 +42,13 @@ pub(crate) fn open(path: &Path) -> io::Result<(Vec<u8>, Option<File>)> {
 /// Opens the storage file for appending, creating it if necessary.
 pub(crate) fn open_or_create(path: &Path) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
+}
+
+/// Makes the contents and the name of the storage file at `path` durable.
+pub(crate) fn sync_with_directory(file: &File, path: &Path) -> io::Result<()> {
+    file.sync_data()?;
+    let directory = path.parent().filter(|it| *it != Path::new(""));
+    File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
 }
 
 #[cfg(test)]

@@ -144,6 +144,7 @@ fn stats() -> Stats {
         info: 2,
     };
     Stats {
+        syncs: None,
         during_faults: 40,
         ops: OpCounts {
             invoked: 101,

@@ -22,6 +22,10 @@ pub struct Stats {
     /// stdout.
     #[serde(default)]
     pub links: Option<LinkCounts>,
+    /// The number of syncs, such as `fsync`, in the main phase. Present only if the run can lose
+    /// power.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub syncs: Option<u64>,
     /// The latency of successful (`ok`) operations, in milliseconds.
     pub latency_ms: LatencyMs,
     /// The duration of the run in seconds of virtual time. Null for a run in real time.

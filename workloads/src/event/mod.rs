@@ -142,6 +142,8 @@ pub enum NodeEventKind {
     Ready,
     /// The nemesis killed the node.
     Killed,
+    /// A power loss undid unsynced changes to the node's files. Holds a list of them.
+    LostChanges(String),
     /// The nemesis paused the node.
     Paused,
     /// The node was resumed after a pause.

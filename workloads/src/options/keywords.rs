@@ -47,11 +47,19 @@ pub enum Fault {
     Skew,
     /// Isolates one node from all others during the middle half of the run.
     Isolate,
+    /// Kills nodes, discards data that they have not synced, and restarts them (virtual time only).
+    Power,
 }
 
 impl Fault {
     /// All faults, in documentation order.
     pub const ALL: &'static [Self] = Self::VARIANTS;
+
+    /// Returns whether the fault affects nodes rather than the network between them.
+    #[must_use]
+    pub fn targets_nodes(self) -> bool {
+        matches!(self, Self::Kill | Self::Pause | Self::Skew | Self::Power)
+    }
 
     /// Returns the name used in flags and files.
     #[must_use]

@@ -47,6 +47,10 @@ pub struct RunOptions {
     pub nemesis: Vec<Fault>,
     /// Mean time between fault transitions (a fault starting or ending), in seconds.
     pub nemesis_interval: f64,
+    /// Cut the power to all nodes during the Nth sync of the main phase (virtual time only). With
+    /// 0, syncs are only counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub power_at_sync: Option<u64>,
     /// The network topology that the broadcast workload sends to the nodes.
     pub topology: Topology,
     /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
@@ -108,6 +112,7 @@ impl Default for RunOptions {
             latency_dist: LatencyDist::Constant,
             nemesis: Vec::new(),
             nemesis_interval: 10.0,
+            power_at_sync: None,
             topology: Topology::Grid,
             availability: None,
             key_count: None,
@@ -146,6 +151,12 @@ impl RunOptions {
         // JSON cannot represent infinity. In that case, return the options unmerged so that
         // `validate` rejects them.
         serde_json::from_value(merged.into()).unwrap_or(self)
+    }
+
+    /// Returns whether the options ask for any fault to be injected.
+    #[must_use]
+    pub fn has_faults(&self) -> bool {
+        !self.nemesis.is_empty() || self.power_at_sync.is_some()
     }
 
     /// Returns the node IDs: `n0`, `n1`, and so on.

@@ -208,7 +208,7 @@ impl Suite {
         }
         // Requests may fail while a fault is active, so availability needs a run without faults.
         let rule = &workload.availability;
-        if !workload.options.nemesis.is_empty() && !rule.under_faults && rule.threshold > 0.0 {
+        if workload.options.has_faults() && !rule.under_faults && rule.threshold > 0.0 {
             checks.push((
                 FAULT_FREE_ITEM,
                 "Without faults, nodes complete nearly all requests",

@@ -3,6 +3,7 @@
 pub(super) mod campaign;
 pub(super) mod check;
 pub(super) mod check_suite;
+mod crash_points;
 pub(super) mod doctor;
 pub(super) mod explain;
 pub(super) mod grade;

@@ -19,7 +19,7 @@ use crate::cli::{CliError, store};
 use crate::explore::replay;
 use crate::explore::replay::{ReplayContext, RetestOutcome};
 use crate::run::recorded_run::{OpenRunError, RecordedRun};
-use crate::run::{Comparison, REPLAY_CHECK_NAME};
+use crate::run::{Comparison, depends_on_other_runs};
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]
@@ -142,13 +142,10 @@ fn replay_context(
     }
 }
 
-/// Summarizes a verdict by its checks and anomaly types, excluding the `--verify` check.
+/// Summarizes a verdict by its checks and anomaly types, excluding those about other runs.
 /// Explanations are omitted, so that old runs still replay after the wording changes.
 fn summarize_verdict(verdict: &VerdictDocument) -> String {
-    let checks = verdict
-        .checks
-        .iter()
-        .filter(|c| c.name != REPLAY_CHECK_NAME);
+    let checks = verdict.checks.iter().filter(|c| !depends_on_other_runs(c));
     let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
     let describe = |check: &CheckResult| {
         let kinds: BTreeSet<&str> = check

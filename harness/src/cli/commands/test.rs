@@ -14,6 +14,7 @@ use workloads::event::{MessageEvent, MessageEventKind};
 use workloads::random::Seed;
 use workloads::{Event, Workload};
 
+use super::crash_points;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::run_flags::RunFlags;
@@ -52,6 +53,17 @@ pub(crate) struct TestArgs {
     /// JSON output includes every run.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) test_count: u32,
+
+    /// Rerun the seed once per sync, and cut the power to all nodes during that sync (virtual time
+    /// only). With N, test at most N syncs, spread evenly.
+    #[arg(
+        long,
+        value_name = "N",
+        require_equals = true,
+        conflicts_with = "power_at_sync"
+    )]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) crash_points: Option<Option<u64>>,
 
     /// Print the last lines of each node's stderr after the run.
     #[arg(long)]
@@ -129,7 +141,10 @@ fn run_seeds(
     program: Program,
     output: &Output,
 ) -> Result<Exit, CliError> {
-    let options = args.run.to_options(Some(&workload.options));
+    let mut options = args.run.to_options(Some(&workload.options));
+    if args.crash_points.is_some() {
+        options.power_at_sync = Some(0);
+    }
     let program = crate::cli::program::prepare(program, workload.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
     // A single run locks its own directory.
@@ -157,6 +172,8 @@ fn run_seeds(
             };
             let verdict = run::run(&request, &mut watcher, &mut interrupts.cancellation).await?;
             drop(progress);
+            let verdict =
+                crash_points::sweep(args, &request, verdict, &mut interrupts, output).await?;
             print_result(&verdict, args, output)?;
             for flag in ignored_flags(args, &verdict) {
                 output.info(&format!("Note: {flag} has no effect in real time."));

@@ -60,6 +60,11 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
 
+    /// Cut the power to all nodes during their Nth sync (virtual time only). With 0, syncs are only
+    /// counted.
+    #[arg(long, value_name = "N")]
+    power_at_sync: Option<u64>,
+
     /// Topology for the broadcast workload: grid, line, total, tree, tree2, tree3 or tree4
     /// [default: grid]
     #[arg(long, value_name = "SHAPE")]
@@ -181,6 +186,7 @@ impl RunFlags {
                 .as_ref()
                 .map_or(default.nemesis, |f| f.0.clone()),
             nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
+            power_at_sync: self.power_at_sync.or(default.power_at_sync),
             topology: self.topology.unwrap_or(default.topology),
             key_count: self.key_count.or(default.key_count),
             max_writes_per_key: self

@@ -4,11 +4,13 @@
 //! ordered in time and an endless exchange of messages cannot stall the clock.
 
 mod node_clock;
+mod storage;
 
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use nodes::{Instance, InstanceConfig, Outputs};
+use vtime::LostChange;
 use workloads::{Event, Workload};
 
 use super::executor::{Driver, NodeBackend};
@@ -17,6 +19,7 @@ use crate::engine::{
 };
 use crate::plan::{ClockSkew, Plan};
 use node_clock::NodeClock;
+use storage::Storage;
 
 /// Runs a plan with the reference node `node` and checks the result. `bug` names a bug to inject
 /// into the node. Every event is passed to `sink`.
@@ -43,6 +46,7 @@ pub fn run(
         hosts: hosts.collect(),
         node,
         bug,
+        reports_syncs: plan.can_lose_power(),
         inputs: VecDeque::new(),
         deadlines: BTreeSet::new(),
     };
@@ -53,6 +57,7 @@ pub fn run(
         let input = match &pending {
             Some(QueuedInput::Started(node)) => Input::Started(*node),
             Some(QueuedInput::Line(node, line)) => Input::Line(*node, line),
+            Some(QueuedInput::Sync(node, end_ns)) => Input::Sync(*node, *end_ns),
             None if driver.advance_to_next_deadline() => Input::Tick,
             None => Input::Idle,
         };
@@ -65,7 +70,7 @@ pub fn run(
 struct Host {
     instance: Option<Instance>,
     clock: NodeClock,
-    storage: Vec<u8>,
+    storage: Storage,
     paused: bool,
     seed: u64,
     starts: u64,
@@ -79,7 +84,7 @@ impl Host {
         Self {
             instance: None,
             clock: NodeClock::default(),
-            storage: Vec::new(),
+            storage: Storage::default(),
             paused: false,
             seed,
             starts: 0,
@@ -101,6 +106,7 @@ impl Host {
 enum QueuedInput {
     Started(usize),
     Line(usize, Bytes),
+    Sync(usize, TimeNs),
 }
 
 /// The backend that runs reference nodes in this process.
@@ -108,6 +114,7 @@ struct Simulation<'a> {
     hosts: Vec<Host>,
     node: &'a str,
     bug: Option<&'a str>,
+    reports_syncs: bool,
     inputs: VecDeque<QueuedInput>,
     /// The next timer of each node that has one, as (deadline, node index).
     deadlines: BTreeSet<(TimeNs, usize)>,
@@ -134,7 +141,7 @@ impl Simulation<'_> {
             let host = &mut self.hosts[node];
             if let Some(instance) = &mut host.instance {
                 let outputs = instance.on_timer(host.clock.local_time_ns(now_ns));
-                self.apply_outputs(node, &outputs);
+                self.apply_outputs(node, &outputs, now_ns);
             }
         }
     }
@@ -150,12 +157,19 @@ impl Simulation<'_> {
         self.deadlines.extend(due_ns.map(|at_ns| (at_ns, node)));
     }
 
-    fn apply_outputs(&mut self, node: usize, outputs: &Outputs) {
-        self.hosts[node].storage.extend_from_slice(&outputs.stored);
+    fn apply_outputs(&mut self, node: usize, outputs: &Outputs, now_ns: TimeNs) {
+        let Host {
+            instance, storage, ..
+        } = &mut self.hosts[node];
+        let policy = instance.as_ref().map(Instance::sync_policy);
+        let sync_end_ns = storage.append(&outputs.stored, policy.unwrap_or_default(), now_ns);
         let lines = outputs
             .lines()
             .map(|line| QueuedInput::Line(node, Bytes::copy_from_slice(line)));
         self.inputs.extend(lines);
+        if let Some(end_ns) = sync_end_ns.filter(|_| self.reports_syncs) {
+            self.inputs.push_back(QueuedInput::Sync(node, end_ns));
+        }
         self.reschedule(node);
     }
 }
@@ -171,7 +185,7 @@ impl NodeBackend for Simulation<'_> {
         let setup = InstanceConfig {
             seed,
             wall_offset_ns: host.clock.wall_offset_ns(),
-            storage: &host.storage,
+            storage: &host.storage.bytes,
         };
         // Cannot fail, because `run` has already built this node once.
         host.instance = nodes::build(self.node, self.bug, setup).ok();
@@ -184,7 +198,7 @@ impl NodeBackend for Simulation<'_> {
         let local_ns = host.clock.local_time_ns(now_ns);
         if let Some(instance) = &mut host.instance {
             let outputs = instance.on_line(local_ns, line);
-            self.apply_outputs(node, &outputs);
+            self.apply_outputs(node, &outputs, now_ns);
         }
         true
     }
@@ -198,6 +212,10 @@ impl NodeBackend for Simulation<'_> {
     fn kill(&mut self, node: usize) {
         self.hosts[node].instance = None;
         self.reschedule(node);
+    }
+
+    fn lose_power(&mut self, node: usize, now_ns: TimeNs) -> Vec<LostChange> {
+        Vec::from_iter(self.hosts[node].storage.lose_power(now_ns))
     }
 
     fn pause(&mut self, node: usize) {

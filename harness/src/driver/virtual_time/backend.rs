@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use nix::unistd::Pid;
-use vtime::{Command, EventKind, Host, SocketCommand, World};
+use vtime::{Command, EventKind, Host, LostChange, SocketCommand, World};
 
 use super::work_dirs::WorkDirs;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
@@ -268,6 +268,10 @@ impl NodeBackend for VirtualBackend<'_> {
     fn kill(&mut self, node: usize) {
         self.world.kill(node);
         self.nodes[node].is_muted = true;
+    }
+
+    fn lose_power(&mut self, node: usize, _now_ns: TimeNs) -> Vec<LostChange> {
+        self.world.lose_power(node)
     }
 
     fn pause(&mut self, node: usize) {

@@ -163,6 +163,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 }
             }
             EventKind::Stderr(bytes) => self.backend.append_stderr(node, &bytes, self.now_ns),
+            EventKind::Sync(end_ns) => self.step(Input::Sync(node, end_ns)),
             EventKind::Exited(exit) => {
                 if let Some(partial) = self.backend.take_partial_line(node) {
                     self.step(Input::PartialLine(node, &partial));

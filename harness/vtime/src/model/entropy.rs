@@ -27,6 +27,11 @@ impl Entropy {
     pub(crate) fn fill(&mut self, bytes: &mut [u8]) {
         self.0.fill_bytes(bytes);
     }
+
+    /// Returns a number below `bound`, or 0 if `bound` is 0. The modulo bias is negligible.
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
+        self.0.next_u64() % bound.max(1)
+    }
 }
 
 #[cfg(test)]

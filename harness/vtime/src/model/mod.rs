@@ -3,6 +3,7 @@
 pub(crate) mod addresses;
 pub(crate) mod clock;
 pub(crate) mod determinism;
+pub(crate) mod disk;
 pub(crate) mod entropy;
 pub(crate) mod files;
 pub(crate) mod futex;

@@ -46,7 +46,11 @@ impl World {
     /// Runs a rewound thread from the system call instruction to the call's entry or seccomp stop.
     fn run_to_syscall_entry(&mut self, id: ThreadId, number: i64) -> Option<()> {
         let tid = self.thread(id).tid;
-        if filter::is_trapped(number, !self.network.hosts.is_empty()) {
+        if filter::is_trapped(
+            number,
+            !self.network.hosts.is_empty(),
+            self.settings.simulates_disks,
+        ) {
             trace::cont(tid, 0);
             self.wait_for_stop(id, Stop::Seccomp, trace::cont)
         } else {

@@ -14,11 +14,13 @@
 //! - `signals`: signal delivery and its effect on blocked threads.
 //! - `stdio`: stdin, stdout and stderr of nodes.
 //! - `network`: the tracer's side of TCP sockets.
+//! - `disk`: unsynced changes to files, and power loss.
 //! - `time`: the global clock, per-process clocks and timers.
 //! - `startup`: program startup and initial memory setup.
 //! - `stalls`: threads that spin or block in the kernel.
 
 mod cpu_time;
+mod disk;
 mod dispatch;
 mod executables;
 mod go_runtime;
@@ -84,6 +86,8 @@ pub struct World {
     pub(crate) diagnostics: Diagnostics,
     pub(crate) stubs: StubDir,
     pub(crate) network: network::Network,
+    /// The simulated disks, by working directory.
+    disks: BTreeMap<std::path::PathBuf, disk::TrackedDisk>,
     executables: executables::ExecutableCache,
     instructions: InstructionEmulator,
     pub(crate) capabilities: HostCapabilities,
@@ -152,6 +156,7 @@ impl World {
             diagnostics: Diagnostics::default(),
             stubs: StubDir::default(),
             network: network::Network::default(),
+            disks: BTreeMap::new(),
             executables: executables::ExecutableCache::default(),
             instructions: InstructionEmulator::default(),
             capabilities: HostCapabilities::default(),
@@ -200,6 +205,7 @@ impl World {
         node.main = None;
         node.stdin_buffer.clear();
         node.stdout_buffer.clear();
+        node.started_syncs.clear();
         (node.stdin, node.stdout, node.stderr) = (None, None, None);
         node.paused = false;
     }
@@ -369,6 +375,9 @@ impl World {
             }
             if !node.stderr_buffer.is_empty() {
                 emit(EventKind::Stderr(node.stderr_buffer.split().freeze()));
+            }
+            for end_ns in node.started_syncs.drain(..) {
+                emit(EventKind::Sync(end_ns));
             }
             if let Some(exit) = node.exit_status.take() {
                 emit(EventKind::Exited(exit));

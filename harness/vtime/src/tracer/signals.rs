@@ -314,7 +314,7 @@ impl World {
                 self.make_ready(id, ResumeAction::Continue);
                 return;
             }
-            WaitReason::GlobalClock | WaitReason::Vfork(_) => return,
+            WaitReason::GlobalClock | WaitReason::Disk | WaitReason::Vfork(_) => return,
         };
         let blocked = self.effective_signal_mask(id);
         let effect = self

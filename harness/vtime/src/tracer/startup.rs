@@ -50,7 +50,10 @@ impl World {
             stdin: &in_read,
             stdout: &out_write,
             stderr: &err_write,
-            filter: &filter::build_program(!self.network.hosts.is_empty()),
+            filter: &filter::build_program(
+                !self.network.hosts.is_empty(),
+                self.settings.simulates_disks,
+            ),
             sandbox: command.sandbox.as_ref(),
             check_registers: |tid| Registers::read(tid).map(drop),
         })

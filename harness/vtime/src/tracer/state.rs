@@ -111,6 +111,8 @@ pub(crate) enum WaitReason {
     Signal,
     /// Waiting for the global clock to catch up with the process's local time.
     GlobalClock,
+    /// Waiting for a sync to complete.
+    Disk,
     /// Waiting for the given `vfork` child to exec or exit.
     Vfork(ProcessId),
     /// Waiting to resume after being preempted or blocking in a call that is not modeled.
@@ -276,6 +278,8 @@ pub(crate) struct Node {
     pub(crate) external_files: BTreeSet<PathBuf>,
     /// Virtual metadata of the files that the node has observed.
     pub(crate) files: FileTable,
+    /// The completion times of the syncs that have not been reported yet.
+    pub(crate) started_syncs: Vec<TimeNs>,
     /// Whether something has happened that may unblock one of the node's threads.
     pub(crate) may_wake: bool,
     /// Whether the node may have events to report.

@@ -108,7 +108,9 @@ impl World {
                 self.complete_wait(id, syscalls::multiplex::timeout_result(self, id));
             }
             WaitReason::Signal => self.complete_wait(id, -i64::from(libc::EAGAIN)),
-            WaitReason::GlobalClock => self.make_ready(id, ResumeAction::Continue),
+            WaitReason::GlobalClock | WaitReason::Disk => {
+                self.make_ready(id, ResumeAction::Continue);
+            }
             WaitReason::Kernel => self.retry_blocked_call(id),
             WaitReason::Retry => {
                 let call = self.thread(id).registers.syscall_number();

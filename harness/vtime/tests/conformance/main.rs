@@ -6,6 +6,7 @@
 //! to its source. It writes the same output on a real machine, provided that the machine's timing
 //! is accurate enough.
 
+mod disks;
 mod faults;
 mod files;
 mod go_runtime;

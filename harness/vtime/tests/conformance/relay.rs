@@ -58,7 +58,7 @@ impl Relay {
                     EventKind::Exited(_) => {
                         has_exited |= self.hosts[self.hosts.len() - 1].nodes.contains(&event.node);
                     }
-                    EventKind::Stdout(_) | EventKind::Stderr(_) => {}
+                    EventKind::Stdout(_) | EventKind::Stderr(_) | EventKind::Sync(_) => {}
                 }
             }
             self.events.append(&mut events);

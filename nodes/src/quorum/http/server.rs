@@ -113,6 +113,7 @@ fn recover(directory: &Path, replica: &mut Replica) -> Result<File, HttpError> {
         Ok(()) => {}
     }
     let (lines, _) = storage::open(&path)?;
+    storage::sync_with_directory(&file, &path)?;
     for line in String::from_utf8_lossy(&lines).lines() {
         replica.recover(line);
     }
@@ -247,9 +248,8 @@ impl Server {
         })
     }
 
-    /// Appends `line`, if any, to the storage file. Returns `false` if this or an earlier write
-    /// failed. There is no `fsync`, so the line survives a process kill but may be lost on power
-    /// failure.
+    /// Appends `line`, if any, to the storage file and syncs it. Returns `false` if this or an
+    /// earlier write failed.
     fn append(&self, state: &mut State, line: Option<&str>) -> bool {
         let Some(file) = &mut state.storage else {
             return false;
@@ -257,7 +257,8 @@ impl Server {
         let Some(line) = line else {
             return true;
         };
-        let Err(error) = file.write_all(format!("{line}\n").as_bytes()) else {
+        let written = file.write_all(format!("{line}\n").as_bytes());
+        let Err(error) = written.and_then(|()| file.sync_data()) else {
             return true;
         };
         state.storage = None;

@@ -21,7 +21,6 @@ use serde_json::Value;
 use crate::client::generator::RunSetup;
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory};
-use crate::options::Fault;
 
 /// The exercise monitors, keyed by the names that workload files use.
 pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
@@ -165,7 +164,7 @@ impl CheckContext {
     }
 
     fn on_fault(&mut self, fault: &FaultEvent) {
-        if matches!(fault.fault, Fault::Kill | Fault::Pause | Fault::Skew) {
+        if fault.fault.targets_nodes() {
             let change = if fault.is_start { 1 } else { -1 };
             self.timer_faults = self.timer_faults.saturating_add_signed(change);
             self.timers_reliable_since_ns = fault.time_ns;
@@ -212,9 +211,7 @@ fn new_monitor<C: ExerciseCheck>(setup: &RunSetup<'_>) -> Box<dyn Monitor> {
         run: CheckContext {
             nodes: setup.node_ids.to_vec(),
             reader_count: setup.reader_count(),
-            is_unreliable: !options.nemesis.is_empty()
-                || options.loss > 0.0
-                || options.latency.is_some(),
+            is_unreliable: options.has_faults() || options.loss > 0.0 || options.latency.is_some(),
             ..CheckContext::default()
         },
         response: None,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use checker::history::{Invocation, Operation};
 
 use crate::event::FaultEvent;
-use crate::options::{Fault, RunOptions};
+use crate::options::RunOptions;
 use crate::workload::AvailabilityRule;
 
 /// Time that nodes get to elect a leader or catch up, at startup and after a fault.
@@ -87,7 +87,7 @@ impl AvailabilityScope {
     /// Records the start or end of a fault.
     pub(super) fn on_fault(&mut self, fault: &FaultEvent) {
         self.faults.on_fault(fault);
-        if matches!(fault.fault, Fault::Kill | Fault::Pause | Fault::Skew) {
+        if fault.fault.targets_nodes() {
             for node in &fault.nodes {
                 let faults = self.node_faults.entry(node.clone()).or_default();
                 faults.on_fault(fault);

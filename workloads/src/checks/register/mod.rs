@@ -68,7 +68,7 @@ impl RegisterMonitor {
     pub(super) fn new(settings: &Settings, options: &RunOptions) -> Self {
         let mut settings = settings.clone();
         // Random faults can leave any replica without a quorum.
-        if !options.nemesis.is_empty() || options.loss > 0.0 {
+        if options.has_faults() || options.loss > 0.0 {
             settings.availability = 0.0;
         }
         Self {

@@ -71,7 +71,9 @@ fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]
             let applies = match fault.fault {
                 Fault::Loss => is_random_loss,
                 Fault::Partition | Fault::Oneway | Fault::Isolate => !is_random_loss,
-                Fault::Kill => !is_random_loss && fault.nodes.iter().any(|id| **id == *drop.dest),
+                Fault::Kill | Fault::Power => {
+                    !is_random_loss && fault.nodes.iter().any(|id| **id == *drop.dest)
+                }
                 _ => false,
             };
             applies && (fault.time_ns..=end_ns.unwrap_or(u64::MAX)).contains(&drop.time_ns)

@@ -201,7 +201,14 @@ fn fault_description(fault: Fault) -> &'static str {
         Fault::Kill => {
             "Kills a single node or a minority of the nodes with SIGKILL. Each node is restarted \
              later and receives init again. A killed node loses its in-memory state but keeps the \
-             files in its working directory."
+             files in its working directory, even if it has not synced them."
+        }
+        Fault::Power => {
+            "Cuts the power to one node, a majority or all nodes, often during a sync. Each node \
+             is killed, loses a random part of the file changes that it has not made durable with \
+             fsync, and is restarted later. This includes created, renamed and removed files. To \
+             lose power at every sync in turn, use --crash-points. This fault requires virtual \
+             time."
         }
         Fault::Pause => {
             "Temporarily suspends a single node or a minority of the nodes, simulating a long \

@@ -205,6 +205,8 @@ fn format_remaining_faults(plan: &Plan) -> String {
     let line = |f: &PlannedFault| {
         let begin = match &f.trigger {
             Trigger::After(it) => format!("after {}", pluralize(it.count, "response")),
+            Trigger::Sync { number, .. } if f.begin_ns == 0 => format!("sync {number}"),
+            Trigger::Sync { number, .. } => format!("sync {number} after {}", seconds(f.begin_ns)),
             Trigger::Boot | Trigger::MainPhase => seconds(f.begin_ns),
         };
         let end = match &f.until {
@@ -212,6 +214,9 @@ fn format_remaining_faults(plan: &Plan) -> String {
             Until::RunEnds => "the end".to_owned(),
             Until::Elapsed if matches!(f.trigger, Trigger::After(_)) => {
                 format!("{} later", seconds(f.end_ns))
+            }
+            Until::Recovery if matches!(f.trigger, Trigger::Sync { .. }) => {
+                format!("{} later", seconds(f.end_ns - f.begin_ns))
             }
             Until::Elapsed | Until::Recovery => seconds(f.end_ns),
         };

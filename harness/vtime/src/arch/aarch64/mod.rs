@@ -35,6 +35,10 @@ pub(crate) mod legacy {
     pub(crate) const SYS_stat: i64 = -15;
     pub(crate) const SYS_time: i64 = -16;
     pub(crate) const SYS_unlink: i64 = -17;
+    pub(crate) const SYS_creat: i64 = -30;
+    pub(crate) const SYS_mkdir: i64 = -31;
+    pub(crate) const SYS_rmdir: i64 = -32;
+    pub(crate) const SYS_symlink: i64 = -33;
 }
 
 /// No-op on AArch64, where switching between threads with different trap settings costs only one

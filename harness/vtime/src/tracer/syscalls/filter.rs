@@ -4,7 +4,7 @@
 
 use libc::sock_filter;
 
-use super::fsync;
+use super::{disk, fsync};
 use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::arch::{AUDIT_ARCH, legacy};
 use crate::image::page::UNTRAPPED_SYSCALL_IP;
@@ -13,6 +13,7 @@ use crate::image::page::UNTRAPPED_SYSCALL_IP;
 const BPF_LOAD: u16 = 0x20;
 const BPF_JEQ: u16 = 0x15;
 const BPF_JGE: u16 = 0x35;
+const BPF_JSET: u16 = 0x45;
 const BPF_RET: u16 = 0x06;
 
 // Field offsets in `struct seccomp_data`.
@@ -22,6 +23,7 @@ const IP_LOW_OFFSET: u32 = 8;
 const IP_HIGH_OFFSET: u32 = 12;
 const ARG1_OFFSET: u32 = 24;
 const ARG2_OFFSET: u32 = 32;
+const ARG3_OFFSET: u32 = 40;
 const ARG5_OFFSET: u32 = 56;
 
 /// System call numbers at or above this value are invalid or belong to the x32 ABI.
@@ -29,7 +31,7 @@ const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 
 /// Writes of at least this many bytes are trapped, because they may block on a pipe. Smaller writes
 /// rarely fill a pipe, and buffered I/O libraries flush at this size.
-const LARGE_WRITE_BYTES: u32 = 4096;
+pub(super) const LARGE_WRITE_BYTES: u32 = 4096;
 
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRAP: u32 = libc::SECCOMP_RET_TRACE;
@@ -177,12 +179,14 @@ const TRAPPED_ON_NETWORK: &[i64] = &[
 ];
 
 /// Returns whether a system call is trapped regardless of its arguments.
-pub(crate) fn is_trapped(call: i64, has_hosts: bool) -> bool {
-    TRAPPED.contains(&call) || has_hosts && TRAPPED_ON_NETWORK.contains(&call)
+pub(crate) fn is_trapped(call: i64, has_hosts: bool, has_disks: bool) -> bool {
+    TRAPPED.contains(&call)
+        || has_hosts && TRAPPED_ON_NETWORK.contains(&call)
+        || has_disks && disk::SYSCALLS.contains(&call)
 }
 
 /// Builds the BPF program that all nodes use.
-pub(crate) fn build_program(has_hosts: bool) -> Vec<sock_filter> {
+pub(crate) fn build_program(has_hosts: bool, has_disks: bool) -> Vec<sock_filter> {
     let mut code = vec![
         stmt(BPF_LOAD, ARCH_OFFSET),
         jump(BPF_JEQ, AUDIT_ARCH, 1, 0),
@@ -192,9 +196,11 @@ pub(crate) fn build_program(has_hosts: bool) -> Vec<sock_filter> {
         stmt(BPF_RET, FAIL_ENOSYS),
     ];
     code.extend(allow_page_syscalls());
+    code.extend(has_disks.then(trap_file_mappings).into_iter().flatten());
     for (calls, action) in [
         (TRAPPED, TRAP),
         (if has_hosts { TRAPPED_ON_NETWORK } else { &[] }, TRAP),
+        (if has_disks { disk::SYSCALLS } else { &[] }, TRAP),
         (UNSUPPORTED, FAIL_ENOSYS),
         (fsync::SYSCALLS, SKIP),
     ] {
@@ -274,6 +280,20 @@ fn allow_page_syscalls() -> Vec<sock_filter> {
     code
 }
 
+/// Returns the BPF instructions that trap `mmap` for writable shared mappings of files.
+fn trap_file_mappings() -> [sock_filter; 8] {
+    [
+        jump(BPF_JEQ, libc::SYS_mmap as u32, 0, 7),
+        stmt(BPF_LOAD, ARG2_OFFSET),
+        jump(BPF_JSET, libc::PROT_WRITE as u32, 0, 4),
+        stmt(BPF_LOAD, ARG3_OFFSET),
+        jump(BPF_JSET, libc::MAP_ANONYMOUS as u32, 2, 0),
+        jump(BPF_JSET, libc::MAP_SHARED as u32, 0, 1),
+        stmt(BPF_RET, TRAP),
+        stmt(BPF_RET, ALLOW),
+    ]
+}
+
 fn stmt(code: u16, k: u32) -> sock_filter {
     jump(code, k, 0, 0)
 }
@@ -299,7 +319,7 @@ mod tests {
         for (i, arg) in args.iter().enumerate() {
             data[16 + 8 * i..24 + 8 * i].copy_from_slice(&arg.to_le_bytes());
         }
-        let (code, mut pc, mut value) = (build_program(true), 0, 0u32);
+        let (code, mut pc, mut value) = (build_program(true, false), 0, 0u32);
         loop {
             let sock_filter {
                 code: op,

@@ -5,6 +5,7 @@
 //! decides which thread wakes.
 
 mod clocks;
+mod disk;
 pub(crate) mod fd_probe;
 mod fifos;
 mod files;
@@ -34,6 +35,7 @@ use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, ThreadId, WaitReason};
+pub(crate) use shm::NODE_SHM_DIR;
 
 /// The action to take for a trapped system call.
 #[derive(Debug)]
@@ -118,6 +120,9 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
 
 fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
     fd_probe::charge_repeated_lookup(world, call);
+    if let Some(action) = disk::observe(world, call) {
+        return action;
+    }
     if let Some(redirected) = shm::redirect(world, call) {
         return metadata::pass_with_fixups(call, redirected);
     }

@@ -16,7 +16,7 @@ use crate::tracer::state::Fixups;
 const SHM_DIR: &str = "/dev/shm";
 
 /// Subdirectory of the node's directory, hidden so that it stays out of ordinary listings.
-const NODE_SHM_DIR: &str = ".shm";
+pub(crate) const NODE_SHM_DIR: &str = ".shm";
 
 /// Returns the indices of a system call's path arguments.
 pub(super) fn path_arg_indices(call: i64) -> &'static [usize] {

@@ -25,7 +25,8 @@ function stepsOfFinding(run, finding) {
   const [first, last] = [Math.min(...times), Math.max(...times)];
   // Include any crash between the first and last message, because it may have lost data.
   const matters = run.faults.map((fault) =>
-    times.some((time) => isActive(fault, time)) || (fault.kind === "kill" && first < fault.begin_us && fault.begin_us < last));
+    times.some((time) => isActive(fault, time)) ||
+    (["kill", "power"].includes(fault.kind) && first < fault.begin_us && fault.begin_us < last));
   run.event.forEach((event, step) => {
     if (event === FAULT && matters[run.about[step]]) shown[step] = 1;
   });

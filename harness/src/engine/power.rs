@@ -1,0 +1,104 @@
+//! Power loss: kills nodes, rolls back their disks, and starts the faults that wait for a sync.
+
+use std::collections::BTreeMap;
+
+use checker::formatting::format_truncated_list;
+use vtime::LostChange;
+use workloads::event::NodeEventKind;
+
+use super::node_state::NodeState;
+use super::phases::Phase;
+use super::{Engine, Output, TimeNs, Timer};
+use crate::plan::{FaultAction, Trigger};
+
+/// Limit on the lost changes that the journal lists for one node and power loss.
+const MAX_LISTED_CHANGES: usize = 8;
+
+/// The syncs of the main phase.
+#[derive(Debug, Default)]
+pub(super) struct SyncCounter {
+    /// The number of syncs by nodes that can lose power.
+    pub(super) total: u64,
+    /// The faults that wait for a sync, by index in the plan.
+    waiting: BTreeMap<usize, SyncCountdown>,
+}
+
+#[derive(Debug)]
+struct SyncCountdown {
+    /// Syncs before this time do not count.
+    from_ns: TimeNs,
+    seen: u64,
+}
+
+impl Engine<'_> {
+    /// Arms a fault with [`Trigger::Sync`] at the start of the main phase.
+    pub(super) fn await_sync(&mut self, index: usize, timeout_ns: Option<u64>) {
+        let from_ns = self.now_ns + self.plan.faults[index].begin_ns;
+        let countdown = SyncCountdown { from_ns, seen: 0 };
+        self.syncs.waiting.insert(index, countdown);
+        if let Some(timeout_ns) = timeout_ns {
+            let at_ns = from_ns.saturating_add(timeout_ns);
+            self.timers.schedule(at_ns, Timer::FaultStart(index));
+        }
+    }
+
+    /// Counts a sync that completes at `end_ns`, and schedules the faults that waited for it. Takes
+    /// time linear in the number of planned faults.
+    pub(super) fn on_sync(&mut self, node: usize, end_ns: TimeNs) {
+        let faults = &self.plan.faults;
+        let is_target = |index: usize| match &faults[index].action {
+            FaultAction::Power(nodes) => nodes.contains(&node),
+            _ => false,
+        };
+        if !matches!(self.phase, Phase::Main { .. }) || !(0..faults.len()).any(is_target) {
+            return;
+        }
+        self.syncs.total += 1;
+        // Losing power late in the sync gives a premature acknowledgement time to reach its client.
+        let at_ns = self.now_ns + end_ns.saturating_sub(self.now_ns) / 10 * 9;
+        for (&index, countdown) in &mut self.syncs.waiting {
+            if countdown.from_ns <= self.now_ns && is_target(index) {
+                countdown.seen += 1;
+                if let Trigger::Sync { number, .. } = faults[index].trigger
+                    && number == countdown.seen
+                {
+                    self.timers.schedule(at_ns, Timer::FaultStart(index));
+                }
+            }
+        }
+    }
+
+    /// Kills `nodes` and then rolls back their disks, including those of nodes that were already
+    /// down. All kills come first, because nodes may share a directory.
+    pub(super) fn cut_power(&mut self, nodes: &[usize]) {
+        nodes.iter().for_each(|&node| self.kill_node(node));
+        let is_down = |node: &&usize| self.nodes[**node].state == NodeState::Down;
+        let down = nodes.iter().filter(is_down);
+        self.outputs.extend(down.map(|&it| Output::LosePower(it)));
+    }
+
+    /// Restarts the `nodes` of a kill or power fault that has ended. A node stays down while it has
+    /// no power, and the end of a power loss does not cut a kill short.
+    pub(super) fn restart_nodes(&mut self, nodes: &[usize], after_power_loss: bool) {
+        for &node in nodes {
+            let keeps_down = |index: &usize| match &self.plan.faults[*index].action {
+                FaultAction::Power(nodes) => nodes.contains(&node),
+                FaultAction::Kill(nodes) => after_power_loss && nodes.contains(&node),
+                _ => false,
+            };
+            if !self.nemesis.active.iter().any(keeps_down) {
+                self.restart_node(node);
+            }
+        }
+    }
+
+    /// Records the changes that a node's disk has lost.
+    pub(super) fn on_changes_lost(&mut self, node: usize, changes: &[LostChange]) {
+        if changes.is_empty() {
+            return;
+        }
+        let changes = changes.iter().map(ToString::to_string);
+        let description = format_truncated_list(changes, MAX_LISTED_CHANGES);
+        self.record_node_event(node, NodeEventKind::LostChanges(description));
+    }
+}

@@ -1,0 +1,115 @@
+//! Plans power losses: random ones for `--nemesis power`, and the one of `--power-at-sync`.
+
+use workloads::options::Fault;
+use workloads::random::RandomStream;
+
+use super::names::format_nodes;
+use super::{FaultAction, Plan, PlannedFault, Trigger, Until};
+
+/// The time for which the nodes stay down after the power loss of `--power-at-sync`.
+const CRASH_POINT_DOWNTIME_NS: u64 = 100_000_000;
+
+impl Plan {
+    /// Returns whether the plan has a power fault, so that disks must be simulated.
+    #[must_use]
+    pub fn can_lose_power(&self) -> bool {
+        self.faults.iter().any(|fault| fault.action.is_power())
+    }
+}
+
+impl FaultAction {
+    /// Returns whether the fault is a power loss.
+    #[must_use]
+    pub fn is_power(&self) -> bool {
+        matches!(self, Self::Power(_))
+    }
+}
+
+impl PlannedFault {
+    /// Returns whether this is the fault of `--power-at-sync`.
+    pub(super) fn is_crash_point(&self) -> bool {
+        matches!(self.trigger, Trigger::Sync { timeout_ns, .. } if timeout_ns.is_none())
+    }
+}
+
+/// Returns the fault that cuts the power to all nodes during their sync `number`.
+pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
+    let nodes: Vec<usize> = (0..ids.len()).collect();
+    PlannedFault {
+        begin_ns: 0,
+        end_ns: CRASH_POINT_DOWNTIME_NS,
+        trigger: Trigger::Sync {
+            number,
+            timeout_ns: None,
+        },
+        until: Until::Recovery,
+        fault: Fault::Power,
+        what: format_nodes(&nodes, ids),
+        action: FaultAction::Power(nodes),
+    }
+}
+
+/// Samples one node, a majority or all nodes, with equal probability.
+pub(super) fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..nodes).collect();
+    random.shuffle(&mut order);
+    order.truncate([1, nodes / 2 + 1, nodes][random.between(0, 2) as usize]);
+    order.sort_unstable();
+    order
+}
+
+/// Makes two of three power faults wait for one of the next few syncs of their nodes, which a
+/// random time would rarely hit. The wait and the outage each get half of the fault's window.
+pub(super) fn aim_at_sync(mut fault: PlannedFault, random: &mut RandomStream) -> PlannedFault {
+    if fault.action.is_power() && random.random_ratio(2, 3) {
+        let timeout_ns = (fault.end_ns - fault.begin_ns) / 2;
+        fault.end_ns -= timeout_ns;
+        fault.trigger = Trigger::Sync {
+            number: random.between(1, 4),
+            timeout_ns: Some(timeout_ns),
+        };
+    }
+    fault
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use workloads::RunOptions;
+    use workloads::random::Seed;
+
+    use super::*;
+    use crate::plan::{PlanError, validate_for_real_time};
+
+    fn generate(options: RunOptions) -> Plan {
+        Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan")
+    }
+
+    #[test]
+    fn random_faults_vary_in_size_and_aim() {
+        let plan = generate(RunOptions {
+            nemesis: vec![Fault::Power],
+            nemesis_interval: 0.5,
+            ..RunOptions::default()
+        });
+        let shape = |it: &PlannedFault| (it.action.nodes().len(), it.trigger == Trigger::MainPhase);
+        let expected = [1, 3, 5].map(|size| [(size, false), (size, true)]).concat();
+        let shapes: BTreeSet<_> = plan.faults.iter().map(shape).collect();
+        assert_eq!(Vec::from_iter(shapes), expected);
+        assert_eq!(plan.validate(), Ok(()));
+    }
+
+    #[test]
+    fn crash_point_needs_virtual_time_until_it_is_removed() {
+        let plan = generate(RunOptions {
+            power_at_sync: Some(7),
+            ..RunOptions::default()
+        });
+        assert!(plan.can_lose_power());
+        let result = validate_for_real_time(&plan.options, "");
+        assert!(matches!(result, Err(PlanError::PowerInRealTime { .. })));
+        let reduced = plan.with_faults(Vec::new());
+        assert_eq!(validate_for_real_time(&reduced.options, ""), Ok(()));
+    }
+}

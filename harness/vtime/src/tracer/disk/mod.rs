@@ -1,0 +1,223 @@
+//! Simulated disks, which can lose their unsynced changes.
+//!
+//! A disk is the tree under a node's working directory. Programs change the real files, and the
+//! tracer keeps enough information to undo that. `syscalls::disk` reports each change before the
+//! kernel makes it, and `model::disk` decides what is durable.
+
+pub(crate) mod entries;
+mod rollback;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File, Metadata};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+use super::World;
+use super::syscalls::NODE_SHM_DIR;
+use crate::command::{LostChange, TimeNs};
+use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
+use crate::model::entropy::Entropy;
+use entries::EntryChange;
+
+/// Stores to a shared mapping cannot be trapped, so the whole file is saved at each of its syncs.
+/// Stores to a file that is larger than this are durable immediately.
+const MAX_MAPPED_BYTES: u64 = 4 << 20;
+
+/// Limit on the mapped files of a disk whose stores can be undone. Each holds a file descriptor.
+const MAX_MAPPED_FILES: usize = 32;
+
+/// The tracer's state for one disk.
+pub(crate) struct TrackedDisk {
+    /// The canonical path of the working directory.
+    root: PathBuf,
+    model: Disk<EntryChange>,
+    /// The latest requested directory change, with its node. Its system call may have failed. Only
+    /// one thread runs at a time, so the outcome is visible when the disk is next used.
+    unconfirmed: Option<(usize, EntryChange)>,
+    /// The files that have been written with `O_SYNC` or `O_DSYNC`. They are never rolled back.
+    write_through: BTreeSet<FileId>,
+    /// The files that have a writable shared mapping, with the node that mapped them.
+    mapped: BTreeMap<FileId, (usize, File)>,
+    random: Entropy,
+}
+
+impl World {
+    /// Returns the disk of a node that has been started, with all completed changes and syncs
+    /// applied.
+    pub(crate) fn disk(&mut self, node: usize) -> &mut TrackedDisk {
+        let (root, seed) = (&self.nodes[node].directory, self.settings.seed);
+        let disk = self
+            .disks
+            .entry(root.clone())
+            .or_insert_with(|| TrackedDisk {
+                root: root.clone(),
+                model: Disk::new(),
+                unconfirmed: None,
+                write_through: BTreeSet::new(),
+                mapped: BTreeMap::new(),
+                // No process has this stream, because starts are numbered from 1.
+                random: Entropy::new(seed, node, 0, u32::MAX),
+            });
+        disk.confirm_entry_change();
+        let committed = disk.model.advance_to(self.now_ns);
+        disk.forget_deleted_files(committed);
+        disk
+    }
+
+    /// Undoes a seeded part of the unsynced changes in a node's working directory, and returns that
+    /// part. The rest becomes durable, so a second call changes nothing.
+    ///
+    /// Kill all nodes that lose power first. The changes of running nodes that share the directory
+    /// are kept. Does nothing unless `Settings::simulates_disks` is set. A failure to undo a change
+    /// is recorded in the diagnostics.
+    pub fn lose_power(&mut self, node: usize) -> Vec<LostChange> {
+        let root = self.nodes[node].directory.clone();
+        if !self.settings.simulates_disks || self.nodes[node].start_count == 0 {
+            return Vec::new();
+        }
+        let running: BTreeSet<usize> = (0..self.nodes.len())
+            .filter(|it| self.nodes[*it].main.is_some() && self.nodes[*it].directory == root)
+            .collect();
+        let (disk, mut lost) = (self.disk(node), Vec::new());
+        let is_running = |node| running.contains(&node);
+        disk.mapped.retain(|_, (node, _)| is_running(*node));
+        let loss = disk.model.lose_power(is_running, &mut disk.random);
+        let result = rollback::apply(&root, &loss, &mut disk.random, &mut lost);
+        if running.is_empty() {
+            // `/dev/shm` is in memory. The directory is missing unless the node has used it.
+            let shm = entries::confine(&root, Path::new(NODE_SHM_DIR));
+            let _missing = shm.and_then(|path| entries::remove(&path));
+        }
+        if let Err(error) = result {
+            let reason = format!("the power loss could not undo all of its changes: {error}");
+            self.diagnostics.record_nondeterminism(Some(node), reason);
+            self.check_resources::<()>(Err(error));
+        }
+        lost
+    }
+}
+
+impl TrackedDisk {
+    /// Records that `node` is about to change `range` of the regular file that `path` leads to.
+    pub(crate) fn before_write(
+        &mut self,
+        node: usize,
+        (path, metadata): (&Path, &Metadata),
+        range: Range<u64>,
+    ) {
+        let id = metadata.ino();
+        let is_removed = |it: &EntryChange| it.removed_file().is_some_and(|(file, _)| file == id);
+        let can_return = metadata.nlink() > 0 || self.model.directory_changes().any(is_removed);
+        if !can_return || self.write_through.contains(&id) {
+            return;
+        }
+        // An append saves nothing, so the file is opened on demand.
+        let mut opened = None;
+        let read = |offset, block: &mut [u8]| {
+            let file = match &opened {
+                Some(file) => file,
+                None => opened.insert(File::open(path)?),
+            };
+            read_block(file, offset, block)
+        };
+        self.model
+            .before_write((node, id), metadata.len(), range, read);
+    }
+
+    /// Records that a file is written with `O_SYNC` or `O_DSYNC`.
+    pub(crate) fn set_write_through(&mut self, file: FileId) {
+        self.write_through.insert(file);
+        self.mapped.remove(&file);
+        self.model.take_file(file);
+    }
+
+    /// Records that `node` is about to map a file for writing.
+    pub(crate) fn before_mmap(&mut self, node: usize, id: FileId, file: File) {
+        if self.mapped.len() < MAX_MAPPED_FILES && !self.write_through.contains(&id) {
+            self.mapped.insert(id, (node, file));
+            self.save_mapped_files(SyncScope::File(id));
+        }
+    }
+
+    fn save_mapped_files(&mut self, scope: SyncScope) {
+        for (id, (node, file)) in self.mapped.range(scope.files()) {
+            if let Ok(len @ ..=MAX_MAPPED_BYTES) = file.metadata().map(|it| it.len()) {
+                let read = |offset, block: &mut [u8]| read_block(file, offset, block);
+                self.model.before_write((*node, *id), len, 0..len, read);
+            }
+        }
+    }
+
+    /// Starts a sync at `now_ns`, and returns the time at which it completes.
+    pub(crate) fn begin_sync(&mut self, scope: SyncScope, now_ns: TimeNs) -> TimeNs {
+        let writes_through = self.write_through.range(scope.files()).next().is_some();
+        let end_ns = match self.model.is_clean(scope) && !writes_through {
+            true => now_ns + MIN_SYNC_NS,
+            false => now_ns + sample_sync_ns(&mut self.random),
+        };
+        self.model.begin_sync(scope, end_ns);
+        self.save_mapped_files(scope);
+        end_ns
+    }
+
+    /// Records that `node` is about to request a directory change.
+    pub(crate) fn before_entry_change(&mut self, node: usize, change: EntryChange) {
+        debug_assert!(self.unconfirmed.is_none(), "`World::disk` confirms changes");
+        self.unconfirmed = Some((node, change));
+    }
+
+    /// Makes all directory changes durable. Call it before a change that cannot be undone.
+    pub(crate) fn commit_directories(&mut self) {
+        let committed = self.model.commit_directories();
+        self.forget_deleted_files(committed);
+    }
+
+    fn confirm_entry_change(&mut self) {
+        let has_happened = |(_, change): &(usize, EntryChange)| change.has_happened(&self.root);
+        let Some((node, change)) = self.unconfirmed.take().filter(has_happened) else {
+            return;
+        };
+        // A new file may reuse the inode number of one that left the disk unnoticed.
+        if let EntryChange::Create(path) = &change
+            && let Ok(metadata) = fs::symlink_metadata(self.root.join(path))
+            && metadata.nlink() == 1
+        {
+            self.forget_file(metadata.ino());
+        }
+        let committed = self.model.push_directory_change(node, change);
+        self.forget_deleted_files(committed);
+    }
+
+    /// Frees the state of the files whose last name the `committed` changes removed.
+    fn forget_deleted_files(&mut self, committed: impl IntoIterator<Item = EntryChange>) {
+        for change in committed {
+            if let Some((id, file)) = change.removed_file()
+                && file.metadata().is_ok_and(|it| it.nlink() == 0)
+            {
+                self.forget_file(id);
+            }
+        }
+    }
+
+    fn forget_file(&mut self, file: FileId) {
+        self.model.take_file(file);
+        self.write_through.remove(&file);
+        self.mapped.remove(&file);
+    }
+}
+
+/// Reads from `offset` until `block` is full or the file ends.
+fn read_block(file: &File, offset: u64, block: &mut [u8]) -> io::Result<()> {
+    let mut filled = 0;
+    while filled < block.len() {
+        match file.read_at(&mut block[filled..], offset + filled as u64) {
+            Ok(0) => break,
+            Ok(count) => filled += count,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,95 @@
+//! Applies a sampled power loss to the files of a disk.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, Metadata, Permissions};
+use std::io;
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+use super::entries::{EntryChange, confine, open_file};
+use crate::command::LostChange;
+use crate::model::disk::{PowerLoss, Rollback};
+use crate::model::entropy::Entropy;
+
+/// Undoes directory changes and then file contents under `root`, and appends them to `lost`.
+///
+/// # Errors
+/// Stops at the first file operation that fails.
+pub(super) fn apply(
+    root: &Path,
+    loss: &PowerLoss<EntryChange>,
+    random: &mut Entropy,
+    lost: &mut Vec<LostChange>,
+) -> io::Result<()> {
+    // Maps the copy of a restored file to the original, whose undo log applies to it.
+    let mut originals = BTreeMap::new();
+    for change in &loss.undone {
+        originals.extend(change.undo(root)?);
+        lost.insert(0, change.to_lost_change());
+    }
+    if loss.files.is_empty() {
+        return Ok(());
+    }
+    // A file with several hard links is rolled back once.
+    let mut visited = BTreeSet::new();
+    for (path, metadata) in list_files(root) {
+        let id = originals.get(&metadata.ino()).copied();
+        if visited.insert(metadata.ino())
+            && let Some(rollback) =
+                loss.roll_back(id.unwrap_or(metadata.ino()), metadata.len(), random)
+        {
+            match rewrite(&confine(root, &path)?, &metadata, &rollback)? {
+                _ if rollback.undoes_truncation => lost.push(LostChange::Truncation(path)),
+                0 => {}
+                count => lost.push(LostChange::Bytes(path, count)),
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the regular files under `root` by relative path. Does not follow symlinks, and skips
+/// unreadable directories.
+fn list_files(root: &Path) -> BTreeMap<PathBuf, Metadata> {
+    let (mut files, mut directories) = (BTreeMap::new(), vec![PathBuf::new()]);
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(root.join(&directory))
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
+            let path = directory.join(entry.file_name());
+            match entry.metadata() {
+                Ok(metadata) if metadata.is_dir() => directories.push(path),
+                Ok(metadata) if metadata.is_file() => drop(files.insert(path, metadata)),
+                _ => {}
+            }
+        }
+    }
+    files
+}
+
+/// Edits a file, and returns the number of bytes that were changed or cut off.
+fn rewrite(path: &Path, metadata: &Metadata, rollback: &Rollback<'_>) -> io::Result<u64> {
+    // A program can write to a read-only file through the descriptor that created it.
+    let file = open_file(path, true).or_else(|_| {
+        let read_only = open_file(path, false)?;
+        read_only.set_permissions(Permissions::from_mode(0o600))?;
+        let file = open_file(path, true);
+        read_only.set_permissions(metadata.permissions())?;
+        file
+    })?;
+    if rollback.len != metadata.len() {
+        file.set_len(rollback.len)?;
+    }
+    let mut count = metadata.len().saturating_sub(rollback.len);
+    for &(offset, old) in &rollback.writes {
+        let mut new = vec![0; old.len()];
+        file.read_exact_at(&mut new, offset)?;
+        if new != old {
+            count += new.iter().zip(old).filter(|(new, old)| new != old).count() as u64;
+            file.write_all_at(old, offset)?;
+        }
+    }
+    Ok(count)
+}

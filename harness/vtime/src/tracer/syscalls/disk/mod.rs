@@ -1,0 +1,113 @@
+//! Observes the system calls that change files or make them durable, if disks are simulated.
+//!
+//! Syncs are emulated. All other calls are recorded on entry and then handled as usual.
+
+mod contents;
+mod names;
+
+use std::fs::{self, Metadata};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::{NODE_SHM_DIR, Syscall, SyscallAction, filter};
+use crate::arch::legacy;
+use crate::model::disk::SyncScope;
+use crate::tracer::World;
+use crate::tracer::state::WaitReason;
+
+/// System calls that are trapped only if disks are simulated. The filter also traps `mmap` for
+/// writable shared mappings of files. `sync_file_range` is absent, because it guarantees nothing.
+pub(super) const SYSCALLS: &[i64] = &[
+    libc::SYS_write,
+    libc::SYS_pwrite64,
+    libc::SYS_writev,
+    libc::SYS_pwritev,
+    libc::SYS_pwritev2,
+    libc::SYS_fsync,
+    libc::SYS_fdatasync,
+    libc::SYS_msync,
+    libc::SYS_sync,
+    libc::SYS_syncfs,
+    libc::SYS_ftruncate,
+    libc::SYS_truncate,
+    libc::SYS_fallocate,
+    libc::SYS_sendfile,
+    libc::SYS_splice,
+    libc::SYS_copy_file_range,
+    libc::SYS_openat2,
+    legacy::SYS_creat,
+    legacy::SYS_mkdir,
+    libc::SYS_mkdirat,
+    legacy::SYS_rmdir,
+    legacy::SYS_symlink,
+    libc::SYS_symlinkat,
+];
+
+/// Records the call's effect on the node's disk. Returns `None` if another handler must decide on
+/// the action.
+pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
+    if !world.settings.simulates_disks || call.is_retry {
+        return None;
+    }
+    let scope = match call.number {
+        libc::SYS_fsync | libc::SYS_fdatasync => OpenFile::find(world, call, call.int_arg(0))
+            .map(|file| SyncScope::File(file.metadata.ino())),
+        libc::SYS_msync => (call.int_arg(2) & libc::MS_SYNC != 0).then_some(SyncScope::AllFiles),
+        libc::SYS_sync | libc::SYS_syncfs => Some(SyncScope::AllFiles),
+        _ => {
+            names::observe(world, call);
+            return contents::observe(world, call)
+                .or_else(|| (!has_handler(world, call)).then_some(SyscallAction::PassThrough));
+        }
+    };
+    Some(scope.map_or(SyscallAction::Return(0), |scope| {
+        world.set_result(call.thread, 0);
+        wait_for_sync(world, call, scope)
+    }))
+}
+
+/// Returns whether the filter would trap the call even if disks were not simulated.
+fn has_handler(world: &World, call: &Syscall) -> bool {
+    match call.number {
+        libc::SYS_write => call.args[2] as u32 >= filter::LARGE_WRITE_BYTES,
+        libc::SYS_mmap => false,
+        number => {
+            !SYSCALLS.contains(&number)
+                || filter::is_trapped(number, !world.network.hosts.is_empty(), false)
+        }
+    }
+}
+
+/// Starts a sync, and blocks the thread until it completes. Signals do not interrupt the wait.
+fn wait_for_sync(world: &mut World, call: &Syscall, scope: SyncScope) -> SyscallAction {
+    let (node, now_ns) = (
+        world.node_index(call.thread),
+        world.thread_process(call.thread).local_ns,
+    );
+    let end_ns = world.disk(node).begin_sync(scope, now_ns);
+    world.nodes[node].started_syncs.push(end_ns);
+    SyscallAction::Block(WaitReason::Disk, Some(end_ns))
+}
+
+/// A file or directory on the node's disk that a tracee has open.
+struct OpenFile {
+    /// The descriptor's link in `/proc`.
+    link: PathBuf,
+    metadata: Metadata,
+}
+
+impl OpenFile {
+    fn find(world: &World, call: &Syscall, fd: i32) -> Option<Self> {
+        let link = PathBuf::from(format!("/proc/{}/fd/{fd}", call.memory.0));
+        path_on_disk(world, call, &fs::read_link(&link).ok()?)?;
+        let metadata = fs::metadata(&link).ok()?;
+        Some(Self { link, metadata })
+    }
+}
+
+/// Converts a canonical path, as the tracee sees it, to a path relative to the node's disk.
+fn path_on_disk(world: &World, call: &Syscall, path: &Path) -> Option<PathBuf> {
+    let node = &world.nodes[world.node_index(call.thread)];
+    let relative = path.strip_prefix(node.visible_directory()).ok()?;
+    (!relative.starts_with(NODE_SHM_DIR)).then(|| relative.to_owned())
+}

@@ -1,0 +1,153 @@
+//! System calls that create, remove, rename or truncate a file by its path.
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use super::path_on_disk;
+use crate::arch::legacy;
+use crate::sys::fd::open_in_root;
+use crate::tracer::World;
+use crate::tracer::disk::entries::{EntryChange, RemovedEntry, exists};
+use crate::tracer::syscalls::Syscall;
+
+/// The position of a path among the arguments of a system call.
+#[derive(Clone, Copy)]
+enum PathArg {
+    /// The index of a path that is relative to the working directory.
+    Cwd(usize),
+    /// The index of a directory descriptor, which is followed by the path.
+    At(usize),
+}
+
+/// Records the change that the call requests, if it affects the node's disk.
+pub(super) fn observe(world: &mut World, call: &Syscall) {
+    use PathArg::{At, Cwd};
+    let mut request = Request { world, call };
+    match call.number {
+        legacy::SYS_open => request.open(Cwd(0), call.int_arg(1)),
+        libc::SYS_openat => request.open(At(0), call.int_arg(2)),
+        libc::SYS_openat2 => {
+            let flags = call.memory.read_u32(call.args[2]).unwrap_or(0);
+            request.open(At(0), flags.cast_signed())
+        }
+        legacy::SYS_creat => request.open(Cwd(0), libc::O_CREAT | libc::O_TRUNC),
+        libc::SYS_truncate => request.truncate(Cwd(0), call.args[1]),
+        legacy::SYS_mkdir => request.create(Cwd(0)),
+        libc::SYS_mkdirat => request.create(At(0)),
+        legacy::SYS_link | legacy::SYS_symlink => request.create(Cwd(1)),
+        libc::SYS_linkat => request.create(At(2)),
+        libc::SYS_symlinkat => request.create(At(1)),
+        legacy::SYS_unlink | legacy::SYS_rmdir => request.remove(Cwd(0)),
+        libc::SYS_unlinkat => request.remove(At(0)),
+        legacy::SYS_rename => request.rename(Cwd(0), Cwd(1), 0),
+        libc::SYS_renameat => request.rename(At(0), At(2), 0),
+        libc::SYS_renameat2 => request.rename(At(0), At(2), call.args[4] as u32),
+        _ => None,
+    };
+}
+
+/// A system call with paths. Its methods return `None` if there is nothing to record.
+struct Request<'a> {
+    world: &'a mut World,
+    call: &'a Syscall,
+}
+
+impl Request<'_> {
+    fn open(&mut self, path: PathArg, flags: i32) -> Option<()> {
+        let created = (flags & libc::O_CREAT != 0).then(|| self.create(path));
+        let may_truncate = flags & libc::O_TRUNC != 0 && created.flatten().is_none();
+        may_truncate.then(|| self.truncate(path, 0))?
+    }
+
+    fn truncate(&mut self, path: PathArg, len: u64) -> Option<()> {
+        let path = self.canonicalize(&self.read_path(path)?)?;
+        let path = self.host_path(&path_on_disk(self.world, self.call, &path)?);
+        let metadata = fs::symlink_metadata(&path).ok().filter(|it| it.is_file())?;
+        let node = self.node();
+        let disk = self.world.disk(node);
+        disk.before_write(node, (&path, &metadata), len..u64::MAX);
+        Some(())
+    }
+
+    fn create(&mut self, path: PathArg) -> Option<()> {
+        let path = self.entry(path).filter(|it| !exists(&self.host_path(it)))?;
+        self.record(Ok(EntryChange::Create(path)))
+    }
+
+    fn remove(&mut self, path: PathArg) -> Option<()> {
+        let path = self.entry(path)?;
+        let removed = RemovedEntry::capture(&self.host_path(&path)).transpose()?;
+        self.record(removed.map(|entry| EntryChange::Remove(path, entry)))
+    }
+
+    fn rename(&mut self, from: PathArg, to: PathArg, flags: u32) -> Option<()> {
+        let change = match (self.entry(from), self.entry(to)) {
+            (None, None) => return None,
+            (Some(from), _) if !exists(&self.host_path(&from)) => return None,
+            (Some(from), Some(to)) if flags & !libc::RENAME_NOREPLACE == 0 => {
+                let replaced = RemovedEntry::capture(&self.host_path(&to));
+                replaced.map(|replaced| EntryChange::Rename { from, to, replaced })
+            }
+            // An exchange, or a rename into or out of the disk.
+            _ => Err(io::ErrorKind::Unsupported.into()),
+        };
+        self.record(change)
+    }
+
+    /// Records a change. If it cannot be undone, it is durable together with all earlier ones.
+    fn record(&mut self, change: io::Result<EntryChange>) -> Option<()> {
+        let node = self.node();
+        match self.world.check_resources(change) {
+            Some(change) => self.world.disk(node).before_entry_change(node, change),
+            None => self.world.disk(node).commit_directories(),
+        }
+        Some(())
+    }
+
+    fn node(&self) -> usize {
+        self.world.node_index(self.call.thread)
+    }
+
+    fn host_path(&self, path: &Path) -> PathBuf {
+        self.world.nodes[self.node()].directory.join(path)
+    }
+
+    /// Returns the directory entry that an argument names, relative to the disk.
+    fn entry(&self, path: PathArg) -> Option<PathBuf> {
+        let path = self.read_path(path)?;
+        let path = self.canonicalize(path.parent()?)?.join(path.file_name()?);
+        path_on_disk(self.world, self.call, &path).filter(|it| it.file_name().is_some())
+    }
+
+    /// Returns an argument as an absolute path in the tracee's view.
+    fn read_path(&self, path: PathArg) -> Option<PathBuf> {
+        let (directory, index) = match path {
+            PathArg::Cwd(index) => (libc::AT_FDCWD, index),
+            PathArg::At(index) => (self.call.int_arg(index), index + 1),
+        };
+        let (memory, tid) = (self.call.memory, self.call.memory.0);
+        let path = OsString::from_vec(memory.read_c_string(self.call.args[index])?);
+        let base = match directory {
+            _ if Path::new(&path).is_absolute() => return Some(path.into()),
+            libc::AT_FDCWD => format!("/proc/{tid}/cwd"),
+            fd => format!("/proc/{tid}/fd/{fd}"),
+        };
+        Some(fs::read_link(base).ok()?.join(path))
+    }
+
+    /// Resolves all symlinks in an absolute path, as the tracee would.
+    fn canonicalize(&self, path: &Path) -> Option<PathBuf> {
+        let root = format!("/proc/{}/root", self.call.memory.0);
+        let handle = match self.world.nodes[self.node()].init {
+            Some(_) => open_in_root(root.as_ref(), path, true),
+            None => (File::options().read(true).custom_flags(libc::O_PATH)).open(path),
+        };
+        let handle = self.world.check_resources(handle)?;
+        fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd())).ok()
+    }
+}
