@@ -3,6 +3,7 @@
 
 mod bad_replies;
 mod http;
+mod leases;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -382,38 +383,6 @@ impl Engine<'_> {
             .map_or_else(OpOutcome::Fail, |()| outcome);
         self.complete(slot, invocation, outcome, Some(message.id));
         self.schedule_next_op(slot);
-    }
-
-    /// Schedules the expiry of the client's lease, if the last response granted one. The lease
-    /// counts from `requested_ns`, so this returns an `expired` error if the response arrived too
-    /// late.
-    fn start_lease(&mut self, slot: usize, requested_ns: TimeNs) -> Result<(), OpError> {
-        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_context(slot))
-        else {
-            return Ok(());
-        };
-        if requested_ns + lease_ns <= self.now_ns {
-            let text = "the lease was over when its answer came".to_owned();
-            return Err(OpError {
-                code: None,
-                name: "expired".to_owned(),
-                text,
-            });
-        }
-        self.clients[slot].lease_release = Some(release);
-        self.timers
-            .schedule(requested_ns + lease_ns, Timer::LeaseExpiry(slot));
-        Ok(())
-    }
-
-    /// Records the release of an expired lease in the history. No message is sent.
-    pub(super) fn on_lease_expired(&mut self, slot: usize) {
-        if let Some(release) = self.clients[slot].lease_release.take() {
-            let invocation = self.new_invocation(slot, &release, false);
-            self.emit(Event::Invoke(Box::new(invocation.clone())));
-            self.complete(slot, invocation, OpOutcome::Ok(release.value), None);
-            self.schedule_next_op(slot);
-        }
     }
 
     /// Schedules a follow-up request for an operation that the node has not finished yet.
