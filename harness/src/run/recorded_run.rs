@@ -203,10 +203,10 @@ impl RecordedRun {
         }
     }
 
-    /// Returns an unused path next to this run's directory, named after the time `now` and the
-    /// seed.
+    /// Creates an empty directory next to this run's, named after the time `now` and the seed. If
+    /// that fails, the run that writes to the returned path reports the error.
     #[must_use]
-    pub fn unused_sibling_path(&self, now: &jiff::Zoned) -> PathBuf {
+    pub fn create_sibling_dir(&self, now: &jiff::Zoned) -> PathBuf {
         let parent = self.directory.path().parent().unwrap_or(Path::new("."));
         let name = format!(
             "{}-{}",
@@ -214,7 +214,12 @@ impl RecordedRun {
             results::seed::display(&self.plan.seed)
         );
         let names = std::iter::once(name.clone()).chain((2..).map(|n| format!("{name}-{n}")));
-        let mut free = names.map(|n| parent.join(n)).filter(|p| !p.exists());
+        // Creating the directory reserves it against a concurrent replay.
+        let is_taken = |path: &Path| {
+            std::fs::create_dir(path)
+                .is_err_and(|error| error.kind() == std::io::ErrorKind::AlreadyExists)
+        };
+        let mut free = names.map(|n| parent.join(n)).filter(|path| !is_taken(path));
         free.next().unwrap_or_else(|| parent.join(name))
     }
 }

@@ -106,7 +106,7 @@ fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Op
 fn output_dir(args: &ReplayArgs, recorded: &RecordedRun) -> PathBuf {
     args.out
         .clone()
-        .unwrap_or_else(|| recorded.unused_sibling_path(&crate::cli::now()))
+        .unwrap_or_else(|| recorded.create_sibling_dir(&crate::cli::now()))
 }
 
 /// Compares the journals of the recorded run and the replay.
