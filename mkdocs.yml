@@ -43,6 +43,7 @@ nav:
       - how-to/write-a-model.md
       - how-to/ci.md
       - how-to/browse-results.md
+      - how-to/test-a-server.md
       - how-to/test-a-cluster.md
       - how-to/power-loss.md
       - how-to/maelstrom.md
@@ -64,6 +65,7 @@ nav:
       - reference/programs.md
       - reference/formats.md
       - reference/workload-files.md
+      - reference/server-scenarios.md
       - reference/patterns.md
       - reference/suites.md
       - reference/suite-mutation.md

@@ -181,6 +181,16 @@ pub fn write(
 /// The starter for a custom model, in Python.
 pub const MODEL: &str = include_str!("../starters/model/model.py");
 
+/// The name and the contents of each file of the starter for a server scenario.
+pub const SERVER: [(&str, &str); 3] = [
+    (
+        "scenario.toml",
+        include_str!("../starters/server/scenario.toml"),
+    ),
+    ("adapter.py", include_str!("../starters/server/adapter.py")),
+    ("server.py", include_str!("../starters/server/server.py")),
+];
+
 /// Substitutes the placeholders in a template.
 fn render_template(
     text: &str,

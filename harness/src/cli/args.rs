@@ -95,13 +95,16 @@ pub(crate) enum Command {
         #[arg(long)]
         bug: Option<String>,
     },
-    /// Create a starter node for a workload.
+    /// Create a starter node, or a scenario for a server.
     New {
         /// python, go, java, javascript, rust or labrpc.
         ///
         /// labrpc is an adapter for raft.go from the MIT 6.5840 labs.
         language: String,
         /// A workload name (see `splitbrain list workloads`) or file.
+        ///
+        /// `server` writes a server scenario with an adapter, and the name of a built-in server
+        /// scenario copies that one. `model` writes a custom model.
         workload: String,
         /// Directory to create [default: the workload's name]
         dir: Option<PathBuf>,

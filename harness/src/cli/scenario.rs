@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 
 use results::Exit;
 use workloads::loader::{find_scenario_workload, is_scenario_file, is_workload_file};
+use workloads::scenario::deployment::Deployment;
 use workloads::scenario::{BUILT_IN, Scenario, built_in};
 use workloads::{Workload, load_workload};
 
 use super::{CliError, names, workload};
+use crate::run::{RunError, check_packages};
 use crate::supervisor::Program;
 
 /// Loads a built-in scenario by name, or a scenario file relative to `base`. `extra_toml` is
@@ -24,7 +26,7 @@ pub(crate) fn load(
     let path = base.join(name);
     let is_path = name.ends_with(".toml") || name.contains('/');
     let text = match built_in(name).filter(|_| !is_path) {
-        Some(scenario) => scenario.text.to_owned(),
+        Some(scenario) => scenario.self_contained_text(),
         None if !is_path && !path.is_file() => {
             let known = BUILT_IN.iter().map(|scenario| scenario.name);
             return Err(names::not_found_error(name, "scenario", known));
@@ -89,6 +91,27 @@ pub(crate) fn select_programs(
     let dir = dir.or_else(|| needs_dir.then(|| PathBuf::from(".")));
     dir.as_deref().map(validate_dir).transpose()?;
     Ok(program.unwrap_or_default().with_cluster_dir(dir))
+}
+
+/// Returns the programs of the server scenario `file`, and checks that its packages are installed.
+/// The directory defaults to that of the file.
+pub(crate) fn select_servers(
+    deployment: &Deployment,
+    file: &Path,
+    program: Option<&Program>,
+    dir: Option<PathBuf>,
+) -> Result<Program, CliError> {
+    if program.is_some() {
+        let error = "a server scenario names its own programs, so --bin does not apply";
+        return Err(CliError::usage(error).with_hint("Edit `command` in [[process]] or [adapter]."));
+    }
+    check_packages(deployment).map_err(RunError::from)?;
+    let own = file
+        .parent()
+        .filter(|_| deployment.embedded_files.is_empty());
+    let dir = dir.or_else(|| own.map(|dir| Path::new(".").join(dir).components().collect()));
+    dir.as_deref().map(validate_dir).transpose()?;
+    Ok(Program::default().with_cluster_dir(dir))
 }
 
 /// Returns an error if the `--dir` argument is not a directory.

@@ -7,7 +7,7 @@ use workloads::Event;
 use super::spec::ClusterFiles;
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::ClockSkew;
-use crate::supervisor::{ExitStatus, ExitSummary};
+use crate::supervisor::{ExitStatus, ExitSummary, StderrLog};
 
 /// A backend that runs the nodes, either as processes or as in-process state machines.
 pub(super) trait NodeBackend {
@@ -93,10 +93,13 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.ends_gracefully()
     }
 
-    /// Appends to the stdout log of a cluster's process. Returns false for any other node, whose
-    /// output is meant for the engine.
+    /// Appends to the stdout log of a cluster's process. Returns false for a node or an adapter,
+    /// whose output is meant for the engine.
     pub(super) fn log_stdout(&mut self, node: usize, bytes: &[u8]) -> bool {
-        let log = self.files.as_mut().map(|files| &mut files.stdout[node]);
+        let log = self
+            .files
+            .as_mut()
+            .and_then(|files| files.stdout[node].as_mut());
         log.map(|log| log.append(bytes)).is_some()
     }
 
@@ -116,7 +119,10 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 _ => None,
             },
             output: match &self.files {
-                Some(files) if stderr_tail.is_empty() => files.stdout[node].tail(),
+                Some(files) if stderr_tail.is_empty() => files.stdout[node]
+                    .as_ref()
+                    .map(StderrLog::tail)
+                    .unwrap_or_default(),
                 _ => stderr_tail,
             },
             description: summary.description,

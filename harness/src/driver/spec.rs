@@ -47,8 +47,8 @@ pub(crate) struct NodeReport {
 /// The files of a cluster that a driver reads and writes.
 pub(super) struct ClusterFiles {
     programs_dir: PathBuf,
-    /// The log of each process's stdout, which carries no messages.
-    pub(super) stdout: Vec<StderrLog>,
+    /// The log of each process's stdout, unless it carries messages.
+    pub(super) stdout: Vec<Option<StderrLog>>,
 }
 
 impl<'a> RunSpec<'a> {
@@ -81,13 +81,17 @@ impl<'a> RunSpec<'a> {
         let Some((dir, _)) = &self.cluster else {
             return Ok(None);
         };
-        let open = |id: &String| {
+        let open = |(process, id): (usize, &String)| {
+            if self.plan.client_of(process).is_some() {
+                return Ok(None);
+            }
             let path = self.nodes_dir.join(format!("{id}.stdout.log"));
             StderrLog::open(
                 &path,
                 self.limits.max_stderr_bytes,
                 self.limits.stderr_tail_lines,
             )
+            .map(Some)
         };
         Ok(Some(ClusterFiles {
             programs_dir: dir.clone(),
@@ -95,6 +99,7 @@ impl<'a> RunSpec<'a> {
                 .plan
                 .node_ids
                 .iter()
+                .enumerate()
                 .map(open)
                 .collect::<io::Result<_>>()?,
         }))

@@ -68,10 +68,18 @@ impl Engine<'_> {
         let body: Arc<RawValue> = Arc::from(envelope.body.to_owned());
         let src = self.intern_address(&envelope.src);
         let dest = self.intern_address(&envelope.dest);
-        if *envelope.src != *self.nodes[from].id {
+        if *envelope.src != *self.nodes[self.plan.node_of(from)].id {
             self.report_foreign_source(from, envelope);
         }
-        let receiver = self.resolve_address(&envelope.dest);
+        let receiver = match (
+            self.resolve_address(&envelope.dest),
+            self.plan.client_of(from),
+        ) {
+            // An adapter can only respond.
+            (Address::Client(slot), Some(own)) if slot != own => Address::Unknown,
+            (Address::Node(_) | Address::Service(_), Some(_)) => Address::Unknown,
+            (receiver, _) => receiver,
+        };
         if matches!(receiver, Address::Client(_) | Address::Admin) {
             self.nodes[from].compute_time = Duration::ZERO;
         }
@@ -138,7 +146,9 @@ impl Engine<'_> {
             };
         }
         match id.strip_prefix('n').and_then(index) {
-            Some(node) if node < self.nodes.len() => Address::Node(node),
+            Some(node) if node < self.nodes.len() && self.plan.node_of(node) == node => {
+                Address::Node(node)
+            }
             // Clients that impersonate nodes have custom names.
             _ => match self.clients.iter().position(|client| *client.id == *id) {
                 Some(slot) => Address::Client(slot),

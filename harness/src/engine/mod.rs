@@ -10,6 +10,7 @@
 //! - `nodes`: startup, initialization, exit and restart of nodes, and the startup barrier.
 //! - `node_state`: the state of one node.
 //! - `clients`: requests, timeouts and responses, with one outstanding request per client.
+//! - `adapters`: the processes through which clients call real servers.
 //! - `router`: one queue per directed link, latency, and the effect of faults on messages.
 //! - `connections`: the TCP connections of programs and clients, and their record in the journal.
 //! - `scenario`: the servers, tasks and final checks of a cluster.
@@ -25,6 +26,7 @@
 //! - `timers`: the timer queue.
 //! - `diagnose`: detects common mistakes in nodes, such as message storms and infinite loops.
 
+mod adapters;
 mod admin;
 mod clients;
 mod connections;
@@ -197,6 +199,7 @@ pub struct Engine<'a> {
     nodes: Vec<Node>,
     clients: Vec<Client>,
     admin: admin::AdminClient,
+    adapters: adapters::Adapters,
     router: Router,
     /// The names of the router's endpoints, except services.
     endpoint_names: Vec<Arc<str>>,
@@ -242,6 +245,7 @@ impl<'a> Engine<'a> {
             clients: clients::create_clients(plan, &*generator),
             generator,
             admin: admin::AdminClient::new(),
+            adapters: adapters::Adapters::new(plan),
             router: Router::new(plan),
             endpoint_names: plan
                 .endpoint_names()
@@ -376,6 +380,11 @@ impl<'a> Engine<'a> {
                 Timer::FaultStart(index) => self.start_fault(index),
                 Timer::FaultEnd(index) => self.stop_fault(index),
                 Timer::Stream(sender) => self.on_stream_timer(sender),
+                Timer::AdapterInit(process) => self.send_adapter_init(process),
+                Timer::LeaderPoll => self.poll_leader(),
+                Timer::LeaderTimeout(slot) => self.on_leader_timeout(slot),
+                Timer::ElectionTimeout => self.on_election_timeout(),
+                Timer::Restart(process) => self.restart_unless_down(process, true),
                 Timer::CheckRound => self.start_check_round(),
                 Timer::Probe(connection) => self.on_probe_timeout(connection),
                 Timer::Script => drop(self.advance_script()),

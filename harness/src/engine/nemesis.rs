@@ -1,13 +1,14 @@
 //! The nemesis, which injects and heals the planned faults.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use workloads::event::{DropReason, NodeEventKind};
 use workloads::scenario::{ExpectedText, ResponseCount};
 
 use super::phases::Phase;
 use super::{Engine, Output, Timer};
-use crate::plan::{ClockSkew, FaultAction, Trigger, Until};
+use crate::plan::{ClockSkew, FaultAction, PlannedFault, Trigger, Until};
 
 /// The state of the planned faults, which are identified by their indices in the plan.
 #[derive(Debug, Default)]
@@ -15,6 +16,8 @@ pub(super) struct Nemesis<'a> {
     pub(super) active: BTreeSet<usize>,
     pub(super) started: BTreeSet<usize>,
     countdowns: Vec<Countdown<'a>>,
+    /// The faults that were aimed at the leader, with the node that it was when they started.
+    aimed: BTreeMap<usize, PlannedFault>,
 }
 
 /// A fault that waits for responses in order to start or to end.
@@ -37,7 +40,40 @@ impl<'a> Nemesis<'a> {
     }
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
+    /// Returns the fault with this index, with its actual target.
+    fn fault(&self, index: usize) -> Cow<'a, PlannedFault> {
+        match self.nemesis.aimed.get(&index) {
+            Some(aimed) => Cow::Owned(aimed.clone()),
+            None => Cow::Borrowed(&self.plan.faults[index]),
+        }
+    }
+
+    /// Returns the processes that a fault kills or pauses.
+    fn victims(&self, fault: &PlannedFault) -> Vec<usize> {
+        self.plan
+            .select_processes(&fault.action.nodes(), &fault.aim)
+    }
+
+    /// Restarts a process that is down, unless its node has no power. If `waits_for_kills` is set,
+    /// an active kill fault also keeps it down. The end of that fault restarts it.
+    pub(super) fn restart_unless_down(&mut self, process: usize, waits_for_kills: bool) {
+        let keeps_down = |fault: Cow<'_, PlannedFault>| match fault.action {
+            FaultAction::Kill(_) if !waits_for_kills => false,
+            FaultAction::Kill(_) | FaultAction::Power(_) => self.victims(&fault).contains(&process),
+            _ => false,
+        };
+        if !self
+            .nemesis
+            .active
+            .iter()
+            .map(|index| self.fault(*index))
+            .any(keeps_down)
+        {
+            self.restart_node(process);
+        }
+    }
+
     /// Injects the faults that are active before any process starts, and arms those that wait for
     /// responses.
     pub(super) fn arm_faults(&mut self) {
@@ -113,6 +149,17 @@ impl Engine<'_> {
         if let Until::After(responses) = &fault.until {
             self.nemesis.await_responses(index, responses);
         }
+        if let Some(leader) = self
+            .adapters
+            .leader
+            .current
+            .filter(|_| fault.aim.is_at_leader)
+        {
+            let aimed = fault.at_leader(leader, &plan.node_ids[leader]);
+            self.nemesis.aimed.insert(index, aimed);
+        }
+        let fault = &*self.fault(index);
+        let victims = self.victims(fault).into_iter();
         self.record_fault(fault, true);
         match &fault.action {
             FaultAction::Links { links, effect } => {
@@ -124,10 +171,10 @@ impl Engine<'_> {
                     .insert(index, ((*link).into(), *effect));
                 self.on_connection_faults_changed();
             }
-            FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.kill_node(n)),
-            FaultAction::Power(nodes) => self.cut_power(nodes),
-            FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.pause_node(n)),
-            FaultAction::Skew { nodes, change } => self.skew_nodes(nodes, *change),
+            FaultAction::Kill(_) => victims.for_each(|n| self.kill_node(n)),
+            FaultAction::Pause(_) => victims.for_each(|n| self.pause_node(n)),
+            FaultAction::Skew { change, .. } => self.skew_nodes(victims, *change),
+            FaultAction::Power(_) => self.cut_power(&Vec::from_iter(victims)),
         }
     }
 
@@ -136,16 +183,17 @@ impl Engine<'_> {
         if !self.nemesis.active.remove(&index) {
             return;
         }
-        let plan = self.plan;
-        let fault = &plan.faults[index];
+        let fault = &*self.fault(index);
+        let victims = self.victims(fault).into_iter();
         self.record_fault(fault, false);
+        self.adapters.on_healed(self.now_ns);
         match &fault.action {
             FaultAction::Links { .. } => self.router.links.remove_fault(index),
             FaultAction::Connections { .. } => drop(self.router.connection_faults.remove(&index)),
-            FaultAction::Kill(nodes) => self.restart_nodes(nodes, false),
-            FaultAction::Power(nodes) => self.restart_nodes(nodes, true),
-            FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.resume_node(n)),
-            FaultAction::Skew { nodes, .. } => self.skew_nodes(nodes, ClockSkew::default()),
+            FaultAction::Kill(_) => victims.for_each(|n| self.restart_unless_down(n, false)),
+            FaultAction::Power(_) => victims.for_each(|n| self.restart_unless_down(n, true)),
+            FaultAction::Pause(_) => victims.for_each(|n| self.resume_node(n)),
+            FaultAction::Skew { .. } => self.skew_nodes(victims, ClockSkew::default()),
         }
     }
 
@@ -159,8 +207,8 @@ impl Engine<'_> {
     }
 
     /// Skews the clocks of `nodes`. A clock belongs to the host, so the node need not be running.
-    fn skew_nodes(&mut self, nodes: &[usize], change: ClockSkew) {
-        let skews = nodes.iter().map(|&node| Output::Skew(node, change));
+    fn skew_nodes(&mut self, nodes: impl Iterator<Item = usize>, change: ClockSkew) {
+        let skews = nodes.map(|node| Output::Skew(node, change));
         self.outputs.extend(skews);
     }
 
@@ -170,7 +218,15 @@ impl Engine<'_> {
             self.outputs.push(Output::Kill(node));
             self.drop_held_messages(node, DropReason::NodeKilled);
             self.abandon_ops_on_node(node, "the node was killed before it answered");
-            self.crash_connections(node);
+            // While a host has another process, its kernel closes the sockets of a killed one.
+            let host = self.plan.host_of(node);
+            if self
+                .plan
+                .processes_on(host)
+                .all(|it| self.nodes[it].has_stopped())
+            {
+                self.crash_connections(host);
+            }
         }
     }
 
@@ -186,6 +242,10 @@ impl Engine<'_> {
             self.record_node_event(node, NodeEventKind::Resumed);
             self.outputs.push(Output::Resume(node));
             self.release_held_messages(node);
+            if let Some(slot) = self.plan.client_of(node) {
+                self.restart_timeout(slot);
+                self.on_adapter_available(slot);
+            }
         }
     }
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use workloads::event::DropReason;
 
-use super::ExitInfo;
 use super::lines::quote;
 use super::recorder::Message;
+use super::{ExitInfo, TimeNs};
 use crate::plan::Role;
 
 /// The engine's state for one node.
@@ -19,6 +19,8 @@ pub(super) struct Node {
     pub(super) paused: bool,
     /// Number of times the node's process has been started.
     pub(super) incarnation: u32,
+    /// The time at which the current process became ready.
+    pub(super) ready_ns: TimeNs,
     pub(super) held: Vec<Message>,
     pub(super) held_bytes: usize,
     /// The first line that the node wrote while `init` was pending, quoted for display.
@@ -74,6 +76,7 @@ impl Node {
             state: NodeState::Queued,
             paused: false,
             incarnation: 0,
+            ready_ns: 0,
             held: Vec::new(),
             held_bytes: 0,
             first_line: None,

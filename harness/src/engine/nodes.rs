@@ -27,7 +27,10 @@ impl Engine<'_> {
             if starting >= self.limits.max_concurrent_starts {
                 return;
             }
-            if self.nodes[node].state == NodeState::Queued && self.nodes[node].role != Role::Task {
+            if self.nodes[node].state == NodeState::Queued
+                && self.nodes[node].role != Role::Task
+                && !self.waits_for_first_adapter(node)
+            {
                 self.start_node(node);
                 starting += 1;
             }
@@ -99,6 +102,9 @@ impl Engine<'_> {
         if self.nodes[node].has_stopped() {
             return;
         }
+        if let Some(slot) = self.plan.client_of(node) {
+            return self.on_adapter_exited(slot, exit);
+        }
         if self.plan.is_cluster() {
             return self.on_process_exited(node, exit);
         }
@@ -141,6 +147,9 @@ impl Engine<'_> {
         if self.nodes[node].incarnation != incarnation || self.script.is_some() {
             return;
         }
+        if let Some(slot) = self.plan.client_of(node) {
+            return self.on_adapter_timeout(slot);
+        }
         if self.plan.is_cluster() {
             return self.on_process_timeout(node);
         }
@@ -175,7 +184,7 @@ impl Engine<'_> {
     }
 
     /// Sends an `init` or setup request from the admin client `c0`.
-    fn send_admin_request(
+    pub(super) fn send_admin_request(
         &mut self,
         node: usize,
         request: &Request,
@@ -194,7 +203,10 @@ impl Engine<'_> {
                 reply_kind,
             },
         );
-        let (src, dest) = (Arc::clone(&self.admin.id), self.node_id(node));
+        let (src, dest) = (
+            Arc::clone(&self.admin.id),
+            self.node_id(self.plan.node_of(node)),
+        );
         let body = Arc::from(request.to_raw(msg_id));
         let message = self.recorder.new_message(&src, &dest, body, false);
         self.record_message(MessageEventKind::Send, &message, None);
@@ -218,6 +230,11 @@ impl Engine<'_> {
             return;
         };
         if self.nodes[node].incarnation != incarnation {
+            return;
+        }
+        if let Some(slot) = self.plan.client_of(node)
+            && self.on_adapter_response(slot, message, reply_kind)
+        {
             return;
         }
         // A missing type becomes the empty string, which matches no expected type.
@@ -285,8 +302,8 @@ impl Engine<'_> {
 
     /// Sends the workload's setup requests, or marks the node as ready if there are none.
     fn set_up_node(&mut self, node: usize) {
-        let requests = self.generator.setup_requests(node);
-        if requests.is_empty() || self.plan.is_cluster() {
+        let requests = self.generator.setup_requests(self.plan.node_of(node));
+        if requests.is_empty() || matches!(self.nodes[node].role, Role::Server | Role::Task) {
             self.mark_node_ready(node);
             return;
         }
@@ -304,8 +321,12 @@ impl Engine<'_> {
     fn mark_node_ready(&mut self, node: usize) {
         if self.nodes[node].state == NodeState::Initialized {
             self.nodes[node].state = NodeState::Up;
+            self.nodes[node].ready_ns = self.now_ns;
             self.record_node_event(node, NodeEventKind::Ready);
             self.release_held_messages(node);
+            if let Some(slot) = self.plan.client_of(node) {
+                self.on_adapter_available(slot);
+            }
         }
     }
 
@@ -345,6 +366,8 @@ impl Engine<'_> {
         let is_awaited = |node: &Node| match node.role {
             Role::Node => node.is_starting_up() || node.state == NodeState::Down,
             Role::Server | Role::Task => node.is_starting_up() && !node.paused,
+            // A new adapter becomes ready only if its server recovers.
+            Role::Client => node.is_starting_up() && self.phase == Phase::Setup,
         };
         !self.long_running_nodes().any(is_awaited)
     }

@@ -10,6 +10,7 @@
 use checker::history::Operation;
 use protocol::Service;
 use tracing::debug;
+use workloads::checks::has_server_response;
 
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 use crate::plan::{Role, Trigger};
@@ -119,6 +120,7 @@ impl Engine<'_> {
             Phase::Boot => self
                 .all_nodes_initialized_or_failed()
                 .then_some(Phase::Setup),
+            Phase::Setup if !self.adapters.leader.is_settled() || !self.adapters.are_idle() => None,
             Phase::Setup => self.is_startup_complete().then(|| Phase::Main {
                 end_ns: self.now_ns + self.main_phase_ns(),
             }),
@@ -155,7 +157,7 @@ impl Engine<'_> {
     /// runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
         let plan = self.plan;
-        if !plan.is_cluster() || !plan.clients.is_empty() || plan.options.has_faults() {
+        if !plan.is_cluster() || !self.clients.is_empty() || plan.options.has_faults() {
             return (plan.options.time_limit * 1e9) as TimeNs;
         }
         let has_tasks = plan
@@ -180,7 +182,10 @@ impl Engine<'_> {
 
     fn enter_phase(&mut self) {
         match self.phase {
-            Phase::Setup => self.set_up_all_nodes(),
+            Phase::Setup => {
+                self.set_up_all_nodes();
+                self.start_tracking_leader();
+            }
             Phase::Main { end_ns } => {
                 self.timers.schedule(end_ns, Timer::Phase);
                 self.schedule_faults();
@@ -237,7 +242,11 @@ impl Engine<'_> {
 
     /// Counts `op` if it is a final read that got no response from a node that is not dead.
     pub(super) fn count_unanswered_read(&mut self, node: usize, op: &Operation) {
-        let is_unanswered = op.invocation.is_final && !op.has_non_transient_response();
+        let is_answered = match self.plan.has_adapters() {
+            true => has_server_response(op),
+            false => op.has_non_transient_response(),
+        };
+        let is_unanswered = op.invocation.is_final && !is_answered;
         self.unanswered_final_ops += u64::from(is_unanswered && !self.nodes[node].is_dead());
     }
 

@@ -46,7 +46,9 @@ impl Engine<'_> {
     /// time linear in the number of planned faults.
     pub(super) fn on_sync(&mut self, node: usize, end_ns: TimeNs) {
         let faults = &self.plan.faults;
+        let (node, leader) = (self.plan.host_of(node), self.adapters.leader.current);
         let is_target = |index: usize| match &faults[index].action {
+            FaultAction::Power(_) if faults[index].aim.is_at_leader => leader == Some(node),
             FaultAction::Power(nodes) => nodes.contains(&node),
             _ => false,
         };
@@ -75,21 +77,6 @@ impl Engine<'_> {
         let is_down = |node: &&usize| self.nodes[**node].state == NodeState::Down;
         let down = nodes.iter().filter(is_down);
         self.outputs.extend(down.map(|&it| Output::LosePower(it)));
-    }
-
-    /// Restarts the `nodes` of a kill or power fault that has ended. A node stays down while it has
-    /// no power, and the end of a power loss does not cut a kill short.
-    pub(super) fn restart_nodes(&mut self, nodes: &[usize], after_power_loss: bool) {
-        for &node in nodes {
-            let keeps_down = |index: &usize| match &self.plan.faults[*index].action {
-                FaultAction::Power(nodes) => nodes.contains(&node),
-                FaultAction::Kill(nodes) => after_power_loss && nodes.contains(&node),
-                _ => false,
-            };
-            if !self.nemesis.active.iter().any(keeps_down) {
-                self.restart_node(node);
-            }
-        }
     }
 
     /// Records the changes that a node's disk has lost.

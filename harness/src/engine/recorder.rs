@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::RawValue;
 use workloads::event::{
     FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEvent, NodeEventKind, Problem,
-    ProblemEvent,
+    ProblemCategory, ProblemEvent,
 };
 use workloads::{Event, OpRecorder};
 
@@ -108,7 +108,7 @@ impl Engine<'_> {
 
     /// Records that a node sent a message. Names the actual sender if it differs from `src`.
     pub(super) fn record_send(&mut self, from: usize, message: &Message) {
-        let writer = &self.nodes[from].id;
+        let writer = &self.nodes[self.plan.node_of(from)].id;
         let note = (*writer != message.src).then(|| MessageNote::WrittenBy(Arc::clone(writer)));
         self.record_message(MessageEventKind::Send, message, note);
     }
@@ -148,6 +148,14 @@ impl Engine<'_> {
             op,
         };
         self.record_node_event(node, NodeEventKind::Problem(event));
+        let is_test_broken = match problem.category() {
+            ProblemCategory::Start => self.plan.has_adapters(),
+            ProblemCategory::Note => false,
+            _ => self.plan.client_of(node).is_some(),
+        };
+        if is_test_broken {
+            self.abort_reason = Some("the scenario or its adapter failed");
+        }
     }
 
     /// Records the start or end of a fault.

@@ -27,6 +27,16 @@ pub(super) enum Timer {
     FaultEnd(usize),
     /// A segment that this end of a connection sent may be due.
     Stream(vtime::End),
+    /// This adapter receives `init` again.
+    AdapterInit(usize),
+    /// The adapters are asked for the leader.
+    LeaderPoll,
+    /// The `leader` request to a client's adapter may have timed out.
+    LeaderTimeout(usize),
+    /// The time in which the adapters must name the first leader expires.
+    ElectionTimeout,
+    /// A server that exited by itself is started again.
+    Restart(usize),
     /// The checks of a scenario are evaluated again.
     CheckRound,
     /// The request of a `get` check on this connection may have timed out.

@@ -1,5 +1,6 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
+mod deployment;
 mod names;
 mod nemesis;
 mod omitted_ops;
@@ -14,10 +15,11 @@ mod validate;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use workloads::options::{Fault, OutOfRangeError};
+use workloads::options::{Fault, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_workload};
 
+pub use deployment::Aim;
 pub use nemesis::{FaultAction, LinkEffect, PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
 pub use processes::{ClientSpec, PROBE_NAME, ProcessSpec, Role, ipv4_address, ipv6_address};
@@ -80,6 +82,19 @@ pub enum PlanError {
         /// The reason why virtual time is not used.
         reason: String,
     },
+    /// Faults were aimed at the leader or a client in a run without adapters.
+    #[error("--nemesis-target applies only to server scenarios, which have an [adapter]")]
+    TargetWithoutAdapter,
+    /// A server scenario was to run in real time.
+    #[error(
+        "a server scenario requires virtual time, which gives each node its own address, but this \
+         run would use real time: {reason}. Run `splitbrain doctor` to check for virtual time \
+         support."
+    )]
+    ServersInRealTime {
+        /// The reason why virtual time is not used.
+        reason: String,
+    },
     /// Power loss was requested for a real-time run.
     #[error(
         "Power loss requires virtual time, but this run would use real time: {reason}. Use \
@@ -130,9 +145,21 @@ impl Plan {
         let targets = &plan.node_ids[..plan.options.node_count];
         plan.faults
             .extend(nemesis::generate_schedule(seed, &plan.options, targets));
-        let crash_point = plan.options.power_at_sync;
-        plan.faults
-            .extend(crash_point.map(|number| power::crash_point(number, targets)));
+        let crash_point = plan
+            .options
+            .power_at_sync
+            .map(|number| power::crash_point(number, targets));
+        let is_aimed = plan
+            .options
+            .nemesis_target
+            .iter()
+            .any(|it| *it != NemesisTarget::Node);
+        match scenario.and_then(|it| it.deployment.as_ref()) {
+            Some(deployment) => plan.add_deployment_faults(deployment)?,
+            None if is_aimed => return Err(PlanError::TargetWithoutAdapter),
+            None => {}
+        }
+        plan.faults.extend(crash_point);
         plan.faults.sort_by_key(|fault| fault.begin_ns);
         Ok(plan)
     }
@@ -170,19 +197,17 @@ pub(crate) fn validate_for_real_time(options: &RunOptions, reason: &str) -> Resu
 
 fn validate_options(options: &RunOptions) -> Result<(), PlanError> {
     options.validate()?;
-    for &fault in &options.nemesis {
-        match fault {
-            _ if fault.targets_nodes() => {}
-            _ if options.node_count < 2 => {
-                return Err(PlanError::TooFewNodes {
-                    fault,
-                    nodes: options.node_count,
-                });
-            }
-            _ => {}
-        }
+    let mut faults = options.nemesis.iter();
+    faults.try_for_each(|fault| validate_fault(*fault, options.node_count))
+}
+
+/// Checks that a fault can be injected into a cluster of this size.
+fn validate_fault(fault: Fault, nodes: usize) -> Result<(), PlanError> {
+    match fault {
+        _ if fault.targets_nodes() => Ok(()),
+        _ if nodes < 2 => Err(PlanError::TooFewNodes { fault, nodes }),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 #[cfg(test)]

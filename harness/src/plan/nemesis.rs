@@ -6,6 +6,7 @@ use workloads::options::Fault;
 use workloads::random::{RandomStream, Seed};
 use workloads::scenario::{LinkFault, ResponseCount};
 
+use super::deployment::Aim;
 use super::names::{format_links, format_nodes};
 use super::skew::ClockSkew;
 use super::{partition, power};
@@ -29,6 +30,9 @@ pub struct PlannedFault {
     pub what: String,
     /// The effect of the fault.
     pub action: FaultAction,
+    /// The leader or the single process that the action applies to, in a server scenario.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub aim: Aim,
 }
 
 impl PlannedFault {
@@ -219,6 +223,7 @@ pub(super) fn generate_schedule(
                 fault,
                 what: description,
                 action,
+                aim: Aim::default(),
             };
             all.push(power::aim_at_sync(planned, &mut random));
             at_ns = until_ns + (0.5 + random.next_f64()) * mean_ns;
@@ -228,7 +233,12 @@ pub(super) fn generate_schedule(
     all
 }
 
-fn sample_action(fault: Fault, ids: &[String], random: &mut RandomStream) -> (String, FaultAction) {
+/// Samples the effect of a fault on the nodes `ids`, and returns it with its description.
+pub(super) fn sample_action(
+    fault: Fault,
+    ids: &[String],
+    random: &mut RandomStream,
+) -> (String, FaultAction) {
     let nodes = ids.len();
     match fault {
         Fault::Partition | Fault::Isolate => {

@@ -45,6 +45,7 @@ pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
         until: Until::Recovery,
         fault: Fault::Power,
         what: format_nodes(&nodes, ids),
+        aim: super::Aim::default(),
         action: FaultAction::Power(nodes),
     }
 }

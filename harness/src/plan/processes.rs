@@ -23,6 +23,8 @@ pub enum Role {
     Server,
     /// Runs once, after the servers are ready and the previous task has exited.
     Task,
+    /// Receives the requests of one client on stdin, and calls a server's driver.
+    Client,
 }
 
 /// A process of a cluster. Its command is in the scenario.
@@ -38,6 +40,12 @@ pub struct ProcessSpec {
     pub timeout_ms: u64,
     /// Whether a task may be stopped at its timeout without failing the run.
     pub may_time_out: bool,
+    /// The name of its `[[process]]` in a server scenario.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The process whose address and directory it shares, unless it has its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<usize>,
 }
 
 /// A client that sends HTTP requests to a cluster.
@@ -80,6 +88,7 @@ impl Plan {
     #[must_use]
     pub fn node_at(&self, ip: IpAddr) -> Option<usize> {
         (0..self.processes.len())
+            .take(self.host_count())
             .find(|node| ip == ipv4_address(*node) || ip == ipv6_address(*node))
     }
 }

@@ -6,12 +6,15 @@ use workloads::scenario::{
 };
 
 use super::{
-    ClientSpec, FaultAction, Plan, PlanError, PlannedFault, ProcessSpec, Role, Trigger, Until,
+    Aim, ClientSpec, FaultAction, Plan, PlanError, PlannedFault, ProcessSpec, Role, Trigger, Until,
 };
 
 impl Plan {
     /// Sets the nodes and clients from `scenario`.
     pub(super) fn set_processes(&mut self, scenario: &Scenario) -> Result<(), PlanError> {
+        if let Some(deployment) = &scenario.deployment {
+            return self.deploy(deployment);
+        }
         let servers = scenario.options.node_count;
         if self.options.node_count != servers {
             return Err(PlanError::Invalid(format!(
@@ -37,6 +40,8 @@ impl Plan {
                 peers: links.filter_map(|(_, to)| index(to)).collect(),
                 timeout_ms: (timeout_s * 1e3).round() as u64,
                 may_time_out: process.may_time_out,
+                name: None,
+                host: None,
             }
         };
         self.processes = scenario.processes.iter().enumerate().map(spec).collect();
@@ -92,6 +97,7 @@ impl Plan {
             fault,
             what,
             action,
+            aim: Aim::default(),
         })
     }
 }

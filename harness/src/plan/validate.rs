@@ -50,7 +50,10 @@ impl Plan {
                 true => self.node_ids.len() + self.clients.len(),
                 false => self.node_ids.len(),
             };
-            if let Some(problem) = fault.validation_error(targets) {
+            let is_aimed_in_vain = fault.aim.is_at_leader && !self.has_adapters();
+            let problem = is_aimed_in_vain
+                .then(|| "targets the leader, but the run has no adapters".to_owned());
+            if let Some(problem) = problem.or_else(|| fault.validation_error(targets)) {
                 let n = n + 1;
                 return Err(PlanError::Invalid(format!("fault {n} {problem}")));
             }

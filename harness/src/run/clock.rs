@@ -4,7 +4,7 @@ use results::document::{DeterminismLevel, TimeMode};
 use vtime::{Settings, World};
 
 use super::RunError;
-use crate::plan::{Plan, validate_for_real_time};
+use crate::plan::{Plan, PlanError, validate_for_real_time};
 
 /// The warning for a cluster in real time.
 const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
@@ -60,6 +60,9 @@ pub(super) fn select_clock(clock: ClockMode, plan: &Plan) -> Result<SelectedCloc
 }
 
 fn select_real_time(reason: String, plan: &Plan) -> Result<SelectedClock, RunError> {
+    if plan.has_adapters() {
+        return Err(PlanError::ServersInRealTime { reason }.into());
+    }
     validate_for_real_time(&plan.options, &reason)?;
     Ok(SelectedClock::Real(reason))
 }

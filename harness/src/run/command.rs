@@ -81,7 +81,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     let quote = |path: &Path| shell_quote(&path.to_string_lossy());
     let mut words = vec![match options.workload_text.as_deref() {
         Some(text) if workloads::loader::is_scenario_file(text) => {
-            format!("splitbrain cluster {}", quote(&run.join(SCENARIO_FILE)))
+            format!("splitbrain test {}", quote(&run.join(SCENARIO_FILE)))
         }
         Some(_) => format!("splitbrain test -w {}", quote(&run.join(WORKLOAD_FILE))),
         None => format!("splitbrain test -w {}", options.workload),

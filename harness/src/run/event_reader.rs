@@ -17,7 +17,9 @@ use workloads::event::{
     ProblemEvent,
 };
 
-use super::recorder::{KILLED_TEXT, PAUSED_TEXT, READY_TEXT, RESUMED_TEXT};
+use super::recorder::{
+    KILLED_TEXT, LEADER_TEXT, PAUSED_TEXT, READY_TEXT, REPLACED_TEXT, RESUMED_TEXT,
+};
 use crate::plan::Plan;
 
 /// Passes all events of a recorded run to `sink` in their original order.
@@ -169,7 +171,10 @@ impl JournalDecoder<'_> {
             self.bodies.insert(id, Arc::from(body.to_owned()));
         }
         let (src, dest) = (line.src.as_deref()?, line.dest.as_deref()?);
-        let is_node = |name: &str| self.plan.node_ids.iter().any(|id| id == name);
+        let is_node = |name: &str| {
+            let process = self.plan.node_ids.iter().position(|id| id == name);
+            process.is_some_and(|it| self.plan.client_of(it).is_none())
+        };
         Some(Event::Message(MessageEvent {
             time_ns: line.time,
             id,
@@ -207,6 +212,8 @@ impl JournalDecoder<'_> {
             None if text == KILLED_TEXT => NodeEventKind::Killed,
             None if text == PAUSED_TEXT => NodeEventKind::Paused,
             None if text == RESUMED_TEXT => NodeEventKind::Resumed,
+            None if text == LEADER_TEXT => NodeEventKind::Leader,
+            None if text == REPLACED_TEXT => NodeEventKind::Replaced,
             None => return None,
         };
         Some(Event::Node(NodeEvent {

@@ -50,7 +50,8 @@ use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
 pub use clock::ClockMode;
 use clock::{SelectedClock, select_clock};
-use cluster::ClusterBuild;
+use cluster::Preparation;
+pub use cluster::{MissingPackages, check_packages};
 pub use command::{grade_command, replay_command, rerun_command, test_command};
 pub use describe::DescribedLine;
 use host::Host;
@@ -111,6 +112,9 @@ pub enum RunError {
         /// The underlying I/O error.
         source: std::io::Error,
     },
+    /// A server or its driver is not installed.
+    #[error(transparent)]
+    Packages(#[from] MissingPackages),
     /// The node directories cannot be created.
     #[error("cannot create the node directories: {0}")]
     Nodes(#[from] std::io::Error),
@@ -172,10 +176,10 @@ pub async fn run_plan(
     stop.start_run(length_s);
     // Builds come first, because selecting virtual time ties this process to one CPU.
     let build = match workload.scenario {
-        Some(scenario) => Some(ClusterBuild::run(scenario, program, stop).await?),
+        Some(scenario) => Some(Preparation::run(scenario, plan, program, stop).await?),
         None => None,
     };
-    let mut cause = build.as_ref().and_then(ClusterBuild::stop_reason);
+    let mut cause = build.as_ref().and_then(Preparation::stop_reason);
     let selected_clock = select_clock(clock, plan)?;
     let directory = create_run_dir(plan, workload, location)?;
     let nodes_dir = directory.path().join(NODES_DIR);
@@ -243,6 +247,10 @@ fn capture_environment(
         SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
         SelectedClock::Real(_) => environment::capture_real_time(program, nodes_dir),
     };
+    if let Some(deployment) = workload.deployment() {
+        let files = cluster::program_files(deployment, program.cluster_dir.as_deref());
+        document.program = environment::describe_programs(&files);
+    }
     if workload.scenario.is_some() {
         document.seal = auth_tag::program_mac(program, &document.variables, Some(workload.text));
     }

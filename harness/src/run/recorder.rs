@@ -21,6 +21,11 @@ pub(super) const PAUSED_TEXT: &str = "it was stopped by the nemesis";
 /// Journal text for a node that the nemesis resumed.
 pub(super) const RESUMED_TEXT: &str = "it was continued by the nemesis";
 
+/// Journal text for a node that the adapters report as the new leader.
+pub(super) const LEADER_TEXT: &str = "became the leader";
+/// Journal text for an adapter that the harness stopped in order to start a new one.
+pub(super) const REPLACED_TEXT: &str = "the adapter is restarted";
+
 /// Writes each event of a run to the history or the journal.
 pub(super) struct RunRecorder {
     history: HistoryWriter,
@@ -149,6 +154,8 @@ fn node_line(kind: &NodeEventKind) -> (Cow<'_, str>, Option<Box<RawValue>>) {
         NodeEventKind::LostChanges(changes) => (Cow::Owned(format!("it lost {changes}")), None),
         NodeEventKind::Paused => plain(PAUSED_TEXT),
         NodeEventKind::Resumed => plain(RESUMED_TEXT),
+        NodeEventKind::Leader => plain(LEADER_TEXT),
+        NodeEventKind::Replaced => plain(REPLACED_TEXT),
         NodeEventKind::Exited(status) => (Cow::Owned(format!("it exited with {status}")), None),
         NodeEventKind::Checked(outcome) => (
             Cow::Borrowed(&outcome.summary),

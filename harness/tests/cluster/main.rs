@@ -1,6 +1,7 @@
 //! End-to-end tests of `splitbrain cluster` with real HTTP programs. They cover verdicts, link
 //! faults and process cleanup.
 
+mod adapters;
 mod builtin_suites;
 mod cleanup;
 mod commands;

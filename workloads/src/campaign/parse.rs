@@ -12,6 +12,7 @@ use super::controls::{default_control, reference_bugs, reference_program};
 use super::plan::{Campaign, MatrixCell, ProgramSpec};
 use crate::loader::WorkloadResolver;
 use crate::loader::registry::canonical_workload_name;
+use crate::loader::registry::resolve_workload;
 use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
 use crate::random::Seed;
 use crate::syntax::pattern::raw::one_or_many;
@@ -30,7 +31,7 @@ const MAX_TIMED_SEEDS: u32 = 100_000;
 /// Maximum number of seeds per control if the campaign has a time budget.
 const MAX_TIMED_CONTROL_SEEDS: u32 = 20;
 /// Options whose value is itself a list. They are not expanded into combinations.
-const LIST_OPTIONS: [&str; 2] = ["nemesis", "without"];
+const LIST_OPTIONS: [&str; 3] = ["nemesis", "nemesis_target", "without"];
 
 #[derive(Deserialize, JsonSchema)]
 #[schemars(title = "Splitbrain campaign")]
@@ -274,13 +275,19 @@ impl CampaignFile {
             .flat_map(|program| std::iter::repeat(program.clone()).zip(variants));
         let own = own.filter(|(program, (options, _))| {
             let is_listed = |name: &String| canonical_workload_name(name) == options.workload;
-            program.workloads.is_empty() || program.workloads.iter().any(is_listed)
+            let is_listed = program.workloads.is_empty() || program.workloads.iter().any(is_listed);
+            is_listed && (program.bin.is_empty() || server_program(options).is_none())
+        });
+        let servers = variants.iter().filter_map(|variant| {
+            let has_dir = self.program.iter().any(|program| program.bin.is_empty());
+            Some((server_program(&variant.0).filter(|_| !has_dir)?, variant))
         });
         let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
             reference_bugs(&variant.0)
                 .map(move |bug| (reference_program(bug.node, Some(bug.name)), variant))
         });
         let mut cells: Vec<MatrixCell> = own
+            .chain(servers)
             .chain(buggy_nodes)
             .take(MAX_CELLS + 1)
             .map(cell)
@@ -330,6 +337,16 @@ impl CampaignSection {
             };
         }
     }
+}
+
+/// Returns the program of a server scenario, which names its own commands and therefore needs no
+/// `[[program]]`.
+fn server_program(options: &RunOptions) -> Option<ProgramSpec> {
+    let workload = resolve_workload(options).ok()?;
+    Some(ProgramSpec {
+        name: workload.deployment()?.processes.first()?.name.clone(),
+        ..ProgramSpec::default()
+    })
 }
 
 /// Adds a default known-bad and known-good control for each workload that lacks one.

@@ -27,7 +27,7 @@ pub struct Campaign {
 }
 
 /// A program under test.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 pub struct ProgramSpec {
     /// The program's name, used in tables.
     #[schemars(example = &"mine")]

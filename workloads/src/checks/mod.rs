@@ -19,6 +19,7 @@ use crate::workload::scenario::Scenario;
 use crate::workload::{self, Workload};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 
+mod adapter;
 pub(crate) mod availability;
 mod deadline;
 mod guarantee;
@@ -32,6 +33,7 @@ mod scenario;
 mod stale_responses;
 mod stats;
 
+pub use adapter::has_server_response;
 use scenario::ScenarioResults;
 pub use scenario::cluster_score;
 pub use stats::Stats;
@@ -55,6 +57,7 @@ pub struct RunChecks {
     /// The checks of a scenario's `quorum-kv` workload.
     register: Option<PanicGuard<Vec<CheckResult>>>,
     scenario: Option<ScenarioResults>,
+    adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<SideChannelResult>>,
     causes: Option<CauseAnalyzer>,
     stale_responses: StaleResponses,
@@ -117,6 +120,7 @@ impl RunChecks {
                 PanicGuard::new(Box::new(register::RegisterMonitor::new(settings, options)))
             }),
             scenario: workload.scenario.map(ScenarioResults::new),
+            adapters: adapter::AdapterMonitor::new(workload, options),
             side_channel: SideChannelMonitor::new(workload, all_ids)
                 .filter(|_| has_clients && options.is_check_enabled(SIDE_CHANNEL))
                 .map(|monitor| PanicGuard::new(Box::new(monitor))),
@@ -132,6 +136,9 @@ impl RunChecks {
     /// Passes the next event to all checks.
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
+        if self.adapters.as_mut().is_some_and(|it| !it.on_event(event)) {
+            return;
+        }
         self.stale_responses.on_event(event);
         self.deadline.on_event(event);
         if let Some(causes) = &mut self.causes {
@@ -209,7 +216,11 @@ impl RunChecks {
             let _ = catch_unwind(AssertUnwindSafe(|| causes.explain(&mut checks)));
         }
         // Skip `protocol`, `crash` and `progress`, whose failures a stale response cannot explain.
-        for check in checks.iter_mut().skip(3) {
+        for check in checks
+            .iter_mut()
+            .skip(3)
+            .filter(|_| self.adapters.is_none())
+        {
             self.stale_responses.explain(check);
         }
         for check in &mut checks {
@@ -227,6 +238,9 @@ impl RunChecks {
         if let Some(scenario) = self.scenario {
             scenario.complete(&mut checks);
         }
+        if let Some(adapters) = self.adapters {
+            adapters.complete(&mut checks);
+        }
         RunReport { checks, stats }
     }
 }
@@ -242,6 +256,7 @@ fn standard_checks(workload: &Workload, options: &RunOptions) -> Vec<Box<dyn Mon
     let start = problems("start", ProblemCategory::Start);
     match workload.scenario {
         None => vec![protocol, crash, progress],
+        Some(scenario) if scenario.deployment.is_some() => vec![crash, progress],
         Some(scenario) if scenario.template.is_some() => vec![start, crash, protocol, progress],
         Some(_) => vec![start, crash],
     }

@@ -20,6 +20,8 @@ use crate::workload::Workload;
 pub(super) struct ProgressCheck {
     required: Vec<RequiredOp>,
     problems: ProblemLog,
+    /// Returns whether the program under test responded to an operation.
+    is_answered: fn(&Operation) -> bool,
     /// Whether any node has responded to `init`.
     any_ready: bool,
     /// Whether the run was interrupted. Nodes are then not blamed for missing responses.
@@ -67,6 +69,10 @@ impl ProgressCheck {
         Self {
             required: workload.required_functions(),
             problems: ProblemLog::new(ProblemCategory::Progress),
+            is_answered: match workload.deployment() {
+                Some(_) => super::adapter::has_server_response,
+                None => Operation::has_non_transient_response,
+            },
             any_ready: false,
             is_interrupted: false,
             invoked: 0,
@@ -93,7 +99,7 @@ impl ProgressCheck {
                 .final_by_node
                 .entry(op.invocation.node.clone())
                 .or_default();
-            node.on_complete(op);
+            node.on_complete(op, (self.is_answered)(op));
         }
     }
 
@@ -227,7 +233,7 @@ impl FunctionTally {
 }
 
 impl FinalTally {
-    fn on_complete(&mut self, op: &Operation) {
+    fn on_complete(&mut self, op: &Operation, is_answered: bool) {
         let Operation {
             invocation,
             completion,
@@ -235,7 +241,7 @@ impl FinalTally {
         self.completed += 1;
         self.last_op = invocation.index;
         self.ok += u64::from(op.is_ok());
-        if op.has_non_transient_response() {
+        if is_answered {
             self.unanswered.clear();
         } else {
             let has_reply = completion.message.is_some();

@@ -148,6 +148,10 @@ pub enum NodeEventKind {
     Paused,
     /// The node was resumed after a pause.
     Resumed,
+    /// The adapters reported the node as the new leader.
+    Leader,
+    /// The harness stopped an adapter in order to start a new one.
+    Replaced,
     /// A foreground process of a cluster exited. Holds a description of its status.
     Exited(String),
     /// The node misbehaved, for example by violating the protocol.

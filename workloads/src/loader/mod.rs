@@ -265,6 +265,10 @@ pub(crate) fn parse_scenario(
         registers.availability.threshold = 0.0;
         registers
     });
+    if scenario.deployment.is_some() {
+        // Servers refuse requests during elections and recovery, also after a fault has ended.
+        workload.availability.threshold = 0.0;
+    }
     workload.name = &scenario.name;
     workload.title = &scenario.title;
     workload.text = &scenario.text;

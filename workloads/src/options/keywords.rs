@@ -67,6 +67,12 @@ impl Fault {
         self.into()
     }
 
+    /// Returns whether the fault can be aimed at a chosen node.
+    #[must_use]
+    pub fn has_target(self) -> bool {
+        self.targets_nodes() || matches!(self, Self::Partition | Self::Isolate)
+    }
+
     /// Returns a one-sentence description.
     #[must_use]
     pub fn doc(self) -> &'static str {
@@ -76,6 +82,40 @@ impl Fault {
 
 fn unknown_fault(text: &str) -> String {
     unknown_name_message("fault", text, Fault::VARIANTS.iter().map(<&str>::from))
+}
+
+/// A target for the faults of a server scenario.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_target)]
+pub enum NemesisTarget {
+    /// Random nodes.
+    Node,
+    /// The node that the adapters report as the leader.
+    Leader,
+    /// A random client and its adapter. Applies only to `pause`.
+    Client,
+}
+
+fn unknown_target(text: &str) -> String {
+    unknown_name_message(
+        "target",
+        text,
+        NemesisTarget::VARIANTS.iter().map(<&str>::from),
+    )
 }
 
 /// The distribution of message latencies.

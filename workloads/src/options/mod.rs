@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 pub use consistency_models::ConsistencyModels;
-pub use keywords::{Fault, LatencyDist, Topology};
+pub use keywords::{Fault, LatencyDist, NemesisTarget, Topology};
 pub use range::{
     MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
 };
@@ -47,6 +47,9 @@ pub struct RunOptions {
     pub nemesis: Vec<Fault>,
     /// Mean time between fault transitions (a fault starting or ending), in seconds.
     pub nemesis_interval: f64,
+    /// The targets from which each fault of a server scenario draws its own. Defaults to `node`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub nemesis_target: Vec<NemesisTarget>,
     /// Cut the power to all nodes during the Nth sync of the main phase (virtual time only). With
     /// 0, syncs are only counted.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -112,6 +115,7 @@ impl Default for RunOptions {
             latency_dist: LatencyDist::Constant,
             nemesis: Vec::new(),
             nemesis_interval: 10.0,
+            nemesis_target: Vec::new(),
             power_at_sync: None,
             topology: Topology::Grid,
             availability: None,

@@ -18,6 +18,7 @@ use crate::options::{Fault, RunOptions, unknown_name_message};
 use crate::rules::{RawRule, Rule};
 use crate::syntax::toml_file::{TomlFile, leak_single_line, number};
 use scenario::Scenario;
+use scenario::deployment::Deployment;
 use scenario::register::RegisterGenerator;
 use variant::VariantTables;
 
@@ -85,6 +86,12 @@ impl Workload {
             Some(new_generator) => new_generator(setup),
             None => Box::new(TemplateGenerator::new(self.operations, setup)),
         }
+    }
+
+    /// Returns the servers and the adapter, if this is a server scenario.
+    #[must_use]
+    pub fn deployment(&self) -> Option<&'static Deployment> {
+        self.scenario?.deployment.as_ref()
     }
 
     /// Returns examples of the requests and responses between clients and nodes.

@@ -1,5 +1,7 @@
 //! `splitbrain list`: prints tables of built-in workloads, faults, suites and other items.
 
+use std::path::Path;
+
 use checker::Guarantee;
 use checker::models::ModelKind;
 use clap::ValueEnum;
@@ -25,7 +27,7 @@ pub(crate) enum ListKind {
     Faults,
     /// Suites for `grade`.
     Suites,
-    /// Scenarios for `cluster`.
+    /// Scenarios for `test`.
     Scenarios,
     /// Models for `check --model`, with their consistency levels.
     Models,
@@ -115,11 +117,10 @@ fn render_models(output: &Output) -> String {
 
 fn scenario_rows() -> Result<Vec<Row>, CliError> {
     let title = |built_in: &scenario::BuiltInScenario| {
-        let scenario = built_in.parse();
-        scenario.map(|scenario| row(built_in.name, scenario.title))
+        let loaded = crate::cli::scenario::load(Path::new(""), built_in.name, "")?;
+        Ok(row(built_in.name, loaded.title))
     };
-    let rows: Result<Vec<Row>, _> = scenario::BUILT_IN.iter().map(title).collect();
-    rows.map_err(|errors| CliError::new(Exit::Internal, errors.to_string()))
+    scenario::BUILT_IN.iter().map(title).collect()
 }
 
 fn suite_rows() -> Result<Vec<Row>, CliError> {

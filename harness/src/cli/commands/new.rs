@@ -1,4 +1,4 @@
-//! `splitbrain new`: generates a starter node.
+//! `splitbrain new`: generates a starter node, model or server scenario.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -7,6 +7,7 @@ use nodes::starters::{self, WorkloadDocs};
 use results::Exit;
 use workloads::loader::find_model_path;
 use workloads::options::unknown_name_message;
+use workloads::scenario::built_in;
 
 use crate::cli::output::Output;
 use crate::cli::{CliError, workload};
@@ -25,6 +26,9 @@ pub(crate) fn run(
         .ok_or_else(|| CliError::usage(unknown_name_message("language", language, names)))?;
     if workload == "model" {
         return write_model(language, dir.unwrap_or(Path::new("")), output);
+    }
+    if let Some(files) = server_files(workload) {
+        return write_server(language, &files, dir.unwrap_or(Path::new(workload)), output);
     }
     let workload = workload::from_argument(workload)?;
     let name_or_path = workload.options.workload.as_str();
@@ -94,6 +98,49 @@ fn copy_workload(original: &Path, copy: &Path) -> std::io::Result<Vec<PathBuf>> 
     missing
         .map(|(from, to)| std::fs::copy(from, &to).map(|_| to))
         .collect()
+}
+
+/// Returns the files of the starter `server`, or of a built-in server scenario. The scenario comes
+/// first.
+fn server_files(name: &str) -> Option<Vec<(&'static str, &'static str)>> {
+    if name == "server" {
+        return Some(starters::SERVER.to_vec());
+    }
+    let scenario = built_in(name).filter(|it| !it.files.is_empty())?;
+    Some([&[("scenario.toml", scenario.text)], scenario.files].concat())
+}
+
+/// Writes a server scenario and its adapter. Writes nothing if one of the files exists.
+fn write_server(
+    language: &starters::Language,
+    files: &[(&str, &str)],
+    dir: &Path,
+    output: &Output,
+) -> Result<Exit, CliError> {
+    if language.name != "python" {
+        let message = "the starters for servers are in Python: use `splitbrain new python server`. \
+                       You can port the adapter to any language";
+        return Err(CliError::usage(message));
+    }
+    let paths = Vec::from_iter(files.iter().map(|(name, _)| dir.join(name)));
+    if let Some(path) = paths.iter().find(|path| path.exists()) {
+        let message = format!(
+            "{} already exists. Choose another directory.",
+            path.display()
+        );
+        return Err(CliError::new(Exit::CannotCreate, message));
+    }
+    for (path, (_, text)) in paths.iter().zip(files) {
+        let written = std::fs::create_dir_all(dir).and_then(|()| std::fs::write(path, text));
+        written
+            .map_err(|e| CliError::new(Exit::CannotCreate, format!("{}: {e}", path.display())))?;
+        output.print(&format!("{}\n", path.display()))?;
+    }
+    output.info(&format!(
+        "\nNext step:\n  splitbrain test {}",
+        paths[0].display()
+    ));
+    Ok(Exit::Valid)
 }
 
 /// Writes the starter for a custom model.

@@ -30,6 +30,8 @@ pub(crate) enum SchemaName {
     Suite,
     /// A scenario file.
     Scenario,
+    /// A scenario file with an `[adapter]`.
+    ServerScenario,
     /// A workload file.
     Workload,
 }
@@ -48,6 +50,7 @@ pub(crate) fn run(name: SchemaName, output: &Output) -> Result<Exit, CliError> {
         SchemaName::Campaign => to_pretty_json(&workloads::campaign::schema()),
         SchemaName::Suite => to_pretty_json(&workloads::suite::schema()),
         SchemaName::Scenario => to_pretty_json(&workloads::scenario::schema()),
+        SchemaName::ServerScenario => to_pretty_json(&workloads::scenario::deployment::schema()),
         SchemaName::Workload => to_pretty_json(&workloads::loader::schema()),
     };
     output.print(&text)?;

@@ -107,6 +107,9 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
     };
     let name = &workload.options.workload;
     let program = match (workload.scenario, program) {
+        (_, program) if let Some(servers) = workload.deployment() => {
+            scenario::select_servers(servers, name.as_ref(), program.as_ref(), args.dir.clone())?
+        }
         (Some(scenario), program) => {
             scenario::select_programs(scenario, program, args.dir.clone())?
         }
@@ -240,7 +243,7 @@ fn print_result(
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.test_count > 1 => {}
         Format::Json => output.print(&render::to_json(verdict)?)?,
-        Format::Human if verdict.stats.links.is_some() => {
+        Format::Human if verdict.stats.links.is_some() && cluster_score(&verdict.checks).1 > 0 => {
             let (points, max_points) = cluster_score(&verdict.checks);
             let report = output.render_run_report(verdict);
             output.print(&format!("{report}Points:   {points} of {max_points}\n"))?;
@@ -327,7 +330,7 @@ impl From<RunError> for CliError {
             RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
             RunError::Directory(error) => error.exit_code(),
             RunError::Clock(_) => Exit::Usage,
-            RunError::Copy { .. } => Exit::NoInput,
+            RunError::Copy { .. } | RunError::Packages(_) => Exit::NoInput,
             RunError::Nodes(_) => Exit::CannotCreate,
         };
         let hint = match &error {

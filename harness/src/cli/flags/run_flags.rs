@@ -2,7 +2,9 @@
 
 use clap::Args;
 use workloads::RunOptions;
-use workloads::options::{Concurrency, ConsistencyModels, Fault, LatencyDist, Topology};
+use workloads::options::{
+    Concurrency, ConsistencyModels, Fault, LatencyDist, NemesisTarget, Topology,
+};
 
 use super::strictness::Strictness;
 
@@ -59,6 +61,10 @@ pub(crate) struct RunFlags {
     /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
+    /// Targets of the faults in a server scenario: node, leader or client, or a comma-separated
+    /// list [default: node]
+    #[arg(long, value_name = "TARGETS", value_delimiter = ',')]
+    nemesis_target: Option<Vec<NemesisTarget>>,
 
     /// Cut the power to all nodes during their Nth sync (virtual time only). With 0, syncs are only
     /// counted.
@@ -186,6 +192,10 @@ impl RunFlags {
                 .as_ref()
                 .map_or(default.nemesis, |f| f.0.clone()),
             nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
+            nemesis_target: self
+                .nemesis_target
+                .clone()
+                .unwrap_or(default.nemesis_target),
             power_at_sync: self.power_at_sync.or(default.power_at_sync),
             topology: self.topology.unwrap_or(default.topology),
             key_count: self.key_count.or(default.key_count),

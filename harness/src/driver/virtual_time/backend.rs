@@ -291,16 +291,18 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 }
 
-/// Puts each process of a cluster on a host of its own.
+/// Returns the hosts of a cluster, with the processes on each.
 fn hosts(plan: &Plan) -> Vec<Host> {
     let processes = plan.processes.iter().zip(&plan.node_ids).enumerate();
-    let hosts = processes.map(|(node, (process, name))| Host {
-        name: name.clone(),
-        ipv4: ipv4_address(node),
-        ipv6: ipv6_address(node),
-        forwarded_ports: process.ports.clone(),
-        nodes: vec![node],
-    });
+    let hosts = processes
+        .take(plan.host_count())
+        .map(|(node, (process, name))| Host {
+            name: name.clone(),
+            ipv4: ipv4_address(node),
+            ipv6: ipv6_address(node),
+            forwarded_ports: process.ports.clone(),
+            nodes: plan.processes_on(node).collect(),
+        });
     hosts.collect()
 }
 

@@ -6,7 +6,7 @@
 //!
 //! A sandbox with namespaces hides the slot number (see `policy::mount_point`). With other
 //! sandboxes the node can see it, so the preferred slot is derived from the plan. A replay then
-//! gets the same path, unless another run holds that slot.
+//! gets the same path, unless another run holds that slot. A server scenario waits for it.
 
 use std::fs::{self, File};
 use std::io;
@@ -18,7 +18,7 @@ use results::run_dir::{PROGRAMS_DIR, make_writable, remove_tree};
 
 use crate::plan::Plan;
 use crate::supervisor::discard_large_dir;
-use crate::supervisor::sandbox_policy::{create_private_dir, work_root};
+use crate::supervisor::sandbox_policy::{create_private_dir, hides_working_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;
@@ -33,16 +33,30 @@ pub(crate) struct WorkDirs {
 
 impl WorkDirs {
     /// Locks a free slot, creates an empty directory for each node, and links it from `nodes_dir`.
-    /// A cluster gets one directory for all programs instead, which is linked next to `nodes_dir`.
+    /// A cluster without adapters gets one directory for all programs instead, which is linked next
+    /// to `nodes_dir`.
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
         let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
         let preferred = hash.as_bytes()[0].into();
         let root = create_private_dir(work_root())?;
-        match nodes_dir.parent().filter(|_| plan.is_cluster()) {
+        // Servers such as Redis send their directory to their peers.
+        if plan.has_adapters() && !hides_working_dir() {
+            let (slot, lock) = wait_for_slot(&root, preferred)?;
+            return Self::create_in(slot, lock, nodes_dir, &plan.node_ids[..plan.host_count()]);
+        }
+        match nodes_dir
+            .parent()
+            .filter(|_| plan.is_cluster() && !plan.has_adapters())
+        {
             Some(run_dir) => {
                 Self::acquire_in(&root, preferred, run_dir, &[PROGRAMS_DIR.to_owned()])
             }
-            None => Self::acquire_in(&root, preferred, nodes_dir, &plan.node_ids),
+            None => Self::acquire_in(
+                &root,
+                preferred,
+                nodes_dir,
+                &plan.node_ids[..plan.host_count()],
+            ),
         }
     }
 
@@ -53,6 +67,15 @@ impl WorkDirs {
         ids: &[String],
     ) -> io::Result<Self> {
         let (slot, lock) = lock_free_slot(root, preferred)?;
+        Self::create_in(slot, lock, nodes_dir, ids)
+    }
+
+    fn create_in(
+        slot: PathBuf,
+        lock: Flock<File>,
+        nodes_dir: &Path,
+        ids: &[String],
+    ) -> io::Result<Self> {
         fs::create_dir_all(nodes_dir)?;
         let mut nodes = Vec::new();
         for id in ids {
@@ -99,6 +122,15 @@ impl Drop for WorkDirs {
             let _ignored = self.move_to_run_dir();
         }
     }
+}
+
+/// Locks the preferred slot. Blocks while another run uses it.
+fn wait_for_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
+    let slot = root.join(format!("{:02}", preferred % SLOT_COUNT));
+    let lock = File::create(slot.with_extension("lock"))?;
+    let lock = Flock::lock(lock, FlockArg::LockExclusive).map_err(|(_, errno)| errno)?;
+    remove_tree(&slot)?;
+    Ok((slot, lock))
 }
 
 fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {

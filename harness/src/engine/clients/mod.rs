@@ -25,6 +25,8 @@ pub(super) struct Client {
     pub(super) id: Arc<str>,
     /// The node of the current or the next operation.
     node: usize,
+    /// The process that receives the requests instead of the node.
+    adapter: Option<usize>,
     next_msg_id: u64,
     pending: Option<PendingOp>,
     /// The release operation to record when the client's lease expires. While this is set, the
@@ -52,13 +54,14 @@ struct PendingOp {
 }
 
 impl Client {
-    fn is_idle(&self) -> bool {
+    /// Returns whether the client has no pending operation and holds no lease.
+    pub(super) fn is_idle(&self) -> bool {
         self.pending.is_none() && self.lease_release.is_none()
     }
 
     /// Returns whether this client has a pending request to `node`.
     pub(super) fn is_waiting_for(&self, node: usize) -> bool {
-        self.node == node && self.pending.is_some()
+        (self.node == node || self.adapter == Some(node)) && self.pending.is_some()
     }
 }
 
@@ -81,7 +84,8 @@ pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Clie
         node: plan
             .clients
             .get(slot)
-            .map_or(slot % plan.node_ids.len(), |it| it.servers[0]),
+            .map_or(slot % plan.options.node_count, |it| it.servers[0]),
+        adapter: plan.adapter(slot),
         next_msg_id: 1,
         pending: None,
         lease_release: None,
@@ -92,7 +96,7 @@ pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Clie
         pace_rng: plan.seed.stream(&format!("process/{slot}/pace")),
         op_rng: plan.seed.stream(&format!("process/{slot}/ops")),
     };
-    let count = match plan.is_cluster() {
+    let count = match plan.is_cluster() && !plan.has_adapters() {
         true => plan.clients.len(),
         false => plan.options.client_count(),
     };
@@ -123,7 +127,7 @@ impl Engine<'_> {
     pub(super) fn on_client_timer(&mut self, slot: usize) {
         // The main phase of a cluster lasts longer while a foreground process is running.
         let is_open = matches!(self.phase, Phase::Main { end_ns } if self.now_ns <= end_ns);
-        if !is_open || !self.clients[slot].is_idle() {
+        if !is_open || !self.clients[slot].is_idle() || self.defer_to_adapter(slot) {
             return;
         }
         if let Some(ClientSpec { servers, .. }) = self.plan.clients.get(slot) {
@@ -211,12 +215,13 @@ impl Engine<'_> {
     pub(super) fn invoke(&mut self, slot: usize, op: GeneratedOp, is_final: bool) {
         let mut invocation = self.new_invocation(slot, &op, is_final);
         let node = self.clients[slot].node;
-        if let Some(reason) = self.nodes[node].unreachable_reason() {
+        let handler = self.request_handler(slot, node);
+        if let Some(reason) = self.nodes[handler].unreachable_reason() {
             self.emit(Event::Invoke(Box::new(invocation.clone())));
             self.fail_unreachable(slot, &op, invocation, reason);
             return;
         }
-        if self.plan.is_cluster() {
+        if !self.plan.clients.is_empty() {
             return self.invoke_over_http(slot, op, invocation);
         }
         let (src, dest) = (Arc::clone(&self.clients[slot].id), self.node_id(node));
@@ -238,7 +243,7 @@ impl Engine<'_> {
         });
         self.arm_timeout(slot, deadline_ns);
         self.record_message(MessageEventKind::Send, &message, None);
-        self.deliver_to_node(node, &message);
+        self.deliver_to_node(self.request_handler(slot, node), &message);
     }
 
     /// Fails an operation whose node is unreachable. No request is sent, so it has no effect.
@@ -279,11 +284,26 @@ impl Engine<'_> {
             self.arm_timeout(slot, deadline_ns);
             return;
         }
+        let handler = self.request_handler(slot, self.clients[slot].node);
+        // A paused client does not notice the time. Its timeout starts again when it is resumed.
+        if self.plan.has_adapters() && self.nodes[handler].paused {
+            return;
+        }
         let mut text = format!("no answer within {} ms", self.plan.options.timeout);
-        if let Some(cause) = self.describe_missing_newline(self.clients[slot].node) {
+        if let Some(cause) = self.describe_missing_newline(handler) {
             text = format!("{cause}, so {text}");
         }
         self.abandon_op(slot, "timeout", &text);
+        self.replace_adapter(slot);
+    }
+
+    /// Restarts the timeout of a client's pending operation.
+    pub(super) fn restart_timeout(&mut self, slot: usize) {
+        let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+        if let Some(pending) = &mut self.clients[slot].pending {
+            pending.deadline_ns = deadline_ns;
+            self.arm_timeout(slot, deadline_ns);
+        }
     }
 
     /// Completes a client's pending operation without a response: `fail` if it cannot have had an
@@ -316,7 +336,7 @@ impl Engine<'_> {
     /// Abandons all pending operations on a node that can no longer respond.
     pub(super) fn abandon_ops_on_node(&mut self, node: usize, reason: &str) {
         for slot in 0..self.clients.len() {
-            if self.clients[slot].node == node {
+            if self.request_handler(slot, self.clients[slot].node) == node {
                 self.abandon_op(slot, "node-lost", reason);
             }
         }
@@ -425,7 +445,7 @@ impl Engine<'_> {
         let dest = self.node_id(node);
         let message = self.recorder.new_message(&src, &dest, body, false);
         self.record_message(MessageEventKind::Send, &message, None);
-        self.deliver_to_node(node, &message);
+        self.deliver_to_node(self.request_handler(slot, node), &message);
     }
 
     /// Records the completion of an operation.
@@ -447,12 +467,16 @@ impl Engine<'_> {
         let history = &mut self.recorder.history;
         let operation = history.complete(slot, invocation, completion, message, self.now_ns);
         self.count_unanswered_read(self.clients[slot].node, &operation);
+        let is_stuck = self.is_adapter_stuck(slot, &operation);
         self.emit(Event::Complete(Box::new(operation)));
+        if is_stuck {
+            self.replace_adapter(slot);
+        }
     }
 
     /// Returns whether no client has a pending operation or holds a lease.
     pub(super) fn all_clients_idle(&self) -> bool {
-        self.clients.iter().all(Client::is_idle)
+        self.clients.iter().all(Client::is_idle) && self.adapters.are_idle()
     }
 }
 

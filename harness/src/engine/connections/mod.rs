@@ -87,6 +87,7 @@ impl Engine<'_> {
         if self.nodes[node].has_stopped() {
             return self.command(SocketCommand::Fail(id, ConnectError::Refused));
         }
+        let node = self.plan.host_of(node);
         if let Some(peer) = self.find_peer_on_localhost(node, to) {
             let address = |node| match to.ip() {
                 IpAddr::V4(_) => IpAddr::from(ipv4_address(node)),
@@ -227,9 +228,14 @@ impl Engine<'_> {
             .processes
             .get(client)
             .map(|process| &process.peers);
-        if client != node && peers.is_some_and(|peers| !peers.contains(&node)) {
+        let is_linked = self.plan.has_adapters() || peers.is_none_or(|peers| peers.contains(&node));
+        if client != node && !is_linked {
             self.refuse(id, DropReason::NoLink);
-        } else if self.nodes[node].has_stopped() {
+        } else if self
+            .plan
+            .processes_on(node)
+            .all(|it| self.nodes[it].has_stopped())
+        {
             self.refuse(id, DropReason::ConnectionRefused);
         } else {
             self.command(SocketCommand::Open {

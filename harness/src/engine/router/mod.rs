@@ -45,6 +45,9 @@ pub(super) struct Router {
     /// Number of link endpoints. Nodes are indexed first, then services, or the clients of a
     /// cluster.
     endpoint_count: usize,
+    /// For each endpoint, the node whose faults apply to its packets. An adapter is on the same
+    /// side of a partition as the node that it calls.
+    fault_domains: Vec<usize>,
     pub(super) links: LinkTable<Link>,
     /// The active faults on TCP connections, by plan index.
     pub(super) connection_faults: BTreeMap<usize, (Route, LinkFault)>,
@@ -147,6 +150,7 @@ impl Router {
         Self {
             node_count: plan.node_ids.len(),
             endpoint_count: ids.len(),
+            fault_domains: (0..ids.len()).map(|it| plan.node_of(it)).collect(),
             links: LinkTable::new(plan.seed, ids.into_iter().map(str::to_owned).collect()),
             connection_faults: BTreeMap::new(),
             is_ideal: options.latency == Some(0.0)

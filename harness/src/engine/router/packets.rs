@@ -5,9 +5,18 @@ use workloads::scenario::LinkFault;
 use super::streams::{Links, Route};
 use super::{Router, sample_latency_ns};
 use crate::engine::{NS_PER_MS, TimeNs};
+use crate::plan::LinkEffect;
 
 /// The latency within a host, and the minimum between hosts.
 const MIN_LATENCY_NS: TimeNs = 20_000;
+
+impl Router {
+    /// Returns the effect of the active faults on packets between two endpoints.
+    fn packet_effect(&self, from: usize, to: usize) -> LinkEffect {
+        let [from, to] = [from, to].map(|endpoint| self.fault_domains[endpoint]);
+        self.links.effect(from * self.endpoint_count + to)
+    }
+}
 
 impl Links for Router {
     fn latency_ns(&mut self, from: usize, to: usize, is_data: bool) -> TimeNs {
@@ -15,7 +24,7 @@ impl Links for Router {
             return MIN_LATENCY_NS;
         }
         let link = from * self.endpoint_count + to;
-        let effect = self.links.effect(link);
+        let effect = self.packet_effect(from, to);
         // `--latency` applies between nodes, not to clients.
         let mean_ms = match from.max(to) < self.node_count {
             true => self.latency.packet_mean_ms,
@@ -31,11 +40,11 @@ impl Links for Router {
     }
 
     fn drops_packet(&mut self, from: usize, to: usize) -> bool {
-        if from == to || from.max(to) >= self.node_count {
+        if self.fault_domains[from] == self.fault_domains[to] || from.max(to) >= self.node_count {
             return false;
         }
         let link = from * self.endpoint_count + to;
-        let effect = self.links.effect(link);
+        let effect = self.packet_effect(from, to);
         let probability = self.loss.max(effect.loss_percent as f64 / 100.0);
         effect.cut || probability > 0.0 && self.links.get_or_init(link).1.next_f64() < probability
     }

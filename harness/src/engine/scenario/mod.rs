@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use workloads::event::Problem;
+use workloads::scenario::deployment::Deployment;
 use workloads::scenario::{Check, CheckTarget, Process, Scenario, TrafficCondition};
 
 use super::Engine;
@@ -36,6 +37,7 @@ pub(super) struct ScenarioState {
     pub(super) setup: Setup,
     processes: &'static [Process],
     checks: &'static [Check],
+    deployment: Option<&'static Deployment>,
     /// Whether a program could not be built or did not become ready for the start of the run.
     pub(super) has_failed_to_start: bool,
     /// The routes over which data has been delivered.
@@ -58,6 +60,7 @@ impl ScenarioState {
         });
         Self {
             processes: scenario.map_or(&[], |scenario| &scenario.processes),
+            deployment: scenario.and_then(|scenario| scenario.deployment.as_ref()),
             checks,
             awaited_traffic: conditions.filter(|it| it.request.is_some()).collect(),
             ..Self::default()

@@ -6,14 +6,18 @@ use std::collections::BTreeSet;
 use checker::formatting::format_list;
 use checker::report::display_text;
 use workloads::event::{NodeEventKind, Problem};
+use workloads::scenario::deployment::ExitPolicy;
 
 use super::Setup;
 use crate::engine::diagnose::output::format_output_tail;
 use crate::engine::node_state::{NodeState, TaskOutcome};
 use crate::engine::phases::Phase;
 use crate::engine::recorder::ProblemDetails;
-use crate::engine::{Engine, ExitInfo, Output};
+use crate::engine::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
 use crate::plan::Role;
+
+/// The delay before a server with `on_exit = "restart"` is started again.
+const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
 
 impl Engine<'_> {
     /// Reports the failures from preparing the programs. Returns whether they can be started.
@@ -46,6 +50,7 @@ impl Engine<'_> {
         match self.nodes[node].role {
             Role::Task => self.nodes[node].state = NodeState::Up,
             Role::Node | Role::Server => self.update_readiness(node),
+            Role::Client => self.send_adapter_init(node),
         }
     }
 
@@ -102,7 +107,23 @@ impl Engine<'_> {
         if self.nodes[node].role == Role::Task {
             return self.record_node_event(node, NodeEventKind::Exited(exit.description.clone()));
         }
+        let is_forming =
+            self.plan.has_adapters() && matches!(self.phase, Phase::Boot | Phase::Setup);
+        let policy = self.exit_policy(node);
+        if policy != ExitPolicy::Fail && !is_forming {
+            if policy == ExitPolicy::Restart {
+                self.nodes[node].state = NodeState::Down;
+                self.timers
+                    .schedule(self.now_ns + RESTART_DELAY_NS, Timer::Restart(node));
+            }
+            return self.record_node_event(node, NodeEventKind::Exited(exit.description.clone()));
+        }
         let (problem, when) = match state {
+            _ if is_forming && exit.code == Some(0) => (
+                Problem::NeverReady,
+                "before the cluster formed. A server must stay in the foreground",
+            ),
+            _ if is_forming => (Problem::NeverReady, "before the cluster formed"),
             NodeState::Starting | NodeState::Initializing => {
                 (Problem::NeverReady, "before it was ready")
             }
@@ -115,6 +136,17 @@ impl Engine<'_> {
         );
         let description = format!("{id} exited with {status} {when}.{output}");
         self.report_process_problem(node, problem, description);
+    }
+
+    fn exit_policy(&self, process: usize) -> ExitPolicy {
+        let name = self.plan.processes[process].name.as_ref();
+        let all = self
+            .scenario
+            .deployment
+            .iter()
+            .flat_map(|it| it.processes_on(self.plan.node_of(process)));
+        let mut own = all.filter(|it| Some(&it.name) == name);
+        own.next().map(|it| it.on_exit).unwrap_or_default()
     }
 
     /// Reports a server that is not ready in time, or stops a task that has not exited.

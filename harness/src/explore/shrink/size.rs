@@ -26,7 +26,10 @@ impl PlanSize {
         Self {
             operations,
             faults: plan.faults.len(),
-            nodes: plan.node_ids.len(),
+            nodes: match plan.has_adapters() {
+                true => plan.options.node_count,
+                false => plan.node_ids.len(),
+            },
             time_limit_s: plan.options.time_limit,
         }
     }

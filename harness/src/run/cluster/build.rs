@@ -19,7 +19,7 @@ use crate::supervisor::{
 };
 
 /// The file that marks a cache entry as complete. It is recreated on each use.
-const COMPLETE_FILE: &str = "complete";
+pub(super) const COMPLETE_FILE: &str = "complete";
 /// The directory of the build logs in a cache entry.
 const LOGS_DIR: &str = "logs";
 /// The flags of `go run` whose value may be a separate argument.
@@ -182,24 +182,25 @@ impl<'a> Job<'a> {
             };
             let name = format!("{}.build", process.name);
             let result = run_to_completion(&program, &name, logs, cpu_limit).await;
-            result.map_err(|error| describe_failure(process, error))?;
+            let command = if process.build.is_empty() {
+                &process.command
+            } else {
+                &process.build
+            };
+            let action = format!("Building {}", process.name);
+            result.map_err(|error| describe_failure(&action, &command.join(" "), error))?;
         }
         Ok(())
     }
 }
 
-fn describe_failure(process: &Process, error: CommandError) -> BuildError {
+/// Describes the failure of `command`. `action` is its purpose, such as "Building peer0".
+pub(super) fn describe_failure(action: &str, command: &str, error: CommandError) -> BuildError {
     let CommandError {
         reason,
         failure,
         output,
     } = error;
-    let command = if process.build.is_empty() {
-        &process.command
-    } else {
-        &process.build
-    }
-    .join(" ");
     let reason = checker::report::display_text(&reason);
     let stopped = |text| BuildError::Stopped(StopReason::Limit(text));
     match failure {
@@ -207,8 +208,7 @@ fn describe_failure(process: &Process, error: CommandError) -> BuildError {
         CommandFailure::Limit(limit) => stopped(format!("`{command}` ended with {limit}")),
         CommandFailure::Stalled => stopped(format!("`{command}` was stopped because {reason}")),
         CommandFailure::Failed => BuildError::Failed(format!(
-            "Building {} with `{command}` failed: {reason}.{}",
-            process.name,
+            "{action} with `{command}` failed: {reason}.{}",
             format_output_tail(&output)
         )),
     }

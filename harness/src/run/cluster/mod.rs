@@ -1,9 +1,12 @@
 //! Prepares the programs of a scenario. The engine runs them like any other nodes.
 //!
 //! - `build`: runs the build steps, once for each version of the sources.
+//! - `deployment`, `packages`: the same for a server scenario, whose programs are installed.
 //! - `staging`: copies the programs, and writes the scenario's input files.
 
 mod build;
+mod deployment;
+mod packages;
 mod staging;
 
 use std::io;
@@ -18,12 +21,56 @@ use super::host::Host;
 use crate::driver::RunSpec;
 use crate::driver::cancellation::Cancellation;
 use crate::engine::Setup;
+use crate::plan::Plan;
 use crate::supervisor::{Program, StopReason};
 use build::{BuildError, BuiltTree};
+use deployment::PreparedServers;
+pub(super) use packages::program_files;
+pub use packages::{MissingPackages, check_packages};
 
 /// Nominal length of a cluster run including its builds, in seconds. The CPU and wall-clock limits
 /// are derived from it.
 pub(super) const NOMINAL_DURATION_S: f64 = 600.0;
+
+/// The result of everything that a scenario does before its processes start.
+pub(super) enum Preparation {
+    /// The user's programs, built.
+    Programs(Box<ClusterBuild>),
+    /// The directories of installed servers.
+    Servers(PreparedServers),
+}
+
+impl Preparation {
+    /// Runs the build steps or the `[[prepare]]` steps of `scenario`.
+    pub(super) async fn run(
+        scenario: &'static Scenario,
+        plan: &Plan,
+        program: &Program,
+        stop: &mut Cancellation,
+    ) -> Result<Self, RunError> {
+        Ok(match &scenario.deployment {
+            Some(it) => Self::Servers(PreparedServers::new(it, plan, program, stop).await?),
+            None => Self::Programs(Box::new(ClusterBuild::run(scenario, program, stop).await?)),
+        })
+    }
+
+    /// Returns the reason why a step was stopped, if one was.
+    pub(super) fn stop_reason(&self) -> Option<StopReason> {
+        match self {
+            Self::Programs(build) => build.stop_reason(),
+            Self::Servers(servers) => servers.stop_reason(),
+        }
+    }
+
+    /// Copies the files to the place where `host` runs the programs, and enters those in `spec`.
+    pub(super) fn install(self, spec: &mut RunSpec<'_>, host: &Host) -> Result<(), RunError> {
+        match (self, host) {
+            (Self::Programs(build), _) => build.install(spec, host),
+            (Self::Servers(servers), Host::Virtual(_, dirs)) => Ok(servers.install(spec, dirs)?),
+            (Self::Servers(_), Host::Real(..)) => unreachable!("servers require virtual time"),
+        }
+    }
+}
 
 /// The built programs of a scenario, before they are copied for a run.
 pub(super) struct ClusterBuild {

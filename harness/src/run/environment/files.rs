@@ -49,7 +49,7 @@ pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
     files
 }
 
-fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
+pub(super) fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
     ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),

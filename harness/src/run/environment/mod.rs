@@ -8,7 +8,7 @@ mod machine;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use results::document::{BuildInfo, EnvironmentDocument};
+use results::document::{BuildInfo, EnvironmentDocument, FileRole, ProgramFile};
 
 use crate::supervisor::Program;
 use crate::supervisor::sandbox_policy::recorded_environment;
@@ -84,6 +84,12 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
             .nodes_dir
             .map(|path| to_absolute(path).to_string_lossy().into_owned()),
     }
+}
+
+/// Lists and hashes the executables and scripts at `paths`.
+pub(super) fn describe_programs(paths: &[PathBuf]) -> Vec<ProgramFile> {
+    let describe = |path: &PathBuf| files::describe_file(FileRole::Program, path);
+    paths.iter().map(describe).collect()
 }
 
 fn to_absolute(path: &Path) -> PathBuf {

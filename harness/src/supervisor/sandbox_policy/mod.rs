@@ -81,6 +81,11 @@ fn active_layers() -> Option<Layers> {
     (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
 }
 
+/// Returns whether a traced program sees its working directory at a path that never changes.
+pub(crate) fn hides_working_dir() -> bool {
+    active_layers().is_some_and(|layers| layers.namespaces)
+}
+
 /// Returns the variable names given by `--env`.
 fn env_flag_names() -> &'static [String] {
     SETTINGS.get().map_or(&[], |settings| &settings.flags.env)

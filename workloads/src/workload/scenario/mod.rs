@@ -7,6 +7,7 @@
 
 mod built_in;
 mod checks;
+pub mod deployment;
 mod environment;
 mod expected;
 mod fault_kinds;
@@ -40,7 +41,7 @@ pub use fault_kinds::{
 pub use traffic::TrafficCondition;
 
 /// A cluster of processes, with its faults and checks.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Scenario {
     /// The name used on the command line and in reports.
     pub name: String,
@@ -63,6 +64,8 @@ pub struct Scenario {
     pub template: Option<&'static Workload>,
     /// The default options of a run.
     pub options: RunOptions,
+    /// The servers and the adapter of a server scenario, which has no `processes`.
+    pub deployment: Option<deployment::Deployment>,
     /// The checks of `template`, followed by the scenario's rules.
     pub(crate) workload_checks: Vec<CheckDef>,
 }
@@ -214,7 +217,7 @@ impl Scenario {
     ///
     /// Returns all errors in the file, in line order.
     pub fn parse(text: &str) -> Result<Self, FileErrors> {
-        parse::parse(text, &|name| Err(format!("{name}: no such workload file")))
+        Self::parse_with(text, &|name| Err(format!("{name}: no such workload file")))
     }
 
     /// Parses a scenario that may refer to a workload file, which `find` loads.
@@ -226,7 +229,16 @@ impl Scenario {
         text: &str,
         find: crate::workload::WorkloadResolver<'_>,
     ) -> Result<Self, FileErrors> {
-        parse::parse(text, find)
+        let (tables, _) = toml::de::DeTable::parse_recoverable(text);
+        // The other names select the same format, so that the error is about the missing adapter.
+        let names = ["adapter", "adaptor", "each", "prepare", "packages"];
+        match names
+            .into_iter()
+            .any(|name| tables.get_ref().contains_key(name))
+        {
+            true => deployment::parse(text, find),
+            false => parse::parse(text, find),
+        }
     }
 
     /// Returns the process with this name.

@@ -56,11 +56,14 @@ pub(super) struct ScenarioFile {
 }
 
 /// Files that Splitbrain embeds in the copy of a scenario in a run directory.
-#[derive(Deserialize, JsonSchema)]
-struct Embedded {
+#[derive(Default, Deserialize, JsonSchema)]
+pub(super) struct Embedded {
     /// The contents of the workload file.
     #[expect(dead_code, reason = "the loader reads it")]
-    workload: String,
+    workload: Option<String>,
+    /// The files of a built-in scenario's adapter, by name.
+    #[serde(default)]
+    pub(super) files: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -102,12 +105,7 @@ pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             text: text.to_owned(),
             processes: raw.process,
             files: raw.file,
-            faults: Vec::new(),
-            checks: Vec::new(),
-            workload: None,
-            template: None,
-            options: RunOptions::default(),
-            workload_checks: Vec::new(),
+            ..Scenario::default()
         };
         raw.workload.mapping = raw.workload.written.parse(file);
         match header

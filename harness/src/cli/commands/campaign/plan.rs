@@ -75,6 +75,10 @@ impl CampaignPlan {
         };
         let dir = spec.dir.as_ref().map(|dir| self.base_dir.join(dir));
         match (workload.scenario, program) {
+            (_, program) if let Some(servers) = workload.deployment() => {
+                let file = self.base_dir.join(&workload.options.workload);
+                scenario::select_servers(servers, &file, program.as_ref(), dir)
+            }
             (Some(scenario), program) => {
                 let default = || scenario.has_foreground().then(|| self.base_dir.clone());
                 scenario::select_programs(scenario, program, dir.or_else(default))

@@ -1,0 +1,202 @@
+//! Tracks the leader of a cluster by asking the adapters, between their operations.
+//!
+//! A node that is cut off may name an old leader, so the leader is the node that most nodes named
+//! last. The request is optional. An adapter that does not understand the first one is not asked
+//! again, unless a fault is aimed at the leader.
+
+use protocol::{Reply, Request};
+use serde_json::Value;
+use workloads::event::{NodeEventKind, Problem};
+
+use crate::engine::lines::quote;
+use crate::engine::phases::Phase;
+use crate::engine::recorder::Message;
+use crate::engine::{Engine, NS_PER_MS, TimeNs, Timer};
+use crate::plan::{Plan, ipv4_address};
+
+/// The type of a successful response.
+pub(super) const REPLY_KIND: &str = "leader_ok";
+/// The minimum time between a response about a node and the next request about it.
+const QUERY_INTERVAL_NS: TimeNs = 500 * NS_PER_MS;
+/// The error code of an adapter that has no `leader` request.
+const NOT_SUPPORTED: i64 = 10;
+
+/// The leader, as far as the adapters have reported it.
+pub(in crate::engine) struct LeaderTracker {
+    /// The most recent leader. It stays set while the cluster has none.
+    pub(in crate::engine) current: Option<usize>,
+    /// For each node, the leader that it named last, and the time of the next request.
+    views: Vec<(Option<usize>, TimeNs)>,
+    support: Support,
+    /// Whether a fault is aimed at the leader.
+    is_required: bool,
+    /// The last response that named no leader.
+    last_refusal: Option<String>,
+}
+
+/// Whether the adapter implements the `leader` request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Support {
+    Untried,
+    Yes,
+    No,
+}
+
+impl LeaderTracker {
+    pub(super) fn new(plan: &Plan) -> Self {
+        Self {
+            current: None,
+            views: vec![(None, 0); plan.options.node_count],
+            support: match plan.has_adapters() {
+                true => Support::Untried,
+                false => Support::No,
+            },
+            is_required: plan.faults.iter().any(|fault| fault.aim.is_at_leader),
+            last_refusal: None,
+        }
+    }
+
+    /// Returns whether the clients and faults may start.
+    pub(in crate::engine) fn is_settled(&self) -> bool {
+        self.support != Support::Untried && (self.current.is_some() || !self.is_required)
+    }
+
+    /// Records the leader that `node` named. Returns the new leader if it has changed.
+    fn vote(&mut self, node: usize, leader: Option<usize>) -> Option<usize> {
+        self.views[node].0 = leader;
+        let votes = |it: usize| self.views.iter().filter(|view| view.0 == Some(it)).count();
+        let best = (0..self.views.len()).rev().max_by_key(|it| votes(*it))?;
+        (votes(best) > self.current.map_or(0, votes)).then(|| *self.current.insert(best))
+    }
+}
+
+impl Engine<'_> {
+    /// Starts asking for the leader, if the run has adapters.
+    pub(in crate::engine) fn start_tracking_leader(&mut self) {
+        if self.adapters.leader.is_required {
+            let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
+            self.timers
+                .schedule(self.now_ns + limit_ns, Timer::ElectionTimeout);
+        }
+        self.poll_leader();
+    }
+
+    /// Asks the idle adapters for the leader, and schedules the next round.
+    pub(in crate::engine) fn poll_leader(&mut self) {
+        if self.adapters.leader.support == Support::No
+            || !matches!(self.phase, Phase::Setup | Phase::Main { .. })
+        {
+            return;
+        }
+        for slot in 0..self.adapters.all.len() {
+            let deadline_ns = self.adapters.all[slot].leader_deadline_ns;
+            if deadline_ns.is_none() && self.clients[slot].is_idle() {
+                self.query_leader(slot);
+            }
+        }
+        let next_ns = self.now_ns + QUERY_INTERVAL_NS;
+        self.timers.schedule(next_ns, Timer::LeaderPoll);
+    }
+
+    /// Asks the adapter of an idle client for the leader, if a request about its node is due.
+    pub(super) fn query_leader(&mut self, slot: usize) {
+        let process = self.adapter_process(slot);
+        let node = self.plan.node_of(process);
+        let is_due = match self.adapters.leader.support {
+            Support::Untried => slot == 0,
+            Support::Yes => self.now_ns >= self.adapters.leader.views[node].1,
+            Support::No => false,
+        };
+        if is_due && self.is_adapter_free(slot) {
+            let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+            self.adapters.all[slot].leader_deadline_ns = Some(deadline_ns);
+            self.adapters.leader.views[node].1 = deadline_ns + QUERY_INTERVAL_NS;
+            self.timers
+                .schedule(deadline_ns, Timer::LeaderTimeout(slot));
+            self.send_admin_request(process, &Request::new("leader"), false, REPLY_KIND);
+        }
+    }
+
+    pub(super) fn on_leader_response(&mut self, slot: usize, reply: &Reply, message: &Message) {
+        let process = self.adapter_process(slot);
+        let node = self.plan.node_of(process);
+        let response = quote(message.body.get().as_bytes());
+        let named = reply.get("node").filter(|name| !name.is_null());
+        let leader = named.and_then(|name| self.find_node(name));
+        let tracker = &mut self.adapters.leader;
+        self.adapters.all[slot].leader_deadline_ns = None;
+        tracker.views[node].1 = self.now_ns + QUERY_INTERVAL_NS;
+        let is_unsupported = reply.error_code() == Some(NOT_SUPPORTED);
+        tracker.support = if is_unsupported {
+            Support::No
+        } else {
+            Support::Yes
+        };
+        if named.is_some() && leader.is_none() || is_unsupported && tracker.is_required {
+            tracker.last_refusal = Some(response);
+            return self.report_no_leader(process);
+        }
+        if leader.is_none() {
+            tracker.last_refusal = Some(response);
+        }
+        if let Some(leader) = tracker.vote(node, leader) {
+            self.record_node_event(leader, NodeEventKind::Leader);
+        }
+        self.on_adapter_available(slot);
+    }
+
+    /// Returns the node with this name or IPv4 address.
+    fn find_node(&self, name: &Value) -> Option<usize> {
+        let name = name.as_str()?;
+        (0..self.plan.options.node_count)
+            .find(|node| *self.nodes[*node].id == *name || ipv4_address(*node).to_string() == name)
+    }
+
+    /// Replaces an adapter that has not responded to `leader` in time.
+    pub(in crate::engine) fn on_leader_timeout(&mut self, slot: usize) {
+        let deadline_ns = self.adapters.all[slot].leader_deadline_ns;
+        if deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.now_ns) {
+            return;
+        }
+        if self.nodes[self.adapter_process(slot)].paused {
+            let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+            return self
+                .timers
+                .schedule(deadline_ns, Timer::LeaderTimeout(slot));
+        }
+        self.give_up_on_leader(slot);
+        self.replace_adapter(slot);
+    }
+
+    /// Stops asking for the leader if the adapter failed on the first request, and no fault needs
+    /// the answer. Returns whether that is the case.
+    pub(super) fn give_up_on_leader(&mut self, slot: usize) -> bool {
+        let tracker = &mut self.adapters.leader;
+        let gives_up = tracker.support == Support::Untried
+            && !tracker.is_required
+            && self.adapters.all[slot].leader_deadline_ns.is_some();
+        if gives_up {
+            tracker.support = Support::No;
+        }
+        gives_up
+    }
+
+    /// Ends a run whose faults are still waiting for the first leader.
+    pub(in crate::engine) fn on_election_timeout(&mut self) {
+        let tracker = &self.adapters.leader;
+        if tracker.is_required && tracker.current.is_none() {
+            self.report_no_leader(self.adapter_process(0));
+        }
+    }
+
+    fn report_no_leader(&mut self, process: usize) {
+        let actual = match &self.adapters.leader.last_refusal {
+            Some(response) => format!("it responded to `leader` with {response}"),
+            None => "it did not respond to `leader`".to_owned(),
+        };
+        let description = format!("The adapter did not name a leader: {actual}.");
+        let hint = "Expected `{\"type\": \"leader_ok\", \"node\": \"n0\"}`, with the name or the \
+                    address of a node.";
+        self.report_test_failure(process, Problem::NeverReady, description, hint.to_owned());
+    }
+}

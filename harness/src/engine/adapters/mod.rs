@@ -1,0 +1,258 @@
+//! Client adapters: the processes that turn requests into calls of a server's driver.
+//!
+//! Each client has one adapter, which handles one request at a time. In the journal, the adapter
+//! responds in the name of the node that it calls, and opens connections in the name of its client.
+//!
+//! An adapter is replaced by a new process when it does not respond in time, and when it keeps
+//! failing without a fault. A server is therefore only reported as unavailable if a fresh
+//! connection does not work either.
+//!
+//! - `leader`: asks the adapters which node is the leader.
+
+mod leader;
+
+use checker::history::Operation;
+use protocol::{Reply, init_request};
+use workloads::checks::has_server_response;
+use workloads::event::{NodeEventKind, Problem};
+
+use super::diagnose::output::format_output_tail;
+use super::lines::quote;
+use super::node_state::NodeState;
+use super::phases::Phase;
+use super::recorder::{Message, ProblemDetails};
+use super::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
+use crate::plan::Plan;
+use leader::LeaderTracker;
+
+/// The delay before `init` is repeated after an error.
+const INIT_RETRY_NS: TimeNs = 200 * NS_PER_MS;
+
+/// The state of all adapters of a run. Empty unless it is a server scenario.
+pub(super) struct Adapters {
+    /// The adapter of each client.
+    all: Vec<Adapter>,
+    pub(super) leader: LeaderTracker,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Adapter {
+    /// Whether the client's next operation is due, and waits for the adapter.
+    is_awaited: bool,
+    /// The text of the last error in response to `init`.
+    init_error: Option<String>,
+    /// The last time at which the adapter worked, or had a reason not to.
+    excused_ns: TimeNs,
+    /// The time by which the pending `leader` request must have a response.
+    leader_deadline_ns: Option<TimeNs>,
+}
+
+impl Adapters {
+    pub(super) fn new(plan: &Plan) -> Self {
+        let count = (0..).map_while(|slot| plan.adapter(slot)).count();
+        Self {
+            all: vec![Adapter::default(); count],
+            leader: LeaderTracker::new(plan),
+        }
+    }
+
+    /// Returns whether no `leader` request is pending.
+    pub(super) fn are_idle(&self) -> bool {
+        self.all.iter().all(|it| it.leader_deadline_ns.is_none())
+    }
+
+    /// Records that a fault was healed at `now_ns`.
+    pub(super) fn on_healed(&mut self, now_ns: TimeNs) {
+        self.all.iter_mut().for_each(|it| it.excused_ns = now_ns);
+    }
+}
+
+impl Engine<'_> {
+    /// Returns the process that receives the requests of a client.
+    pub(super) fn request_handler(&self, slot: usize, node: usize) -> usize {
+        self.plan.adapter(slot).unwrap_or(node)
+    }
+
+    /// Returns whether `process` is an adapter that must wait until the first one has responded to
+    /// `init`, and thereby created its tables.
+    pub(super) fn waits_for_first_adapter(&self, process: usize) -> bool {
+        let first = &self.plan.adapter(0).map(|first| self.nodes[first].state);
+        self.plan.client_of(process).is_some_and(|slot| slot > 0)
+            && *first != Some(NodeState::Initialized)
+    }
+
+    /// Sends `init` to an adapter, unless it has already succeeded or is pending.
+    pub(super) fn send_adapter_init(&mut self, process: usize) {
+        let state = &self.nodes[process];
+        if state.state != NodeState::Initializing
+            || self.admin.is_waiting_for(process, state.incarnation)
+        {
+            return;
+        }
+        let (node, options) = (self.plan.node_of(process), &self.plan.options);
+        let mut request = init_request(&self.nodes[node].id, &options.node_ids());
+        request.body.extend(self.generator.init_fields(node));
+        if self.plan.adapter(0) == Some(process) && self.phase == Phase::Boot {
+            request.body.insert("first".to_owned(), true.into());
+        }
+        self.send_admin_request(process, &request, true, "init_ok");
+    }
+
+    /// Handles an adapter's response to a request of the harness. Returns false if it is to be
+    /// handled like that of a node.
+    pub(super) fn on_adapter_response(
+        &mut self,
+        slot: usize,
+        message: &Message,
+        reply_kind: &str,
+    ) -> bool {
+        let Ok(reply) = serde_json::from_str(message.body.get()).map(Reply::new) else {
+            return false;
+        };
+        if reply_kind == leader::REPLY_KIND {
+            self.on_leader_response(slot, &reply, message);
+            return true;
+        }
+        let is_retried = reply_kind == "init_ok" && reply.kind() == "error";
+        if is_retried {
+            let text = reply.get("text").and_then(|text| text.as_str());
+            let text = text.unwrap_or(message.body.get());
+            self.adapters.all[slot].init_error = Some(quote(text.as_bytes()));
+            let retry = Timer::AdapterInit(self.adapter_process(slot));
+            self.timers.schedule(self.now_ns + INIT_RETRY_NS, retry);
+        }
+        is_retried
+    }
+
+    fn adapter_process(&self, slot: usize) -> usize {
+        self.plan.options.node_count + slot
+    }
+
+    fn is_adapter_free(&self, slot: usize) -> bool {
+        let process = &self.nodes[self.adapter_process(slot)];
+        process.state == NodeState::Up
+            && !process.paused
+            && self.adapters.all[slot].leader_deadline_ns.is_none()
+    }
+
+    /// Returns whether a client's next operation must wait for its adapter, and if so, arranges for
+    /// it to be invoked later.
+    pub(super) fn defer_to_adapter(&mut self, slot: usize) -> bool {
+        if self.plan.adapter(slot).is_none() {
+            return false;
+        }
+        self.query_leader(slot);
+        self.adapters.all[slot].is_awaited = !self.is_adapter_free(slot);
+        self.adapters.all[slot].is_awaited
+    }
+
+    /// Lets a client continue after its adapter became ready, responded or was resumed.
+    pub(super) fn on_adapter_available(&mut self, slot: usize) {
+        if std::mem::take(&mut self.adapters.all[slot].is_awaited) {
+            self.timers.schedule(self.now_ns, Timer::Client(slot));
+        }
+    }
+
+    /// Takes note of a completed operation. Returns whether the adapter has only reported errors
+    /// for so long, with no fault active, that it may have lost its connection for good.
+    pub(super) fn is_adapter_stuck(&mut self, slot: usize, op: &Operation) -> bool {
+        let Some(process) = self.plan.adapter(slot) else {
+            return false;
+        };
+        let (adapter, options) = (&mut self.adapters.all[slot], &self.plan.options);
+        if has_server_response(op) || !self.nemesis.active.is_empty() {
+            adapter.excused_ns = self.now_ns;
+            return false;
+        }
+        let limit_ns = (options.timeout * NS_PER_MS).min((options.recovery * 0.5e9) as TimeNs);
+        let since_ns = adapter.excused_ns.max(self.nodes[process].ready_ns);
+        op.completion.message.is_some() && self.now_ns > since_ns + limit_ns
+    }
+
+    /// Kills an adapter and starts a new one. The bytes that the old one has sent stay in flight,
+    /// so its last request can still take effect.
+    pub(super) fn replace_adapter(&mut self, slot: usize) {
+        let Some(process) = self.plan.adapter(slot) else {
+            return;
+        };
+        if self.nodes[process].kill() {
+            self.record_node_event(process, NodeEventKind::Replaced);
+            self.outputs.push(Output::Kill(process));
+        }
+        self.adapters.all[slot].leader_deadline_ns = None;
+        self.restart_node(process);
+    }
+
+    /// Handles an adapter that has not become ready within `init_timeout`.
+    pub(super) fn on_adapter_timeout(&mut self, slot: usize) {
+        let process = self.adapter_process(slot);
+        let state = &self.nodes[process];
+        if state.state == NodeState::Up || state.is_dead() {
+            return;
+        }
+        let is_pending = self.admin.is_waiting_for(process, state.incarnation);
+        if !matches!(self.phase, Phase::Boot | Phase::Setup) {
+            if is_pending && !state.paused {
+                self.replace_adapter(slot);
+            }
+            return;
+        }
+        if state.state == NodeState::Initialized && !is_pending {
+            return;
+        }
+        let (id, node) = (&state.id, &self.nodes[self.plan.node_of(process)].id);
+        let limit_s = self.plan.options.init_timeout as f64 / 1e3;
+        let (description, hint) = match &self.adapters.all[slot].init_error {
+            Some(error) => (
+                format!(
+                    "The cluster did not form: {node} did not serve the adapter of {id} within \
+                     {limit_s} s. Last error: {error}."
+                ),
+                format!("See nodes/{node}.stderr.log and nodes/{node}.stdout.log."),
+            ),
+            None => (
+                format!("The adapter of {id} did not become ready within {limit_s} s."),
+                format!(
+                    "It must respond to `init` with one line on stdout, and flush it. If it \
+                     waits for the server, see nodes/{node}.stderr.log."
+                ),
+            ),
+        };
+        self.report_test_failure(process, Problem::NeverReady, description, hint);
+    }
+
+    /// Reports an adapter that exited by itself.
+    pub(super) fn on_adapter_exited(&mut self, slot: usize, exit: &ExitInfo) {
+        let process = self.adapter_process(slot);
+        if self.give_up_on_leader(slot) {
+            self.nodes[process].state = NodeState::Down;
+            return self.replace_adapter(slot);
+        }
+        let state = &mut self.nodes[process];
+        state.state = NodeState::Dead;
+        let request = state.last_message.take().map_or_else(String::new, |it| {
+            format!(" after the request {}", quote(it.body.get().as_bytes()))
+        });
+        let cause = match &exit.error {
+            Some(error) => format!(" {error}."),
+            None => format_output_tail(&exit.output),
+        };
+        let (id, status) = (&state.id, &exit.description);
+        let description = format!("The adapter of {id} exited ({status}){request}.{cause}");
+        self.report_test_failure(process, Problem::Exited, description, String::new());
+    }
+
+    fn report_test_failure(
+        &mut self,
+        process: usize,
+        problem: Problem,
+        text: String,
+        hint: String,
+    ) {
+        let details = ProblemDetails {
+            hint: Some(hint),
+            ..ProblemDetails::default()
+        };
+        self.report_problem(process, problem, text, details);
+    }
+}

@@ -1,0 +1,88 @@
+//! Finds the installed programs that a server scenario needs.
+
+use std::path::{Path, PathBuf};
+
+use workloads::scenario::deployment::Deployment;
+
+use crate::supervisor::find_in_path;
+
+/// The error for packages that a scenario needs, but that are not installed.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "this scenario needs {}, which could not be found. On Debian or Ubuntu, run: sudo apt-get \
+     install {}",
+    checker::formatting::format_list(files),
+    packages.join(" ")
+)]
+pub struct MissingPackages {
+    packages: Vec<String>,
+    /// The commands and files that the packages provide.
+    files: Vec<String>,
+}
+
+/// Checks that everything in the scenario's `[packages]` table is installed.
+///
+/// # Errors
+///
+/// Returns the packages whose command or file does not exist.
+pub fn check_packages(deployment: &Deployment) -> Result<(), MissingPackages> {
+    let exists = |file: &Path| {
+        file.is_absolute() && file.exists() || find_command(file, deployment).is_some()
+    };
+    let all = deployment.packages.clone().into_iter();
+    let (packages, files): (Vec<_>, _) = all.filter(|(_, it)| !exists(Path::new(it))).unzip();
+    match packages.is_empty() {
+        true => Ok(()),
+        false => Err(MissingPackages { packages, files }),
+    }
+}
+
+/// Returns the executables of a scenario, and the files in `dir` that their arguments name.
+pub(in crate::run) fn program_files(deployment: &Deployment, dir: Option<&Path>) -> Vec<PathBuf> {
+    let dir = dir.and_then(|dir| std::path::absolute(dir).ok());
+    let servers = deployment.processes.iter().map(|it| &it.command);
+    let steps = deployment.prepare.iter().map(|it| &it.command);
+    let mut files = Vec::new();
+    for command in servers.chain(steps).chain([&deployment.adapter.command]) {
+        files.extend(
+            command
+                .first()
+                .and_then(|it| find_command(it.as_ref(), deployment)),
+        );
+        let named = command
+            .iter()
+            .map(|word| dir.clone().unwrap_or_default().join(word));
+        files.extend(named.filter(|path| path.is_absolute() && path.is_file()));
+    }
+    files.sort_unstable();
+    files.dedup();
+    files
+}
+
+/// Looks up a command without a directory in `PATH`, and then in the scenario's `path`.
+pub(super) fn find_command(name: &Path, deployment: &Deployment) -> Option<PathBuf> {
+    if name.to_string_lossy().contains('/') {
+        return None;
+    }
+    let dirs = deployment.search_path.iter().flat_map(|it| expand_star(it));
+    // Debian installs many servers here, and leaves it out of the `PATH` of ordinary users.
+    let mut files = dirs.chain(["/usr/sbin".into()]).map(|dir| dir.join(name));
+    find_in_path(name, Path::new("/")).or_else(|| files.find(|file| file.is_file()))
+}
+
+/// Returns the directories that match a path with one `*` component. Those are usually versions, so
+/// the highest number comes first.
+fn expand_star(pattern: &str) -> Vec<PathBuf> {
+    let Some((parent, rest)) = pattern.split_once("/*") else {
+        return vec![pattern.into()];
+    };
+    let entries = Path::new(parent).read_dir().into_iter().flatten().flatten();
+    let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
+    names.sort_by_key(|name| std::cmp::Reverse((name.len(), name.clone())));
+    let path = |name| {
+        Path::new(parent)
+            .join(name)
+            .join(rest.trim_start_matches('/'))
+    };
+    names.into_iter().map(path).collect()
+}

@@ -1,0 +1,215 @@
+//! The checks of a server scenario: whether the test itself worked, and what it exercised.
+//!
+//! A history is evidence about a server only if the adapters that recorded it work. If they do not,
+//! or if the cluster never formed, the run is `unknown` and the other checks are discarded.
+//!
+//! - `faults`: the faults that were injected, and the operations that they affected.
+//! - `outcomes`: finds mistakes of the adapter in the outcomes of its operations.
+
+mod faults;
+mod outcomes;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::Verdict;
+use checker::formatting::{format_list, pluralize};
+use checker::history::Operation;
+use checker::report::{CheckResult, Step};
+
+use crate::event::{
+    Event, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemCategory,
+};
+use crate::options::RunOptions;
+use crate::rules::RawFields;
+use crate::workload::Workload;
+use crate::workload::scenario::deployment::Deployment;
+use faults::FaultLog;
+use outcomes::Outcomes;
+
+/// The name of the check that is `unknown` if the test is broken.
+const SETUP: &str = "setup";
+/// The name of the check that reports what the run exercised.
+const COVERAGE: &str = "coverage";
+/// Maximum number of leaders that the summary lists.
+const MAX_LISTED_LEADERS: usize = 8;
+
+/// Returns whether an operation that went through an adapter shows that the server works: it
+/// succeeded, or was refused because of the data. Any other error may be the driver's own.
+#[must_use]
+pub fn has_server_response(op: &Operation) -> bool {
+    let error = op.completion.error.as_ref();
+    error.is_none_or(|it| matches!(it.code, Some(20..=22)) || it.name == "refused")
+}
+
+/// Observes the adapters and the faults of a run. Takes `O(log n)` time per event.
+pub(super) struct AdapterMonitor {
+    deployment: &'static Deployment,
+    /// The nodes that have not received any data over TCP.
+    silent_nodes: BTreeSet<String>,
+    node_count: usize,
+    /// For each adapter, the last time at which it received data over TCP.
+    last_data_ns: BTreeMap<String, Option<u64>>,
+    /// That time for the adapter whose response was delivered last.
+    responder_data_ns: Option<u64>,
+    /// The first problem of an adapter, or of a server before the cluster formed.
+    failure: Option<String>,
+    has_formed: bool,
+    outcomes: Outcomes,
+    faults: FaultLog,
+    leaders: Vec<String>,
+    replacements: u64,
+}
+
+impl AdapterMonitor {
+    /// Returns the monitor for a run of `workload`, if that is a server scenario.
+    pub(super) fn new(workload: &Workload, options: &RunOptions) -> Option<Self> {
+        let clients = 1..=options.client_count();
+        Some(Self {
+            deployment: workload.deployment()?,
+            silent_nodes: options.node_ids().into_iter().collect(),
+            node_count: options.node_count,
+            last_data_ns: clients.map(|number| (format!("c{number}"), None)).collect(),
+            responder_data_ns: None,
+            failure: None,
+            has_formed: false,
+            outcomes: Outcomes::new(workload),
+            faults: FaultLog::default(),
+            leaders: Vec::new(),
+            replacements: 0,
+        })
+    }
+
+    /// Handles an event. Returns false if it is a failure of the test, which no other check may
+    /// attribute to the server.
+    pub(super) fn on_event(&mut self, event: &Event) -> bool {
+        match event {
+            Event::Complete(op) => {
+                let is_healthy = self.faults.on_complete(op);
+                let has_heard = self.responder_data_ns > Some(op.invocation.time_ns);
+                self.outcomes.record(op, is_healthy, has_heard);
+            }
+            Event::Fault(fault) => self.faults.on_fault(fault),
+            Event::Message(it) if it.kind == MessageEventKind::Deliver => self.on_delivery(it),
+            Event::Node(node) => return self.on_node_event(node),
+            Event::Invoke(_) | Event::Message(_) => {}
+        }
+        true
+    }
+
+    fn on_delivery(&mut self, message: &MessageEvent) {
+        // Every message that records bytes on a connection names that connection.
+        let is_data = RawFields::from_body(&message.body)
+            .get("connection")
+            .is_some();
+        match self.last_data_ns.get_mut(&*message.dest) {
+            Some(last_ns) if is_data => *last_ns = Some(message.time_ns),
+            Some(last_ns) => self.responder_data_ns = *last_ns,
+            None if is_data => drop(self.silent_nodes.remove(&*message.dest)),
+            None => {}
+        }
+    }
+
+    fn on_node_event(&mut self, event: &NodeEvent) -> bool {
+        match &event.kind {
+            NodeEventKind::Ready => self.has_formed = true,
+            NodeEventKind::Leader => self.leaders.push(event.node.to_string()),
+            NodeEventKind::Replaced => self.replacements += 1,
+            NodeEventKind::Problem(it) => {
+                let category = it.problem.category();
+                let is_adapter = self.last_data_ns.contains_key(&*event.node);
+                if category == ProblemCategory::Start
+                    || is_adapter && category != ProblemCategory::Note
+                {
+                    let text = format!("{} {}", it.description, it.hint);
+                    self.failure.get_or_insert(text.trim_end().to_owned());
+                    return false;
+                }
+            }
+            _ => {}
+        }
+        true
+    }
+
+    /// Returns the reason why the run says nothing about the server, if there is one.
+    fn find_failure(&self, results: &[CheckResult]) -> Option<String> {
+        let has_failed = results.iter().any(|it| it.verdict == Verdict::Invalid);
+        if self.failure.is_some() {
+            return self.failure.clone();
+        } else if !self.has_formed {
+            let step = if self.deployment.prepare.is_empty() {
+                ""
+            } else {
+                ", possibly in [[prepare]]"
+            };
+            return Some(format!(
+                "The run was stopped before the cluster formed{step}."
+            ));
+        }
+        let silent = Vec::from_iter(self.silent_nodes.iter().cloned());
+        let isolated = || {
+            format!(
+                "{} never received any data from an adapter or another node. Check the addresses \
+                 in the scenario, and use at least one client per node.",
+                format_list(&silent)
+            )
+        };
+        let mistake = self.outcomes.find_mistake(has_failed);
+        let reason = mistake.or_else(|| (!silent.is_empty() && !has_failed).then(isolated))?;
+        Some(format!("Not tested: {reason}"))
+    }
+
+    fn coverage(&self) -> CheckResult {
+        let (faults, during) = (self.faults.count(), self.faults.ok_during_faults);
+        let during_faults = (faults > 0).then_some(during);
+        let mut sentences = vec![self.faults.summary()];
+        let changes = self.leaders.len().checked_sub(1);
+        sentences.extend(match changes {
+            None => (self.node_count > 1).then(|| "The adapter named no leader.".to_owned()),
+            Some(0) => Some(format!("The leader was always {}.", self.leaders[0])),
+            Some(count @ ..MAX_LISTED_LEADERS) => Some(format!(
+                "{} ({}).",
+                pluralize(count, "leader change"),
+                self.leaders.join(", ")
+            )),
+            Some(count) => Some(format!("{}.", pluralize(count, "leader change"))),
+        });
+        if self.replacements > 0 {
+            sentences.push(format!(
+                "{}.",
+                pluralize(self.replacements, "adapter restart")
+            ));
+        }
+        sentences.push(self.outcomes.summary(during_faults));
+        let result = CheckResult::valid(COVERAGE, sentences.join(" "))
+            .with_stat("faults", faults)
+            .with_stat("ok_during_faults", during)
+            .with_stat("adapter_restarts", self.replacements);
+        changes.into_iter().fold(result, |result, count| {
+            result.with_stat("leader_changes", count)
+        })
+    }
+
+    /// Adds the results of this monitor to those of the other checks.
+    pub(super) fn complete(self, results: &mut Vec<CheckResult>) {
+        if let Some(failure) = self.find_failure(results) {
+            // A crash of the server is certain, and may be the reason why the adapter failed.
+            results.retain(|check| check.name == "crash" && !check.anomalies.is_empty());
+            results.push(CheckResult::unknown(SETUP, failure));
+            return;
+        }
+        for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
+            let mut explanations = self.deployment.explanations.iter();
+            let explanation = explanations.find(|(kind, _)| *kind == anomaly.kind);
+            let faults = self.faults.describe_between(&anomaly.ops);
+            let texts = faults
+                .into_iter()
+                .chain(explanation.map(|(_, text)| text.clone()));
+            anomaly
+                .steps
+                .extend(texts.map(|text| Step { text, edge: None }));
+        }
+        let summary = "The cluster formed, and served the adapters.";
+        results.insert(0, CheckResult::valid(SETUP, summary));
+        results.push(self.coverage());
+    }
+}
