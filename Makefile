@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo exact fuzz nightly macos portable mutants suite-mutation bench exhaustive rustdoc
+.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo servers exact fuzz nightly macos portable mutants suite-mutation bench exhaustive rustdoc
 
 CARGO ?= cargo
 # Tools are pinned, so that a new release cannot break an old commit.
@@ -28,7 +28,7 @@ FUZZ_SECONDS ?= 60
 help: ## List these targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## Install or report missing test dependencies (python3, node, go, ruby, chromium, cc)
+setup: ## Install or report missing test dependencies (python3, node, go, ruby, chromium, cc, etcd, Redis)
 	@.ci/setup
 
 # Only the last step of the build differs for a static binary, so libraries are compiled once.
@@ -114,6 +114,13 @@ demo: ## Grade a correct and a broken counter, and show both tables
 zoo: ## Check that every broken node fails and every correct node passes
 	@$(CARGO) test --locked --workspace --test zoo -- --include-ignored
 
+servers: ## Install etcd, Redis, PostgreSQL and ZooKeeper, and run their scenarios (SEEDS=20)
+	@.ci/setup servers
+	@rm -f target/skipped.txt
+	@SEEDS=$(or $(SEEDS),20) SPLITBRAIN_SKIPPED=$(CURDIR)/target/skipped.txt $(CARGO) test --locked \
+		--release -p splitbrain --test cluster servers:: -- --include-ignored
+	@! grep -s . target/skipped.txt
+
 exact: setup ## Check determinism in seven languages (1,000 runs) and update the results table
 	@REPEATS=$(REPEATS) UPDATE_DOCS=1 DATE=$$(date +%F) MACHINE="$$(.ci/machine)" $(CARGO) test \
 		--locked --release -p splitbrain --test exact -- --ignored --nocapture a_thousand_repeats
@@ -130,7 +137,7 @@ fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute ea
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
 
 # The matrix in .github/workflows/nightly.yml lists the same targets.
-nightly: help rustdoc deny dist slurm docs pictures zoo exhaustive suite-mutation exact arm macos portable fuzz mutants bench ## Run everything that the gate leaves out (takes hours)
+nightly: help rustdoc deny dist slurm docs pictures zoo servers exhaustive suite-mutation exact arm macos portable fuzz mutants bench ## Run everything that the gate leaves out (takes hours)
 
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.

@@ -9,6 +9,7 @@ mod conformance;
 mod fixture;
 mod http_suite;
 mod network;
+mod servers;
 mod suite;
 #[path = "../support/mod.rs"]
 mod support;

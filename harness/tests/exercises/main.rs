@@ -99,7 +99,9 @@ fn teacher_docs_hold_true() {
 
 #[test]
 fn readme_and_guides_hold_true() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_tools(&["redis-server"]) else {
+        return;
+    };
     env.assert_prints("cp -r $ROOT/examples .", "");
     for page in [
         "../README.md",

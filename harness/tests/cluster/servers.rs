@@ -1,0 +1,120 @@
+//! Runs the built-in scenarios against the real servers. `make servers` installs those, and also
+//! runs the ignored tests. `SEEDS` sets the number of seeds for each safe configuration.
+
+use std::process::Stdio;
+
+use serde_json::Value;
+
+use crate::support::test_env::TestEnv;
+use crate::support::{Output, skip};
+
+/// Runs a scenario. Returns `None` and reports a skipped test if its packages are missing.
+fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
+    let line = format!("splitbrain test {scenario} --format json --seed 1 {flags}");
+    let output = Output::from(env.run_shell(&line));
+    if output.exit_code == Some(66) {
+        let server = scenario.split('-').next().unwrap_or(scenario);
+        skip::report(&format!("{server} is not installed"));
+        return None;
+    }
+    Some(output.json())
+}
+
+/// Asserts that `scenario` finds `anomaly`, and that two concurrent replays reproduce the run.
+fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> {
+    let env = TestEnv::new()?;
+    let verdict = run(&env, scenario, "--out run")?;
+    let checks = verdict["checks"].as_array().expect("checks").iter();
+    let mut anomalies = checks.flat_map(|it| it["anomalies"].as_array().into_iter().flatten());
+    let found = anomalies.find(|it| it["type"] == anomaly);
+    let steps = found.map(|it| it["steps"].to_string());
+    assert!(
+        steps.is_some_and(|it| it.contains(explanation)),
+        "{verdict:#}"
+    );
+    assert_eq!(verdict["replayable"], true, "{}", verdict["level_why"]);
+    let replays = ["a", "b"].map(|out| {
+        let line = format!("splitbrain test {scenario} --format json --seed 1 --out {out}");
+        env.command(&line)
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("failed to start")
+    });
+    for replay in replays {
+        assert_eq!(
+            Output::wait_for(replay).json()["journal_hash"],
+            verdict["journal_hash"]
+        );
+    }
+    Some(())
+}
+
+/// Asserts that `scenario` passes, and that it injected faults.
+fn assert_passes(scenario: &str) -> Option<()> {
+    let seeds = std::env::var("SEEDS").map_or(2, |text| text.parse().expect("a number"));
+    let result = run(
+        &TestEnv::new()?,
+        scenario,
+        &format!("--test-count {}", seeds.max(2)),
+    )?;
+    for verdict in result["runs"].as_array().expect("runs") {
+        assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+        assert!(verdict["stats"]["during_faults"].as_u64() > Some(0));
+    }
+    Some(())
+}
+
+#[test]
+fn etcd_serializable_reads_are_stale() {
+    assert_finds("etcd-stale-reads", "stale-read", "serializable read");
+}
+
+#[test]
+fn etcd_lease_lock_has_two_holders() {
+    assert_finds("etcd-lease-lock", "too-many-holders", "fencing token");
+}
+
+#[test]
+fn etcd_linearizable_reads_pass() {
+    assert_passes("etcd-linearizable");
+}
+
+#[test]
+fn redis_sentinel_loses_writes() {
+    assert_finds(
+        "redis-sentinel",
+        "lost-element",
+        "replicates asynchronously",
+    );
+}
+
+#[test]
+fn redis_with_appendfsync_always_passes() {
+    assert_passes("redis-appendfsync");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: run `make servers`"]
+fn postgres_pairs() {
+    assert_finds("postgres-repeatable-read", "G2-item", "snapshot isolation");
+    assert_passes("postgres-serializable");
+    assert_finds(
+        "postgres-async-commit",
+        "lost-element",
+        "synchronous_commit",
+    );
+    assert_passes("postgres-sync-commit");
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: run `make servers`"]
+fn zookeeper_pair() {
+    assert_finds("zookeeper-stale-reads", "stale-read", "sync");
+    assert_passes("zookeeper-sync-reads");
+}
+
+#[test]
+fn guide_is_accurate() {
+    let env = TestEnv::with_tools(&["redis-server"]);
+    env.inspect(|env| env.check_doc_page("how-to/test-a-server.md"));
+}
