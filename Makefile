@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo servers exact fuzz nightly macos portable mutants suite-mutation bench exhaustive rustdoc
+.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo servers exact fuzz nightly macos portable mutants suite-mutation bench raft-benchmark exhaustive rustdoc
 
 CARGO ?= cargo
 # Tools are pinned, so that a new release cannot break an old commit.
@@ -160,6 +160,9 @@ mutants: $(CARGO_MUTANTS) ## Run mutation tests on the checker (SHARD=0/100)
 suite-mutation: build ## Run mutation tests on the built-in suites (SUITES="counter raft")
 	@status=0; .ci/suite-mutation $(SPLITBRAIN) $(SUITES) || status=$$?; \
 		$(MAKE) --no-print-directory docs; exit $$status
+
+raft-benchmark: build ## Measure how soon campaigns find the 17 Raft bugs (SEEDS=10, takes hours)
+	@.ci/raft-benchmark $(SPLITBRAIN)
 
 bench: build ## Time whole commands of the release binary, then run the microbenchmarks
 	@.ci/bench $(SPLITBRAIN)

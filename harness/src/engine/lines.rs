@@ -87,7 +87,7 @@ impl Engine<'_> {
             Address::Node(to) => {
                 let message = self.recorder.new_message(&src, &dest, body, from != to);
                 self.record_send(from, &message);
-                self.transmit(from, to, &message);
+                self.send_between_nodes(from, to, &message);
             }
             Address::Service(service) => {
                 let dest = self.services.mark_used(service);

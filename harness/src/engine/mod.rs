@@ -19,6 +19,7 @@
 //! - `service_memory`: the memory budget of services.
 //! - `nemesis`: starts and ends the planned faults.
 //! - `power`: power loss, and faults that wait for a sync.
+//! - `triggers`: faults that wait for a rare message.
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
 //! - `lines`: parses and routes the lines that nodes write.
@@ -45,6 +46,7 @@ mod script;
 mod service_memory;
 mod services;
 mod timers;
+mod triggers;
 
 use std::sync::Arc;
 
@@ -213,6 +215,9 @@ pub struct Engine<'a> {
     timers: TimerQueue,
     nemesis: Nemesis<'a>,
     syncs: power::SyncCounter,
+    triggers: triggers::Triggers,
+    /// The functions of which one must succeed for a run to have tested anything.
+    required_functions: Vec<&'static str>,
     phase: Phase,
     /// See [`Workload::converges_without_reads`].
     converges_without_reads: bool,
@@ -263,6 +268,12 @@ impl<'a> Engine<'a> {
             timers: TimerQueue::default(),
             nemesis: Nemesis::default(),
             syncs: power::SyncCounter::default(),
+            triggers: triggers::Triggers::new(plan),
+            required_functions: workload
+                .required_functions()
+                .iter()
+                .map(|it| it.f)
+                .collect(),
             phase: Phase::Boot,
             converges_without_reads: workload.converges_without_reads(),
             unanswered_final_ops: 0,
@@ -378,6 +389,8 @@ impl<'a> Engine<'a> {
                 Timer::Link(link) => self.deliver_due(link),
                 Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
                 Timer::FaultStart(index) => self.start_fault(index),
+                Timer::TriggerArmed(index) => self.arm_message_trigger(index),
+                Timer::TriggerTimeout(index) => self.on_trigger_timeout(index),
                 Timer::FaultEnd(index) => self.stop_fault(index),
                 Timer::Stream(sender) => self.on_stream_timer(sender),
                 Timer::AdapterInit(process) => self.send_adapter_init(process),

@@ -16,8 +16,8 @@ pub(super) struct Nemesis<'a> {
     pub(super) active: BTreeSet<usize>,
     pub(super) started: BTreeSet<usize>,
     countdowns: Vec<Countdown<'a>>,
-    /// The faults that were aimed at the leader, with the node that it was when they started.
-    aimed: BTreeMap<usize, PlannedFault>,
+    /// The faults whose targets were chosen during the run, with those targets.
+    pub(super) aimed: BTreeMap<usize, PlannedFault>,
 }
 
 /// A fault that waits for responses in order to start or to end.
@@ -81,7 +81,7 @@ impl<'a> Engine<'a> {
             match &fault.trigger {
                 Trigger::Boot => self.inject_fault(index),
                 Trigger::After(responses) => self.nemesis.await_responses(index, responses),
-                Trigger::MainPhase | Trigger::Sync { .. } => {}
+                _ => {}
             }
         }
     }
@@ -95,7 +95,10 @@ impl<'a> Engine<'a> {
                     .schedule(self.now_ns + fault.begin_ns, Timer::FaultStart(index)),
                 Trigger::Boot => self.schedule_end(index),
                 Trigger::Sync { timeout_ns, .. } => self.await_sync(index, timeout_ns),
-                Trigger::After(_) => {}
+                Trigger::Message(_) => self
+                    .timers
+                    .schedule(self.now_ns + fault.begin_ns, Timer::TriggerArmed(index)),
+                Trigger::After(_) | Trigger::Recovery { .. } => {}
             }
         }
     }
@@ -149,14 +152,13 @@ impl<'a> Engine<'a> {
         if let Until::After(responses) = &fault.until {
             self.nemesis.await_responses(index, responses);
         }
-        if let Some(leader) = self
-            .adapters
-            .leader
-            .current
-            .filter(|_| fault.aim.is_at_leader)
-        {
-            let aimed = fault.at_leader(leader, &plan.node_ids[leader]);
-            self.nemesis.aimed.insert(index, aimed);
+        if fault.aim.is_at_leader && !self.nemesis.aimed.contains_key(&index) {
+            let (node, role) = match self.adapters.leader.current {
+                Some(leader) => (leader, "the leader"),
+                None => (self.busiest_node(), "the busiest node"),
+            };
+            let name = format!("{} ({role})", plan.node_ids[node]);
+            self.nemesis.aimed.insert(index, fault.at_node(node, &name));
         }
         let fault = &*self.fault(index);
         let victims = self.victims(fault).into_iter();
@@ -171,6 +173,7 @@ impl<'a> Engine<'a> {
                     .insert(index, ((*link).into(), *effect));
                 self.on_connection_faults_changed();
             }
+            FaultAction::Hold(_) => {}
             FaultAction::Kill(_) => victims.for_each(|n| self.kill_node(n)),
             FaultAction::Pause(_) => victims.for_each(|n| self.pause_node(n)),
             FaultAction::Skew { change, .. } => self.skew_nodes(victims, *change),
@@ -190,6 +193,7 @@ impl<'a> Engine<'a> {
         match &fault.action {
             FaultAction::Links { .. } => self.router.links.remove_fault(index),
             FaultAction::Connections { .. } => drop(self.router.connection_faults.remove(&index)),
+            FaultAction::Hold(_) => self.release_hold(index),
             FaultAction::Kill(_) => victims.for_each(|n| self.restart_unless_down(n, false)),
             FaultAction::Power(_) => victims.for_each(|n| self.restart_unless_down(n, true)),
             FaultAction::Pause(_) => victims.for_each(|n| self.resume_node(n)),
@@ -197,11 +201,17 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// Heals all active faults, except those of a scenario, which follow their own schedule.
+    /// Heals all active faults, except those of a scenario, which follow their own schedule. Then
+    /// breaks the nodes that stay broken in the final phase.
     pub(super) fn heal_all_faults(&mut self) {
         for index in self.nemesis.active.clone() {
             if !self.plan.faults[index].is_scripted() {
                 self.stop_fault(index);
+            }
+        }
+        for (index, fault) in self.plan.faults.iter().enumerate() {
+            if let Trigger::Recovery { .. } = fault.trigger {
+                self.start_fault(index);
             }
         }
     }

@@ -153,6 +153,13 @@ impl Engine<'_> {
         if self.plan.is_cluster() {
             return self.on_process_timeout(node);
         }
+        if self.nodes[node].paused && self.nodes[node].is_starting_up() {
+            let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
+            return self.timers.schedule(
+                self.now_ns + limit_ns,
+                Timer::ReadyTimeout(node, incarnation),
+            );
+        }
         let id = Arc::clone(&self.nodes[node].id);
         let limit_s = self.plan.options.init_timeout as f64 / 1000.0;
         match self.nodes[node].state {
@@ -369,7 +376,9 @@ impl Engine<'_> {
             // A new adapter becomes ready only if its server recovers.
             Role::Client => node.is_starting_up() && self.phase == Phase::Setup,
         };
-        !self.long_running_nodes().any(is_awaited)
+        let has_ended = |index| self.phase == Phase::Recovery && self.plan.is_left_broken(index);
+        let mut nodes = (0..).zip(self.long_running_nodes());
+        !nodes.any(|(index, node)| is_awaited(node) && !has_ended(index))
     }
 
     /// Iterates over the nodes that are not tasks.

@@ -226,7 +226,7 @@ impl Engine<'_> {
         }
         let mut has_ops = false;
         for slot in 0..self.clients.len() {
-            if let Some(op) = self.next_final_read(pass.pass, pass.round, slot) {
+            if let Some(op) = self.next_final_op(pass.pass, pass.round, slot) {
                 has_ops = true;
                 self.invoke(slot, op, true);
             }

@@ -46,20 +46,30 @@ impl Engine<'_> {
     /// time linear in the number of planned faults.
     pub(super) fn on_sync(&mut self, node: usize, end_ns: TimeNs) {
         let faults = &self.plan.faults;
-        let (node, leader) = (self.plan.host_of(node), self.adapters.leader.current);
+        let node = self.plan.host_of(node);
+        let leader = || {
+            self.adapters
+                .leader
+                .current
+                .unwrap_or_else(|| self.busiest_node())
+        };
         let is_target = |index: usize| match &faults[index].action {
-            FaultAction::Power(_) if faults[index].aim.is_at_leader => leader == Some(node),
+            FaultAction::Power(_) if faults[index].aim.is_at_leader => leader() == node,
             FaultAction::Power(nodes) => nodes.contains(&node),
             _ => false,
         };
         if !matches!(self.phase, Phase::Main { .. }) || !(0..faults.len()).any(is_target) {
             return;
         }
-        self.syncs.total += 1;
         // Losing power late in the sync gives a premature acknowledgement time to reach its client.
         let at_ns = self.now_ns + end_ns.saturating_sub(self.now_ns) / 10 * 9;
+        let waiting = self.syncs.waiting.keys().copied();
+        let targets: Vec<usize> = waiting
+            .filter(|it| !self.nemesis.started.contains(it) && is_target(*it))
+            .collect();
+        self.syncs.total += 1;
         for (&index, countdown) in &mut self.syncs.waiting {
-            if countdown.from_ns <= self.now_ns && is_target(index) {
+            if countdown.from_ns <= self.now_ns && targets.contains(&index) {
                 countdown.seen += 1;
                 if let Trigger::Sync { number, .. } = faults[index].trigger
                     && number == countdown.seen

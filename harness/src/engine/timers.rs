@@ -23,6 +23,10 @@ pub(super) enum Timer {
     ReadyTimeout(usize, u32),
     /// The planned fault with this index starts.
     FaultStart(usize),
+    /// The planned fault with this index starts to wait for a message.
+    TriggerArmed(usize),
+    /// The planned fault with this index stops waiting for a message.
+    TriggerTimeout(usize),
     /// The planned fault with this index ends.
     FaultEnd(usize),
     /// A segment that this end of a connection sent may be due.

@@ -1,6 +1,7 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
 mod deployment;
+mod liveness;
 mod names;
 mod nemesis;
 mod omitted_ops;
@@ -10,6 +11,7 @@ mod processes;
 mod reduce;
 mod scenario;
 mod skew;
+mod targets;
 mod validate;
 
 use std::path::PathBuf;
@@ -17,13 +19,13 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use workloads::options::{Fault, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
-use workloads::{RunOptions, resolve_workload};
+use workloads::{RunOptions, Workload, resolve_workload};
 
-pub use deployment::Aim;
 pub use nemesis::{FaultAction, LinkEffect, PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
 pub use processes::{ClientSpec, PROBE_NAME, ProcessSpec, Role, ipv4_address, ipv6_address};
 pub use skew::ClockSkew;
+pub use targets::{Aim, RareMessage};
 
 /// The plan of a run: its seed, options and fault schedule.
 ///
@@ -82,9 +84,15 @@ pub enum PlanError {
         /// The reason why virtual time is not used.
         reason: String,
     },
-    /// Faults were aimed at the leader or a client in a run without adapters.
-    #[error("--nemesis-target applies only to server scenarios, which have an [adapter]")]
-    TargetWithoutAdapter,
+    /// Faults were aimed at a target that this kind of run does not have.
+    #[error(
+        "--nemesis-target {0} does not apply to this run: `sender` needs nodes that use stdin and \
+     stdout, `client` needs a server scenario, and `leader` needs either"
+    )]
+    UnsupportedTarget(NemesisTarget),
+    /// `--liveness` was requested for a workload that cannot take a write in its final phase.
+    #[error("--liveness requires a linearizable workload, such as lin-kv or raft")]
+    LivenessWithoutLinearizability,
     /// A server scenario was to run in real time.
     #[error(
         "a server scenario requires virtual time, which gives each node its own address, but this \
@@ -143,23 +151,18 @@ impl Plan {
                 .collect();
         }
         let targets = &plan.node_ids[..plan.options.node_count];
-        plan.faults
-            .extend(nemesis::generate_schedule(seed, &plan.options, targets));
-        let crash_point = plan
-            .options
-            .power_at_sync
-            .map(|number| power::crash_point(number, targets));
-        let is_aimed = plan
-            .options
-            .nemesis_target
-            .iter()
-            .any(|it| *it != NemesisTarget::Node);
-        match scenario.and_then(|it| it.deployment.as_ref()) {
-            Some(deployment) => plan.add_deployment_faults(deployment)?,
-            None if is_aimed => return Err(PlanError::TargetWithoutAdapter),
-            None => {}
+        let mut drawn = nemesis::generate_schedule(seed, &plan.options, targets);
+        plan.aim_faults(&mut drawn)?;
+        if let Some(deployment) = scenario.and_then(|it| it.deployment.as_ref()) {
+            drawn.extend(plan.timed_faults(deployment)?);
         }
-        plan.faults.extend(crash_point);
+        drawn.extend(
+            plan.options
+                .power_at_sync
+                .map(|number| power::crash_point(number, targets)),
+        );
+        drawn.extend(plan.liveness_faults());
+        plan.faults.append(&mut drawn);
         plan.faults.sort_by_key(|fault| fault.begin_ns);
         Ok(plan)
     }
@@ -197,6 +200,10 @@ pub(crate) fn validate_for_real_time(options: &RunOptions, reason: &str) -> Resu
 
 fn validate_options(options: &RunOptions) -> Result<(), PlanError> {
     options.validate()?;
+    let is_linearizable = |it: &Workload| it.linearizable_guarantee().is_some();
+    if options.liveness.is_some() && !resolve_workload(options).is_ok_and(is_linearizable) {
+        return Err(PlanError::LivenessWithoutLinearizability);
+    }
     let mut faults = options.nemesis.iter();
     faults.try_for_each(|fault| validate_fault(*fault, options.node_count))
 }

@@ -2,14 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
-use workloads::options::Fault;
+use workloads::options::{DEFAULT_NEMESIS_DELAY_MS, Fault};
 use workloads::random::{RandomStream, Seed};
 use workloads::scenario::{LinkFault, ResponseCount};
 
-use super::deployment::Aim;
 use super::names::{format_links, format_nodes};
 use super::skew::ClockSkew;
-use super::{partition, power};
+use super::{Aim, RareMessage, partition, power};
 
 /// A fault and its time window, in nanoseconds since its trigger.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -62,6 +61,14 @@ pub enum Trigger {
         /// The time after `begin_ns` at which the fault starts even without that sync.
         timeout_ns: Option<u64>,
     },
+    /// The first rare message after `begin_ns` of the main phase. The fault lasts for the length of its
+    /// time window.
+    Message(RareMessage),
+    /// The end of the main phase. The final phase does not expect responses from the node.
+    Recovery {
+        /// The node that stays broken.
+        node: usize,
+    },
 }
 
 /// The condition that heals a fault.
@@ -103,6 +110,10 @@ pub enum FaultAction {
         /// Effect on their connections.
         effect: LinkFault,
     },
+    /// Holds back the messages that resemble the fault's trigger, until another rare message has been
+    /// sent to the same node. The link (from, to) is replaced by that of the trigger.
+    #[serde(rename = "hold")]
+    Hold((usize, usize)),
     /// Kills these nodes, and restarts them at the end.
     #[serde(rename = "kill")]
     Kill(Vec<usize>),
@@ -126,7 +137,10 @@ impl FaultAction {
     /// Returns whether the fault affects the network and not a process.
     #[must_use]
     pub fn is_on_links(&self) -> bool {
-        matches!(self, Self::Links { .. } | Self::Connections { .. })
+        matches!(
+            self,
+            Self::Links { .. } | Self::Connections { .. } | Self::Hold(_)
+        )
     }
 
     /// Returns the indexes of the affected nodes, in ascending order.
@@ -134,7 +148,7 @@ impl FaultAction {
     pub fn nodes(&self) -> Vec<usize> {
         let mut nodes: Vec<usize> = match self {
             Self::Links { links, .. } => links.iter().flat_map(|(a, b)| [*a, *b]).collect(),
-            Self::Connections { link, .. } => vec![link.0, link.1],
+            Self::Connections { link, .. } | Self::Hold(link) => vec![link.0, link.1],
             Self::Kill(nodes)
             | Self::Power(nodes)
             | Self::Pause(nodes)
@@ -184,7 +198,7 @@ const NANOS_PER_SEC: f64 = 1e9;
 /// Generates the fault windows of all requested kinds, ordered by start time.
 ///
 /// Windows and the gaps between them have a mean length of the nemesis interval, capped at a
-/// quarter of the run. The cap ensures that every kind is injected at least once, and has time to
+/// quarter of the run, unless `nemesis_duration` sets the length of the windows. The cap ensures that every kind is injected at least once, and has time to
 /// take effect and to be healed. All windows end by the end of the main phase.
 pub(super) fn generate_schedule(
     seed: Seed,
@@ -193,6 +207,9 @@ pub(super) fn generate_schedule(
 ) -> Vec<PlannedFault> {
     let end_ns = options.time_limit * NANOS_PER_SEC;
     let mean_ns = (options.nemesis_interval * NANOS_PER_SEC).min(end_ns / 4.0);
+    let mean_length_ns = options
+        .nemesis_duration
+        .map_or(mean_ns, |s| s * NANOS_PER_SEC);
     let mut kinds = options.nemesis.clone();
     kinds.sort_unstable();
     kinds.dedup();
@@ -211,10 +228,10 @@ pub(super) fn generate_schedule(
             let length_ns = if is_once {
                 end_ns / 2.0
             } else {
-                (0.5 + random.next_f64()) * mean_ns
+                (0.5 + random.next_f64()) * mean_length_ns
             };
             let until_ns = (at_ns + length_ns).min(end_ns);
-            let (description, action) = sample_action(fault, ids, &mut random);
+            let (description, action) = sample_action(fault, options, ids, &mut random);
             let planned = PlannedFault {
                 begin_ns: at_ns as u64,
                 end_ns: until_ns as u64,
@@ -236,10 +253,12 @@ pub(super) fn generate_schedule(
 /// Samples the effect of a fault on the nodes `ids`, and returns it with its description.
 pub(super) fn sample_action(
     fault: Fault,
+    options: &RunOptions,
     ids: &[String],
     random: &mut RandomStream,
 ) -> (String, FaultAction) {
     let nodes = ids.len();
+    let scale = |ms: u64| (ms as f64 * delay_scale(options)).round() as u64;
     match fault {
         Fault::Partition | Fault::Isolate => {
             let sampled = match fault {
@@ -281,13 +300,13 @@ pub(super) fn sample_action(
             fault_on_all_links(nodes, description, |e| e.duplicate_percent = percent)
         }
         Fault::Reorder => {
-            let (percent, ms) = (random.between(20, 60), random.between(20, 200));
+            let (percent, ms) = (random.between(20, 60), scale(random.between(20, 200)));
             let description = format!("{percent}% of messages held back by up to {ms} ms");
             fault_on_all_links(nodes, description, |e| {
                 (e.reorder_percent, e.reorder_ms) = (percent, ms);
             })
         }
-        Fault::Delay => sample_delay(nodes, random),
+        Fault::Delay => sample_delay(nodes, scale(random.between(50, 500)), random),
         Fault::Kill => {
             let victims = sample_victims(nodes, random);
             (format_nodes(&victims, ids), FaultAction::Kill(victims))
@@ -308,6 +327,13 @@ pub(super) fn sample_action(
     }
 }
 
+/// Returns the factor by which `nemesis_delay` stretches the delays that faults add.
+pub(super) fn delay_scale(options: &RunOptions) -> f64 {
+    options
+        .nemesis_delay
+        .map_or(1.0, |ms| ms / DEFAULT_NEMESIS_DELAY_MS)
+}
+
 fn fault_on_all_links(
     nodes: usize,
     description: String,
@@ -325,8 +351,7 @@ fn fault_on_all_links(
 }
 
 /// Samples a fault that delays messages on half of all links.
-fn sample_delay(nodes: usize, random: &mut RandomStream) -> (String, FaultAction) {
-    let ms = random.between(50, 500);
+fn sample_delay(nodes: usize, ms: u64, random: &mut RandomStream) -> (String, FaultAction) {
     let mut links = all_links(nodes);
     random.shuffle(&mut links);
     links.truncate(links.len().div_ceil(2));

@@ -127,7 +127,8 @@ impl PlannedFault {
                     effect: *effect,
                 }
             }
-            FaultAction::Connections { .. } => self.action.clone(),
+            FaultAction::Hold(_) if count < 2 => return None,
+            FaultAction::Connections { .. } | FaultAction::Hold(_) => self.action.clone(),
             FaultAction::Kill(nodes) => FaultAction::Kill(nodes_below(nodes, count)),
             FaultAction::Power(nodes) => FaultAction::Power(nodes_below(nodes, count)),
             FaultAction::Pause(nodes) => FaultAction::Pause(nodes_below(nodes, count)),
@@ -147,14 +148,16 @@ impl PlannedFault {
     /// Returns the description of the fault after its action is reduced to `action`.
     fn describe_reduced(&self, action: &FaultAction, ids: &[String]) -> String {
         match action {
-            _ if *action == self.action => self.what.clone(),
+            _ if *action == self.action || self.aim.is_at_leader => self.what.clone(),
             FaultAction::Links { links, effect } if effect.cut => {
                 format!("nothing passes {}", names::format_links(links, ids))
             }
             FaultAction::Links { links, effect } if effect.delay_ms > 0 => {
                 format!("{} links slower by {} ms", links.len(), effect.delay_ms)
             }
-            FaultAction::Links { .. } | FaultAction::Connections { .. } => self.what.clone(),
+            FaultAction::Links { .. } | FaultAction::Connections { .. } | FaultAction::Hold(_) => {
+                self.what.clone()
+            }
             FaultAction::Kill(nodes) | FaultAction::Power(nodes) | FaultAction::Pause(nodes) => {
                 names::format_nodes(nodes, ids)
             }

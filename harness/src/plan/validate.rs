@@ -50,10 +50,7 @@ impl Plan {
                 true => self.node_ids.len() + self.clients.len(),
                 false => self.node_ids.len(),
             };
-            let is_aimed_in_vain = fault.aim.is_at_leader && !self.has_adapters();
-            let problem = is_aimed_in_vain
-                .then(|| "targets the leader, but the run has no adapters".to_owned());
-            if let Some(problem) = problem.or_else(|| fault.validation_error(targets)) {
+            if let Some(problem) = fault.validation_error(targets) {
                 let n = n + 1;
                 return Err(PlanError::Invalid(format!("fault {n} {problem}")));
             }
@@ -83,9 +80,14 @@ impl PlannedFault {
         let is_valid = match &self.action {
             FaultAction::Links { effect, .. } => effect.is_valid(),
             FaultAction::Skew { change, .. } => change.is_valid(),
-            FaultAction::Connections { .. } | FaultAction::Kill(_) | FaultAction::Pause(_) => true,
+            FaultAction::Hold(_)
+            | FaultAction::Connections { .. }
+            | FaultAction::Kill(_)
+            | FaultAction::Pause(_) => true,
             FaultAction::Power(_) => true,
         };
+        let is_valid = is_valid
+            && !matches!(self.trigger, Trigger::Message(it) if it.reaction_ns > MAX_DURATION_NS);
         (!is_valid).then(|| format!("has a value that is out of range: {}", self.what))
     }
 }

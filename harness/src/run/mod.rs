@@ -9,11 +9,13 @@
 //!   before.
 //! - `verify`: checks determinism with a second run.
 //! - `journal_diff`, `diff_summary`, `describe`: compare journals and format their lines.
+//! - `calibrate`: measures the timing of a program.
 //! - `host`: runs the driver for the selected clock.
 //! - `cluster`: builds and copies the programs of a scenario.
 //! - [`transcript`]: runs a transcript and compares its output.
 
 mod auth_tag;
+mod calibrate;
 mod clock;
 mod cluster;
 mod command;
@@ -48,6 +50,7 @@ use crate::driver::{RunSpec, StopHandle, in_process};
 use crate::plan::{Plan, PlanError};
 use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
+pub use calibrate::calibrate;
 pub use clock::ClockMode;
 use clock::{SelectedClock, select_clock};
 use cluster::Preparation;

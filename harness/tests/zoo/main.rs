@@ -12,6 +12,7 @@ mod raft_rules;
 mod scale;
 #[path = "../support/mod.rs"]
 mod support;
+mod swarm;
 mod transactions;
 mod trial;
 

@@ -4,9 +4,10 @@
 
 use checker::Verdict;
 
+use super::Timing;
 use super::plan::{MatrixCell, ProgramSpec};
 use crate::loader::registry::{resolve_workload, workload_by_name};
-use crate::options::RunOptions;
+use crate::options::{Fault, RunOptions};
 use crate::workload::{Bug, Workload};
 
 /// Number of runs of a known-bad control. At least one of them must fail.
@@ -61,6 +62,13 @@ pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<M
             max_latency_max: None,
             without: Vec::new(),
             lenient: false,
+            // Power loss needs virtual time, which a self-check must not depend on.
+            nemesis: given
+                .nemesis
+                .iter()
+                .copied()
+                .filter(|it| *it != Fault::Power)
+                .collect(),
             ..given.clone()
         },
         // The reference nodes of exercises are only guaranteed to work with their workload's
@@ -77,6 +85,8 @@ pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<M
         variant: String::new(),
         control: Some(expected),
         swarm_testing: bug.fails.is_none(),
+        fixed_options: None,
+        timing: Timing::default(),
         planned_runs: if must_fail {
             KNOWN_BAD_RUNS
         } else {

@@ -6,13 +6,16 @@
 //! - `plan` defines the runs.
 //! - `schedule` decides their order, which does not affect their results.
 
+mod calibration;
 mod controls;
 mod parse;
 mod plan;
 mod schedule;
+mod swarm;
 #[cfg(test)]
 mod tests;
 
+pub use calibration::{Calibrator, Timing};
 pub use parse::schema;
 pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec};
 pub use schedule::CampaignScheduler;

@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 
 use super::controls::{default_control, reference_bugs, reference_program};
 use super::plan::{Campaign, MatrixCell, ProgramSpec};
+use super::{Timing, swarm};
 use crate::loader::WorkloadResolver;
 use crate::loader::registry::canonical_workload_name;
 use crate::loader::registry::resolve_workload;
@@ -18,6 +19,7 @@ use crate::random::Seed;
 use crate::syntax::pattern::raw::one_or_many;
 use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
+use crate::workload::Workload;
 
 /// Maximum number of runs in a campaign.
 const MAX_RUNS: u32 = 10_000_000;
@@ -65,6 +67,9 @@ struct CampaignSection {
     /// Whether each run enables a random subset of the faults in `nemesis` (swarm testing).
     /// Defaults to true. If false, every run uses all of them.
     swarm: Option<bool>,
+    /// Whether each run also draws the options that its `[[run]]` omits, including the faults, on the
+    /// time scale of the program. Defaults to true for linearizable workloads if `minutes` is set.
+    vary: Option<bool>,
     /// Whether to also test every buggy node from the zoo.
     #[serde(default)]
     zoo: bool,
@@ -110,8 +115,12 @@ impl Campaign {
     pub fn parse(text: &str, seed: Seed, find: WorkloadResolver<'_>) -> Result<Self, FileErrors> {
         TomlFile::parse(text, |file, raw: CampaignFile| {
             let runs = raw.run.iter().enumerate();
-            let variants = runs
-                .flat_map(|(at, runs)| runs.expand(&mut file.cursor(&format!("run.{at}")), find));
+            let variants = runs.flat_map(|(at, runs)| {
+                let expanded = runs.expand(&mut file.cursor(&format!("run.{at}")), find);
+                expanded
+                    .into_iter()
+                    .map(|options| raw.campaign.to_variant(options, runs))
+            });
             let variants = label_variants(variants.collect());
             raw.validate_names(file, &variants);
             let (mut cells, section) = (raw.build_cells(&variants), &raw.campaign);
@@ -176,12 +185,20 @@ impl RunMatrix {
     }
 }
 
+/// One combination of the options of a `[[run]]` table.
+struct Variant {
+    options: RunOptions,
+    /// See [`MatrixCell::fixed_options`].
+    fixed_options: Option<BTreeSet<String>>,
+    label: String,
+}
+
 /// Removes duplicates, and labels each set of options with the values that distinguish it from
 /// others with the same workload.
-fn label_variants(mut all: Vec<RunOptions>) -> Vec<(RunOptions, String)> {
+fn label_variants(mut all: Vec<Variant>) -> Vec<Variant> {
     let mut seen = BTreeSet::new();
-    all.retain(|options| seen.insert(json!(options).to_string()));
-    let fields: Vec<Value> = all.iter().map(|options| json!(options)).collect();
+    all.retain(|it| seen.insert(json!([it.options, it.fixed_options]).to_string()));
+    let fields: Vec<Value> = all.iter().map(|it| json!(it.options)).collect();
     let label = |own: &Value| {
         let siblings: Vec<&Value> = fields
             .iter()
@@ -198,15 +215,18 @@ fn label_variants(mut all: Vec<RunOptions>) -> Vec<(RunOptions, String)> {
         });
         assignments.collect::<Vec<_>>().join(" ")
     };
-    all.into_iter().zip(fields.iter().map(label)).collect()
+    let labelled = all.into_iter().zip(fields.iter().map(label));
+    labelled
+        .map(|(variant, label)| Variant { label, ..variant })
+        .collect()
 }
 
 impl CampaignFile {
-    fn validate_names(&self, file: &mut TomlFile<'_>, variants: &[(RunOptions, String)]) {
+    fn validate_names(&self, file: &mut TomlFile<'_>, variants: &[Variant]) {
         let (section, mut names) = (&self.campaign, BTreeSet::new());
         let workloads: BTreeSet<&str> = variants
             .iter()
-            .map(|(options, _)| options.workload.as_str())
+            .map(|it| it.options.workload.as_str())
             .collect();
         for (number, program) in self.program.iter().enumerate() {
             let at = &mut file.cursor(&format!("program.{number}"));
@@ -248,9 +268,9 @@ impl CampaignFile {
         }
     }
 
-    fn build_cells(&self, variants: &[(RunOptions, String)]) -> Vec<MatrixCell> {
+    fn build_cells(&self, variants: &[Variant]) -> Vec<MatrixCell> {
         let section = &self.campaign;
-        let cell = |(mut program, (options, variant)): (ProgramSpec, &(RunOptions, String))| {
+        let cell = |(mut program, variant): (ProgramSpec, &Variant)| {
             let mut controls = [
                 (&section.must_fail, Verdict::Invalid),
                 (&section.must_pass, Verdict::Valid),
@@ -262,8 +282,10 @@ impl CampaignFile {
             program.max_failure_rate = program.max_failure_rate.or(section.max_failure_rate);
             MatrixCell {
                 program,
-                options: options.clone(),
-                variant: variant.clone(),
+                options: variant.options.clone(),
+                variant: variant.label.clone(),
+                fixed_options: variant.fixed_options.clone(),
+                timing: Timing::default(),
                 control,
                 swarm_testing: section.swarm != Some(false),
                 planned_runs: 0,
@@ -273,17 +295,20 @@ impl CampaignFile {
             .program
             .iter()
             .flat_map(|program| std::iter::repeat(program.clone()).zip(variants));
-        let own = own.filter(|(program, (options, _))| {
+        let own = own.filter(|(program, Variant { options, .. })| {
             let is_listed = |name: &String| canonical_workload_name(name) == options.workload;
             let is_listed = program.workloads.is_empty() || program.workloads.iter().any(is_listed);
             is_listed && (program.bin.is_empty() || server_program(options).is_none())
         });
         let servers = variants.iter().filter_map(|variant| {
             let has_dir = self.program.iter().any(|program| program.bin.is_empty());
-            Some((server_program(&variant.0).filter(|_| !has_dir)?, variant))
+            Some((
+                server_program(&variant.options).filter(|_| !has_dir)?,
+                variant,
+            ))
         });
         let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
-            reference_bugs(&variant.0)
+            reference_bugs(&variant.options)
                 .map(move |bug| (reference_program(bug.node, Some(bug.name)), variant))
         });
         let mut cells: Vec<MatrixCell> = own
@@ -298,6 +323,29 @@ impl CampaignFile {
 }
 
 impl CampaignSection {
+    /// Decides whether the runs with these options, from the table `matrix`, draw the others.
+    fn to_variant(&self, mut options: RunOptions, matrix: &RunMatrix) -> Variant {
+        let workload = resolve_workload(&options)
+            .ok()
+            .filter(|it| it.scenario.is_none());
+        // Exercises such as `lock` depend on their own options.
+        let is_store = |it: &Workload| {
+            it.linearizable_guarantee()
+                .is_some_and(|spec| spec.guarantee.model.is_plain_register())
+        };
+        let by_default =
+            self.minutes.is_some() && self.swarm != Some(false) && workload.is_some_and(is_store);
+        let varies = workload.is_some() && self.vary.unwrap_or(by_default);
+        if varies && !matrix.0.contains_key("nemesis") {
+            options.nemesis = swarm::DEFAULT_FAULTS.to_vec();
+        }
+        Variant {
+            options,
+            fixed_options: varies.then(|| matrix.0.keys().cloned().collect()),
+            label: String::new(),
+        }
+    }
+
     /// Sets the number of runs of each cell according to the campaign's budget.
     fn allocate_runs(&self, at: &mut TableCursor<'_, '_>, cells: &mut [MatrixCell]) {
         let count = cells.iter().filter(|cell| cell.control.is_none()).count() as u32;

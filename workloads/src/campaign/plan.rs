@@ -1,10 +1,14 @@
 //! The runs of a campaign. Each run is computed on demand from its cell and its index.
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::{Timing, swarm};
+use crate::loader::registry::resolve_workload;
 use crate::options::RunOptions;
 use crate::random::Seed;
 
@@ -64,6 +68,10 @@ pub struct MatrixCell {
     pub control: Option<Verdict>,
     /// Whether to use swarm testing, in which each run enables a random subset of the faults.
     pub swarm_testing: bool,
+    /// If runs also draw their other options: the keys of those that the campaign file sets.
+    pub fixed_options: Option<BTreeSet<String>>,
+    /// The program's timing, to which the drawn options are adapted.
+    pub timing: Timing,
     /// Number of runs.
     pub planned_runs: u32,
 }
@@ -85,23 +93,46 @@ impl MatrixCell {
     #[must_use]
     pub fn identity_key(&self) -> String {
         let text = self.options.workload_text.as_deref();
-        json!([
-            self.program.name,
-            self.options,
-            text,
-            self.control,
-            self.swarm_testing
-        ])
-        .to_string()
+        let mut key = vec![
+            json!(self.program.name),
+            json!(self.options),
+            json!(text),
+            json!(self.control),
+            json!(self.swarm_testing),
+        ];
+        key.extend(self.fixed_options.as_ref().map(|keys| json!(keys)));
+        json!(key).to_string()
+    }
+
+    /// Returns the options of the run with this seed.
+    #[must_use]
+    pub fn draw_options(&self, seed: Seed) -> RunOptions {
+        let mut options = self.options.clone();
+        let Some(fixed) = &self.fixed_options else {
+            if self.swarm_testing {
+                options.nemesis = swarm::draw_subset(seed, &options.nemesis);
+            }
+            return options;
+        };
+        // `nemesis` lists the faults to choose from, so it is never fixed.
+        let is_fixed = |key: &str| fixed.contains(key) && (key != "nemesis" || !self.swarm_testing);
+        let drawn = options.overriding(&swarm::draw_options(seed, &self.options), is_fixed);
+        let mut options = self.timing.apply(&drawn, is_fixed);
+        let workload = resolve_workload(&options).ok();
+        options
+            .liveness
+            .take_if(|_| workload.is_none_or(|it| it.linearizable_guarantee().is_none()));
+        options
+            .nemesis
+            .retain(|fault| options.node_count > 1 || fault.targets_nodes());
+        options
     }
 }
 
 impl Campaign {
     /// Returns the run with index `number` in the cell with index `cell`.
     ///
-    /// With swarm testing, each run enables a random subset of the faults, because faults can mask
-    /// each other's bugs (Groce et al., *Swarm Testing*, 2012). All programs get the same faults
-    /// for the same seed.
+    /// All programs with the same timing get the same options for the same seed.
     ///
     /// # Panics
     ///
@@ -109,14 +140,7 @@ impl Campaign {
     #[must_use]
     pub fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
         let (cell, seed) = (&self.cells[cell], self.seed.nth(number.into()));
-        let mut options = cell.options.clone();
-        // `density` is the probability that each fault is enabled. Sampling it uniformly makes
-        // every number of faults equally likely, which matters because some bugs appear only with
-        // zero or one.
-        let density = seed.stream("swarm").next_f64();
-        options.nemesis.retain(|fault| {
-            !cell.swarm_testing || seed.stream(&format!("swarm/{fault}")).random_bool(density)
-        });
+        let options = cell.draw_options(seed);
         let hash = blake3::hash(format!("{} {seed}", cell.identity_key()).as_bytes());
         PlannedRun {
             id: hash.to_hex()[..ID_DIGITS].to_owned(),

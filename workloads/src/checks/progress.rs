@@ -11,7 +11,7 @@ use super::problems::ProblemLog;
 use crate::client::operations::RequiredOp;
 use crate::event::{Event, MessageEventKind, NodeEventKind, ProblemCategory};
 use crate::monitor::Monitor;
-use crate::options::RunOptions;
+use crate::options::{Liveness, RunOptions};
 use crate::workload::Workload;
 
 /// The monitor for the `progress` check. A run in which no operation was acknowledged never passes,
@@ -28,7 +28,9 @@ pub(super) struct ProgressCheck {
     is_interrupted: bool,
     invoked: u64,
     by_function: BTreeMap<String, FunctionTally>,
-    final_by_node: BTreeMap<String, FinalTally>,
+    /// The final operations by node, and also by function if `liveness` requires each to succeed.
+    final_by_node: BTreeMap<(String, String), FinalTally>,
+    liveness: Option<Liveness>,
     /// Whether `--without progress` was given. A run that tested nothing is then `unknown`.
     is_skipped: bool,
     any_fault: bool,
@@ -78,6 +80,7 @@ impl ProgressCheck {
             invoked: 0,
             by_function: BTreeMap::new(),
             final_by_node: BTreeMap::new(),
+            liveness: options.liveness,
             is_skipped: !options.is_check_enabled(Self::NAME),
             any_fault: false,
             inter_node_messages: 0,
@@ -95,11 +98,16 @@ impl ProgressCheck {
         }
         // An operation that the end of the run interrupted had no time to get a response.
         if op.invocation.is_final && name != Some("interrupted") {
+            let f = self.liveness.map(|_| op.invocation.f.clone());
             let node = self
                 .final_by_node
-                .entry(op.invocation.node.clone())
+                .entry((op.invocation.node.clone(), f.unwrap_or_default()))
                 .or_default();
-            node.on_complete(op, (self.is_answered)(op));
+            node.on_complete(
+                op,
+                (self.is_answered)(op),
+                self.liveness.is_some() && op.invocation.f == "read",
+            );
         }
     }
 
@@ -170,8 +178,8 @@ impl ProgressCheck {
     /// Reports the nodes that did not respond in the final phase.
     fn find_unresponsive(&self) -> AnomalyCollector {
         let mut anomalies = AnomalyCollector::new();
-        for (node, tally) in &self.final_by_node {
-            if let Some((kind, text)) = tally.diagnose(node) {
+        for ((node, f), tally) in &self.final_by_node {
+            if let Some((kind, text)) = tally.diagnose(node, f) {
                 anomalies.push_with(|| {
                     let text = format!("{text}{}.{}", self.healed_clause(), self.overload_hint());
                     let mut anomaly = Anomaly::new(kind, text);
@@ -188,10 +196,10 @@ impl ProgressCheck {
     }
 
     fn healed_clause(&self) -> &'static str {
-        if self.any_fault {
-            ", even after all faults had healed"
-        } else {
-            ""
+        match (self.liveness, self.any_fault) {
+            (Some(Liveness::Majority), _) => ", although it was part of a healthy majority",
+            (_, true) => ", even after all faults had healed",
+            (_, false) => "",
         }
     }
 
@@ -233,14 +241,14 @@ impl FunctionTally {
 }
 
 impl FinalTally {
-    fn on_complete(&mut self, op: &Operation, is_answered: bool) {
+    fn on_complete(&mut self, op: &Operation, is_answered: bool, counts_refusals: bool) {
         let Operation {
             invocation,
             completion,
         } = op;
         self.completed += 1;
         self.last_op = invocation.index;
-        self.ok += u64::from(op.is_ok());
+        self.ok += u64::from(op.is_ok() || is_answered && counts_refusals);
         if is_answered {
             self.unanswered.clear();
         } else {
@@ -253,7 +261,8 @@ impl FinalTally {
 
     /// Returns the anomaly kind and a description if the node was stuck or unresponsive in the
     /// final phase.
-    fn diagnose(&self, node: &str) -> Option<(AnomalyKind, String)> {
+    fn diagnose(&self, node: &str, f: &str) -> Option<(AnomalyKind, String)> {
+        let request = format!("{f} request").trim_start().to_owned();
         let mut errors = self
             .unanswered
             .values()
@@ -264,7 +273,7 @@ impl FinalTally {
             } else {
                 format!(": {text:?}")
             };
-            let requests = pluralize(self.completed, "final request");
+            let requests = pluralize(self.completed, &format!("final {request}"));
             let description =
                 format!("{node} is stuck: after {requests}, it still returned {name}{text}");
             return Some((AnomalyKind::Stuck, description));
@@ -272,7 +281,7 @@ impl FinalTally {
         if self.ok == 0 {
             let description = format!(
                 "{node} is unresponsive: {} at the end of the run got no successful response",
-                pluralize(self.completed, "request")
+                pluralize(self.completed, &request)
             );
             return Some((AnomalyKind::NoAnswer, description));
         }

@@ -84,7 +84,39 @@ fn unknown_fault(text: &str) -> String {
     unknown_name_message("fault", text, Fault::VARIANTS.iter().map(<&str>::from))
 }
 
-/// A target for the faults of a server scenario.
+/// The nodes that must make progress at the end of a run.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_liveness)]
+pub enum Liveness {
+    /// All faults are healed.
+    All,
+    /// Only a majority is healed. The other nodes stay paused, killed or cut off.
+    Majority,
+}
+
+fn unknown_liveness(text: &str) -> String {
+    unknown_name_message(
+        "liveness mode",
+        text,
+        Liveness::VARIANTS.iter().map(<&str>::from),
+    )
+}
+
+/// A target for faults.
 #[derive(
     Debug,
     Clone,
@@ -104,8 +136,10 @@ fn unknown_fault(text: &str) -> String {
 pub enum NemesisTarget {
     /// Random nodes.
     Node,
-    /// The node that the adapters report as the leader.
+    /// The node that the adapters report as the leader, or else the one that receives most messages.
     Leader,
+    /// A node that has just sent a rare kind of message. `delay` holds that message back.
+    Sender,
     /// A random client and its adapter. Applies only to `pause`.
     Client,
 }

@@ -15,10 +15,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 pub use consistency_models::ConsistencyModels;
-pub use keywords::{Fault, LatencyDist, NemesisTarget, Topology};
+pub use keywords::{Fault, LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
     MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
 };
+
+/// The longest delay that a fault adds to a message, unless `nemesis_delay` is set.
+pub const DEFAULT_NEMESIS_DELAY_MS: f64 = 500.0;
 
 /// The options of one run. Options that also exist in Maelstrom have the same names, meanings and
 /// defaults.
@@ -47,7 +50,16 @@ pub struct RunOptions {
     pub nemesis: Vec<Fault>,
     /// Mean time between fault transitions (a fault starting or ending), in seconds.
     pub nemesis_interval: f64,
-    /// The targets from which each fault of a server scenario draws its own. Defaults to `node`.
+    /// Mean duration of a fault, in seconds. Defaults to `nemesis_interval`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nemesis_duration: Option<f64>,
+    /// Longest delay that a fault adds to a message, in milliseconds. Defaults to 500.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nemesis_delay: Option<f64>,
+    /// The nodes that must accept a write in the final phase. With `majority`, the others stay broken.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub liveness: Option<Liveness>,
+    /// The targets from which each fault draws its own. Defaults to `node`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nemesis_target: Vec<NemesisTarget>,
     /// Cut the power to all nodes during the Nth sync of the main phase (virtual time only). With
@@ -115,6 +127,9 @@ impl Default for RunOptions {
             latency_dist: LatencyDist::Constant,
             nemesis: Vec::new(),
             nemesis_interval: 10.0,
+            nemesis_duration: None,
+            nemesis_delay: None,
+            liveness: None,
             nemesis_target: Vec::new(),
             power_at_sync: None,
             topology: Topology::Grid,
@@ -161,6 +176,17 @@ impl RunOptions {
     #[must_use]
     pub fn has_faults(&self) -> bool {
         !self.nemesis.is_empty() || self.power_at_sync.is_some()
+    }
+
+    /// Like [`Self::with_defaults`], but keeps the workload file, and also keeps an option that is set
+    /// to its default.
+    pub(crate) fn overriding(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
+        let workload_text = self.workload_text.clone();
+        let unset = defaults.clone().with_defaults(&self, |key| !is_set(key));
+        Self {
+            workload_text,
+            ..unset
+        }
     }
 
     /// Returns the node IDs: `n0`, `n1`, and so on.

@@ -73,6 +73,7 @@ impl RunOptions {
         };
         let or = |value: Option<f64>, default| value.unwrap_or(default);
         let max_writes = f64::from(self.max_writes_per_key);
+        let fault_s = or(self.nemesis_duration, 1.0);
         let ranges = [
             ("node_count", self.node_count as f64, 1.0, 1000.0),
             ("concurrency", self.client_count() as f64, 1.0, 10_000.0),
@@ -90,6 +91,8 @@ impl RunOptions {
                 min_period,
                 MAX_DURATION_S,
             ),
+            ("nemesis_duration", fault_s, MIN_DURATION_S, MAX_DURATION_S),
+            ("nemesis_delay", or(self.nemesis_delay, 1.0), 1.0, max_ms),
             ("key_count", self.key_count.unwrap_or(1) as f64, 1.0, 1e6),
             ("max_writes_per_key", max_writes, 1.0, 1e6),
             ("max_txn_length", f64::from(self.max_txn_length), 1.0, 1e3),

@@ -42,6 +42,8 @@ pub struct Suite {
     pub title: String,
     /// Notes that help readers interpret the score.
     pub notes: Option<String>,
+    /// Whether the times of run items are adapted to the measured timing of the program.
+    pub calibrate: bool,
     /// The items, in file order.
     pub items: Vec<Item>,
     /// The `[variant.NAME]` tables, which adjust the expectations of `splitbrain check-suite` for
@@ -248,6 +250,7 @@ impl Suite {
             name: workload.name.to_owned(),
             title: workload.title.to_owned(),
             notes: None,
+            calibrate: false,
             items: checks.iter().enumerate().map(item).collect(),
             variants: VariantTables::new(),
             requirements: Vec::new(),

@@ -41,6 +41,10 @@ struct RawHeader {
     title: String,
     /// Notes that help readers interpret the score.
     notes: Option<String>,
+    /// Whether to measure the program's election timeout, and to stretch the times of all run items
+    /// if it is not about 200 ms.
+    #[serde(default)]
+    calibrate: bool,
     /// Extra TOML to append to the scenario of every cluster item, before the item's own `more`.
     more: Option<String>,
 }
@@ -138,6 +142,7 @@ pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Suite, Fil
             name: header.name,
             title: header.title,
             notes: header.notes,
+            calibrate: header.calibrate,
             requirements: resolve_requirements(file, &raw.requirement, &items),
             variants: resolve_variants(file, raw.variant, &items),
             items,

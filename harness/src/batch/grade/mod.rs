@@ -18,6 +18,7 @@ use checker::report::AnomalyKind;
 use results::document::{GradeDocument, ItemResult, TimeMode};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
+use workloads::campaign::Timing;
 use workloads::random::Seed;
 use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, RunItem, Suite};
@@ -25,7 +26,7 @@ use workloads::{Event, Workload};
 
 use crate::driver::cancellation::Cancellation;
 use crate::run::transcript::{Termination, run_transcript};
-use crate::run::{ClockMode, RunLocation, RunRequest, run};
+use crate::run::{ClockMode, RunLocation, RunRequest, calibrate, run};
 use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
 pub use partial::{check_start, grade_item};
@@ -167,6 +168,8 @@ struct Grader<'a> {
     interrupted: bool,
     /// The programs that hit an infinite loop in an earlier run.
     looping_programs: Vec<Program>,
+    /// The timing of the program, once it has been measured.
+    timing: Option<Timing>,
     /// The result of each finished item, in suite order.
     results: Vec<Option<ItemResult>>,
 }
@@ -183,6 +186,7 @@ impl<'a> Grader<'a> {
             stop,
             interrupted: false,
             looping_programs: Vec::new(),
+            timing: None,
             results: request.suite.items.iter().map(|_| None).collect(),
         }
     }
@@ -273,6 +277,16 @@ impl<'a> Grader<'a> {
             return points::unknown_result(item, "no program given (use --bin)".to_owned());
         };
         let dir = self.request.dir.join(&item.id);
+        if self.request.suite.calibrate && self.timing.is_none() {
+            let program = program.for_item(&item.id, &run_item.options.workload);
+            let timing =
+                calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
+            self.timing = Some(timing.unwrap_or_default());
+        }
+        let options = self
+            .timing
+            .unwrap_or_default()
+            .apply(&run_item.options, |_| false);
         let mut runs = Vec::new();
         for seed in &seeds {
             let run_dir = match seeds.len() {
@@ -282,7 +296,7 @@ impl<'a> Grader<'a> {
             let request = RunRequest {
                 program: program.for_item(&item.id, &run_item.options.workload),
                 seed: *seed,
-                options: run_item.options.clone(),
+                options: options.clone(),
                 location: RunLocation::Exact(run_dir),
                 verify: self.request.verify,
                 clock: self.request.clock,

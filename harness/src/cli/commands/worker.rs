@@ -47,6 +47,8 @@ pub(crate) enum Task {
     /// A campaign run. The result is a [`RunRecord`] that holds only the outcome. The parent
     /// process fills in the fields that identify the run.
     Run(Box<RunTask>),
+    /// The calibration of a program. The result is an `Option<Timing>`.
+    Calibrate(Box<RunTask>),
     /// The grading of a submission. The result is a `GradeDocument`.
     Grade(Box<GradeTask>),
 }
@@ -83,6 +85,15 @@ pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, 
     let result = match &job.task {
         Task::Grade(task) => {
             serde_json::to_string(&runtime.block_on(task.run(&job, &mut interrupts.cancellation))?)?
+        }
+        Task::Calibrate(task) => {
+            let (options, stop) = (task.options(), &mut interrupts.cancellation);
+            serde_json::to_string(&runtime.block_on(run::calibrate(
+                &task.program,
+                &options,
+                job.clock,
+                stop,
+            )))?
         }
         Task::Run(task) => {
             let record = runtime.block_on(job.run(task, &mut interrupts.cancellation))?;

@@ -3,7 +3,7 @@
 use clap::Args;
 use workloads::RunOptions;
 use workloads::options::{
-    Concurrency, ConsistencyModels, Fault, LatencyDist, NemesisTarget, Topology,
+    Concurrency, ConsistencyModels, Fault, LatencyDist, Liveness, NemesisTarget, Topology,
 };
 
 use super::strictness::Strictness;
@@ -61,8 +61,22 @@ pub(crate) struct RunFlags {
     /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
-    /// Targets of the faults in a server scenario: node, leader or client, or a comma-separated
-    /// list [default: node]
+
+    /// Mean duration of each fault, in seconds [default: the nemesis interval]
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    nemesis_duration: Option<f64>,
+
+    /// Longest delay that a fault adds to a message, in milliseconds [default: 500]
+    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
+    nemesis_delay: Option<f64>,
+
+    /// Require a successful write on every node at the end (all), or leave a minority broken and
+    /// require one on the others (majority).
+    #[arg(long, value_name = "NODES")]
+    liveness: Option<Liveness>,
+
+    /// Comma-separated targets of the faults: node, leader, sender (of a rare message) or client
+    /// [default: node]
     #[arg(long, value_name = "TARGETS", value_delimiter = ',')]
     nemesis_target: Option<Vec<NemesisTarget>>,
 
@@ -196,6 +210,9 @@ impl RunFlags {
                 .nemesis_target
                 .clone()
                 .unwrap_or(default.nemesis_target),
+            nemesis_duration: self.nemesis_duration.or(default.nemesis_duration),
+            nemesis_delay: self.nemesis_delay.or(default.nemesis_delay),
+            liveness: self.liveness.or(default.liveness),
             power_at_sync: self.power_at_sync.or(default.power_at_sync),
             topology: self.topology.unwrap_or(default.topology),
             key_count: self.key_count.or(default.key_count),

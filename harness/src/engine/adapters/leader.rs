@@ -51,7 +51,8 @@ impl LeaderTracker {
                 true => Support::Untried,
                 false => Support::No,
             },
-            is_required: plan.faults.iter().any(|fault| fault.aim.is_at_leader),
+            is_required: plan.has_adapters()
+                && plan.faults.iter().any(|fault| fault.aim.is_at_leader),
             last_refusal: None,
         }
     }

@@ -2,6 +2,7 @@
 //! node or sends to a server over HTTP.
 
 mod bad_replies;
+mod final_ops;
 mod http;
 mod leases;
 
@@ -161,21 +162,6 @@ impl Engine<'_> {
             node: self.clients[slot].node,
             nodes_communicate: has_peer_messages,
         }
-    }
-
-    /// Returns a client's next final-phase operation. After the first pass, returns `None` if the
-    /// client's node is dead.
-    pub(super) fn next_final_read(
-        &mut self,
-        pass: u32,
-        round: u32,
-        slot: usize,
-    ) -> Option<GeneratedOp> {
-        if pass > 0 && self.nodes[self.clients[slot].node].is_dead() {
-            return None;
-        }
-        let process = self.client_context(slot);
-        self.generator.next_final_op(pass, round, process)
     }
 
     fn schedule_next_op(&mut self, slot: usize) {

@@ -109,7 +109,12 @@ impl Engine<'_> {
             None if from >= self.router.node_count && self.nodes[to].can_receive() => {
                 self.write_to_node(to, message);
             }
-            None => self.deliver_to_node(to, message),
+            None => {
+                if from != to && self.nodes[to].can_receive() {
+                    self.count_delivery(to);
+                }
+                self.deliver_to_node(to, message);
+            }
         }
     }
 

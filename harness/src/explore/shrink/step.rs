@@ -2,6 +2,7 @@
 
 use checker::{Budget, delta_debug};
 use strum::{IntoStaticStr, VariantArray};
+use workloads::options::Liveness;
 
 use super::OperationId;
 use super::size::PlanSize;
@@ -70,6 +71,8 @@ impl ShrinkStep {
             }),
             // The programs of a cluster are configured for its size.
             Self::Nodes if plan.is_cluster() => {}
+            // The nodes that stay broken must remain a minority.
+            Self::Nodes if plan.options.liveness == Some(Liveness::Majority) => {}
             Self::Nodes => shrink_number(1, plan.node_ids.len() as u64, u64::MAX, |count| {
                 fails(&|plan| plan.with_node_count(count as usize))
             }),

@@ -1,5 +1,6 @@
 //! `splitbrain campaign`: executes many runs in parallel, with support for resuming and sharding.
 
+mod calibrate;
 mod merge;
 mod plan;
 
@@ -41,6 +42,10 @@ pub(crate) struct CampaignArgs {
     /// List the planned runs without running them.
     #[arg(long)]
     dry_run: bool,
+
+    /// Start no more runs after the first failure.
+    #[arg(long)]
+    fail_fast: bool,
 
     /// Number of parallel runs [default: one per CPU]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
@@ -129,7 +134,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
     let schedule = build_schedule(&plan, previous.as_deref(), &records);
     let signal_exit = crate::cli::build_runtime()?.block_on(run_remaining(
         args,
-        (&plan, schedule),
+        (&mut plan, schedule),
         dir,
         &mut records,
         output,
@@ -209,22 +214,26 @@ fn build_schedule(
 /// corresponding exit code.
 async fn run_remaining(
     args: &CampaignArgs,
-    (plan, mut schedule): (&CampaignPlan, CampaignScheduler),
+    (plan, mut schedule): (&mut CampaignPlan, CampaignScheduler),
     dir: CampaignDir<'_>,
     records: &mut Records,
     output: &Output,
 ) -> Result<Option<Exit>, CliError> {
     let manifest = &records.manifest.clone();
+    let runs_dir = dir.0.join(RUNS_DIR);
     let mut pool: WorkerPool<(RunRecord, Duration), RunRecord> =
-        WorkerPool::new(&dir.0.join(RUNS_DIR), args.jobs)?;
+        WorkerPool::new(&runs_dir, args.jobs)?;
     let mut interrupts = InterruptListener::install(args.limits.to_run_limits())?;
+    calibrate::calibrate(plan, &runs_dir, args.jobs, &mut interrupts, output).await?;
+    let mut has_found_failure = false;
     let budget = plan
         .campaign
         .time_limit_minutes
         .map(|minutes| Duration::from_secs_f64(minutes * 60.0));
     let mut progress = BatchProgress::new(output, "runs", schedule.remaining(), budget);
     loop {
-        let is_past_deadline = budget.is_some_and(|budget| progress.elapsed() >= budget);
+        let is_past_deadline = budget.is_some_and(|budget| progress.elapsed() >= budget)
+            || args.fail_fast && has_found_failure;
         while let Some((cell, number)) = pool
             .has_capacity()
             .then(|| schedule.start_next(is_past_deadline))
@@ -237,15 +246,11 @@ async fn run_remaining(
             return Ok(interrupts.exit_code());
         };
         let (cell, number) = (planned.cell, planned.number);
-        let has_failed = result
-            .as_ref()
-            .is_ok_and(|run| run.verdict == Verdict::Invalid);
-        schedule.finish_run(
-            cell,
-            has_failed,
-            progress.elapsed().saturating_sub(started_at).as_millis() as u64,
-        );
+        let has_failed = matches!(&result, Ok(run) if run.verdict == Verdict::Invalid);
+        let elapsed_ms = progress.elapsed().saturating_sub(started_at).as_millis() as u64;
+        schedule.finish_run(cell, has_failed, elapsed_ms);
         let manifest_cell = &manifest.cells[cell];
+        has_found_failure |= has_failed && manifest_cell.control.is_none();
         let seed_text = results::seed::display(&planned.seed);
         let name = format!(
             "{}, {}, seed {seed_text}",

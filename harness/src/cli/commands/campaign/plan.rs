@@ -10,7 +10,8 @@ use checker::formatting::pluralize;
 use results::campaign::{CampaignDir, Cell, Manifest, Origin, RunRecord, Shard};
 use results::{Exit, render};
 use serde_json::{Value, json};
-use workloads::campaign::{Campaign, ProgramSpec};
+use workloads::campaign::{Campaign, MatrixCell, ProgramSpec};
+use workloads::options::Fault;
 use workloads::random::Seed;
 use workloads::{Workload, resolve_workload};
 
@@ -52,7 +53,18 @@ impl CampaignPlan {
             scenario::load_runnable(&base_dir, name).map_err(|failure| failure.message)
         };
         let invalid = |errors| CliError::invalid_file("campaign", &name.to_string(), &errors);
-        let campaign = Campaign::parse(&text, seed, &find).map_err(invalid)?;
+        let mut campaign = Campaign::parse(&text, seed, &find).map_err(invalid)?;
+        if clock == ClockMode::Real || !vtime::IS_SUPPORTED {
+            // Power loss needs virtual time, so leave it out unless the file asks for it.
+            let has_default_faults = |cell: &&mut MatrixCell| {
+                cell.fixed_options
+                    .as_ref()
+                    .is_some_and(|keys| !keys.contains("nemesis"))
+            };
+            for cell in campaign.cells.iter_mut().filter(has_default_faults) {
+                cell.options.nemesis.retain(|fault| *fault != Fault::Power);
+            }
+        }
         Ok(Self {
             campaign,
             base_dir,

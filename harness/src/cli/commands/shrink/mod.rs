@@ -207,6 +207,8 @@ fn format_remaining_faults(plan: &Plan) -> String {
             Trigger::After(it) => format!("after {}", pluralize(it.count, "response")),
             Trigger::Sync { number, .. } if f.begin_ns == 0 => format!("sync {number}"),
             Trigger::Sync { number, .. } => format!("sync {number} after {}", seconds(f.begin_ns)),
+            Trigger::Message(_) => format!("a rare message after {}", seconds(f.begin_ns)),
+            Trigger::Recovery { .. } => "the final phase".to_owned(),
             Trigger::Boot | Trigger::MainPhase => seconds(f.begin_ns),
         };
         let end = match &f.until {
@@ -215,7 +217,7 @@ fn format_remaining_faults(plan: &Plan) -> String {
             Until::Elapsed if matches!(f.trigger, Trigger::After(_)) => {
                 format!("{} later", seconds(f.end_ns))
             }
-            Until::Recovery if matches!(f.trigger, Trigger::Sync { .. }) => {
+            Until::Recovery if matches!(f.trigger, Trigger::Sync { .. } | Trigger::Message(_)) => {
                 format!("{} later", seconds(f.end_ns - f.begin_ns))
             }
             Until::Elapsed | Until::Recovery => seconds(f.end_ns),

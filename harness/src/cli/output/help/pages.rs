@@ -25,8 +25,8 @@ const WORKLOAD: FlagGroup = FlagGroup {
 };
 const NETWORK: FlagGroup = FlagGroup {
     heading: "Network and faults",
-    flags: "nemesis-interval nemesis-target crash-points power-at-sync latency latency-dist loss \
-            duplicate service-failure",
+    flags: "nemesis-interval nemesis-duration nemesis-delay nemesis-target liveness crash-points \
+            power-at-sync latency latency-dist loss duplicate service-failure",
 };
 const CHECKS: FlagGroup = FlagGroup {
     heading: "Checks",

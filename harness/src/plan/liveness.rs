@@ -1,0 +1,65 @@
+//! Plans the faults that `--liveness majority` leaves active during the final phase.
+//!
+//! Healing every fault hides bugs in which a cluster only makes progress with the help of all its
+//! nodes. The idea is from the liveness mode of TigerBeetle's simulator (2023).
+
+use workloads::options::{Fault, Liveness};
+
+use super::{Aim, FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until};
+
+impl Plan {
+    /// Returns one permanent fault for each node of a random, largest minority.
+    pub(super) fn liveness_faults(&self) -> Vec<PlannedFault> {
+        if self.options.liveness != Some(Liveness::Majority) {
+            return Vec::new();
+        }
+        let (count, mut random) = (self.options.node_count, self.seed.stream("faults/liveness"));
+        let mut nodes = Vec::from_iter(0..count);
+        random.shuffle(&mut nodes);
+        let can_kill = self.options.nemesis.contains(&Fault::Kill);
+        let to_fault = |&node: &usize| {
+            let id = &self.node_ids[node];
+            let others = || (0..count).filter(|other| *other != node);
+            let cut = |links| FaultAction::Links {
+                links,
+                effect: LinkEffect {
+                    cut: true,
+                    ..LinkEffect::default()
+                },
+            };
+            let (fault, what, action) = match random.below(3 + u64::from(can_kill)) {
+                0 => (Fault::Pause, id.clone(), FaultAction::Pause(vec![node])),
+                1 => {
+                    let links = others().map(|to| (node, to)).collect();
+                    (Fault::Oneway, format!("{id} cannot send"), cut(links))
+                }
+                2 => {
+                    let links = others().flat_map(|it| [(node, it), (it, node)]).collect();
+                    (Fault::Isolate, id.clone(), cut(links))
+                }
+                _ => (Fault::Kill, id.clone(), FaultAction::Kill(vec![node])),
+            };
+            PlannedFault {
+                begin_ns: 0,
+                end_ns: 0,
+                trigger: Trigger::Recovery { node },
+                until: Until::RunEnds,
+                fault,
+                what: format!("{what}, until the run ends"),
+                action,
+                aim: Aim::default(),
+            }
+        };
+        nodes[..(count - 1) / 2].iter().map(to_fault).collect()
+    }
+
+    /// Returns whether a node is left broken during the final phase.
+    #[must_use]
+    pub fn is_left_broken(&self, node: usize) -> bool {
+        self.options.liveness == Some(Liveness::Majority)
+            && self
+                .faults
+                .iter()
+                .any(|fault| fault.trigger == Trigger::Recovery { node })
+    }
+}

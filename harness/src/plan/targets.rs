@@ -1,0 +1,192 @@
+//! Aims faults at targets that are only known during the run: the leader, a client, or a node that
+//! has just sent a rare message.
+
+use serde::{Deserialize, Serialize};
+use workloads::options::{Fault, NemesisTarget};
+use workloads::random::RandomStream;
+use workloads::scenario::deployment::Victim;
+
+use super::names::format_nodes;
+use super::nemesis::delay_scale;
+use super::{FaultAction, Plan, PlanError, PlannedFault, Trigger};
+
+/// The text that stands for the target in the description of an aimed fault.
+const LEADER: &str = "the leader";
+/// The same for a fault that a message triggers.
+const SENDER: &str = "the sender";
+/// The longest time between a rare message and its fault, at the default `nemesis_delay`.
+const MAX_REACTION_NS: f64 = 20e6;
+
+/// The part of a fault's target that is not a fixed set of nodes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Aim {
+    /// Whether the action is written for node 0, and applies to the current leader instead. If a
+    /// message triggers the fault, it applies to the sender of that message.
+    pub is_at_leader: bool,
+    /// The name of the only process that is killed or paused on each node.
+    pub process: Option<String>,
+}
+
+/// The messages that trigger a fault. A message is rare if its sender has not sent one of the same
+/// shape for some time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RareMessage {
+    /// The time without that shape, after which it is rare again.
+    pub quiet_ns: u64,
+    /// Only one in this many shapes counts. `salt` selects them.
+    pub one_in: u64,
+    /// The input to the hash that selects shapes.
+    pub salt: u32,
+    /// The time between the message and the fault.
+    pub reaction_ns: u64,
+    /// The time after `begin_ns` at which the fault hits the leader, if no such message was sent.
+    pub timeout_ns: u64,
+}
+
+impl Plan {
+    /// Chooses the target of each of the nemesis's faults from `nemesis_target`.
+    pub(super) fn aim_faults(&self, faults: &mut [PlannedFault]) -> Result<(), PlanError> {
+        let is_supported = |target: &&NemesisTarget| match target {
+            NemesisTarget::Node => true,
+            NemesisTarget::Leader => self.has_adapters() || !self.is_cluster(),
+            NemesisTarget::Sender => !self.is_cluster(),
+            NemesisTarget::Client => self.has_adapters(),
+        };
+        let targets = &self.options.nemesis_target;
+        if let Some(target) = targets.iter().find(|it| !is_supported(it)) {
+            return Err(PlanError::UnsupportedTarget(*target));
+        }
+        let mut random = self.seed.stream("faults/targets");
+        for fault in faults {
+            let applies = |target: &&NemesisTarget| match target {
+                NemesisTarget::Node => true,
+                NemesisTarget::Leader => fault.fault.has_target(),
+                NemesisTarget::Sender => fault.fault.has_target() || fault.fault == Fault::Delay,
+                NemesisTarget::Client => fault.fault == Fault::Pause,
+            };
+            let choices = Vec::from_iter(targets.iter().filter(applies));
+            let target = random
+                .choose(&choices)
+                .map_or(NemesisTarget::Node, |it| **it);
+            let takes_one = matches!(fault.fault, Fault::Kill | Fault::Pause)
+                && target != NemesisTarget::Client
+                && self.processes.iter().any(|it| it.host.is_some())
+                && random.random_ratio(1, 2);
+            match target {
+                NemesisTarget::Node => {}
+                NemesisTarget::Leader => self.retarget(fault, Victim::Leader, &mut random),
+                NemesisTarget::Client => self.retarget(fault, Victim::Client(None), &mut random),
+                NemesisTarget::Sender => self.await_rare_message(fault, &mut random),
+            }
+            if takes_one {
+                let on_target = self.processes_on(fault.action.nodes()[0]);
+                let names = Vec::from_iter(on_target.map(|it| self.processes[it].name.clone()));
+                fault.restrict_to_process(random.choose(&names).cloned().flatten());
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes a fault wait for a rare message. All faults of one kind select the same shapes, because
+    /// many bugs need the same step of a protocol to fail several times in a row.
+    fn await_rare_message(&self, fault: &mut PlannedFault, random: &mut RandomStream) {
+        let mut shared = self.seed.stream(&format!("faults/shapes/{}", fault.fault));
+        let interval_ns = (self.options.nemesis_interval * 1e9) as u64;
+        let max_reaction_ns = MAX_REACTION_NS * delay_scale(&self.options);
+        let reacts_at_once = shared.random_ratio(1, 2);
+        fault.trigger = Trigger::Message(RareMessage {
+            quiet_ns: (10.0 * max_reaction_ns) as u64,
+            one_in: 1 << shared.between(0, 3),
+            salt: shared.next_u64() as u32,
+            reaction_ns: match reacts_at_once {
+                true => 0,
+                false => (max_reaction_ns * random.next_f64().powi(2)) as u64,
+            },
+            timeout_ns: interval_ns,
+        });
+        match fault.fault {
+            Fault::Delay => {
+                fault.action = FaultAction::Hold((0, 1));
+                fault.what = "a rare message is held back".to_owned();
+            }
+            _ => {
+                self.retarget(fault, Victim::Leader, random);
+                fault.what = fault.what.replace(LEADER, SENDER);
+            }
+        }
+    }
+
+    /// Replaces the nodes that were drawn for `fault`. A partition isolates each of the new ones.
+    pub(super) fn retarget(
+        &self,
+        fault: &mut PlannedFault,
+        victim: Victim,
+        random: &mut RandomStream,
+    ) {
+        let (count, clients) = (self.options.node_count, self.options.client_count());
+        let targets = match victim {
+            Victim::Random => return,
+            Victim::Node(node) => vec![node],
+            Victim::Leader => vec![0],
+            Victim::All => (0..count).collect(),
+            Victim::Client(slot) => {
+                vec![count + slot.unwrap_or_else(|| random.between(0, clients as u64 - 1) as usize)]
+            }
+        };
+        let mut ids = self.node_ids.clone();
+        fault.aim.is_at_leader = victim == Victim::Leader;
+        if fault.aim.is_at_leader {
+            ids[0] = LEADER.to_owned();
+        }
+        fault.what = format_nodes(&targets, &ids);
+        match &mut fault.action {
+            FaultAction::Links { links, .. } => {
+                let all = (0..count).flat_map(|a| (0..count).map(move |b| (a, b)));
+                let is_cut = |(a, b): &_| a != b && (targets.contains(a) || targets.contains(b));
+                *links = all.filter(is_cut).collect();
+            }
+            FaultAction::Skew { nodes, change } => {
+                fault.what = change.describe(&targets, &ids);
+                *nodes = targets;
+            }
+            FaultAction::Kill(nodes) | FaultAction::Power(nodes) | FaultAction::Pause(nodes) => {
+                *nodes = targets;
+            }
+            FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
+        }
+    }
+}
+
+impl PlannedFault {
+    /// Limits a kill or pause to the process `name` of each node, if it is given.
+    pub(super) fn restrict_to_process(&mut self, name: Option<String>) {
+        if let Some(name) = &name {
+            self.what = format!("{name} on {}", self.what);
+        }
+        self.aim.process = name;
+    }
+
+    /// Returns this fault with node 0 and the node `target` exchanged. `name` describes that node.
+    #[must_use]
+    pub fn at_node(&self, target: usize, name: &str) -> Self {
+        let swap = |node: &mut usize| match *node {
+            0 => *node = target,
+            other if other == target => *node = 0,
+            _ => {}
+        };
+        let mut fault = self.clone();
+        fault.what = self.what.replace(SENDER, LEADER).replace(LEADER, name);
+        match &mut fault.action {
+            FaultAction::Links { links, .. } => {
+                links.iter_mut().flat_map(|(a, b)| [a, b]).for_each(swap);
+            }
+            FaultAction::Kill(nodes)
+            | FaultAction::Power(nodes)
+            | FaultAction::Pause(nodes)
+            | FaultAction::Skew { nodes, .. } => nodes.iter_mut().for_each(swap),
+            FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
+        }
+        fault
+    }
+}

@@ -1,0 +1,261 @@
+//! Tests calibration, event-triggered faults, liveness and swarm campaigns on the reference Raft.
+
+use checker::Verdict;
+use harness::plan::{Plan, Trigger};
+use harness::run::{simulate, simulate_plan};
+use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};
+use workloads::checks::RunReport;
+use workloads::event::MessageEventKind;
+use workloads::options::{Fault, Liveness, NemesisTarget};
+use workloads::random::Seed;
+use workloads::{Event, RunOptions, workload_by_name};
+
+use crate::unexpected_verdicts;
+
+/// The bugs of the benchmark, one per line.
+const BUGS: &str = include_str!("../../../nodes/raft-benchmark.txt");
+
+fn raft_options() -> RunOptions {
+    let defaults = workload_by_name("raft").expect("built in").options.clone();
+    RunOptions {
+        node_count: 3,
+        time_limit: 5.0,
+        nemesis_interval: 0.5,
+        ..defaults
+    }
+}
+
+fn calibrate(node: &str, workload: &str) -> Option<Timing> {
+    let options = Calibrator::run_options(&workload_by_name(workload).expect("built in").options);
+    let mut calibrator = Calibrator::default();
+    simulate(node, None, Seed(0), options, &mut |it| {
+        calibrator.on_event(it);
+    })
+    .expect("a run");
+    calibrator.finish()
+}
+
+/// Returns the cell of a campaign with only a time budget. `keys` go into its `[[run]]`.
+fn swarm_cell(node: &str, keys: &str) -> MatrixCell {
+    let text = format!(
+        "[campaign]\nname = 'c'\nminutes = 1\n[[program]]\nname = 'p'\nbin = 'p'\n\
+         [[run]]\nworkload = 'raft'\n{keys}"
+    );
+    let mut campaign = Campaign::parse(&text, Seed(1), &workload_by_name).expect("a campaign");
+    MatrixCell {
+        timing: calibrate(node, "raft").expect("a timing"),
+        ..campaign.cells.remove(0)
+    }
+}
+
+fn run(cell: &MatrixCell, node: &str, bug: Option<&str>, seed: u64) -> RunReport {
+    simulate(
+        node,
+        bug,
+        Seed(seed),
+        cell.draw_options(Seed(seed)),
+        &mut |_| {},
+    )
+    .expect("a run")
+}
+
+fn has_failed(report: &RunReport) -> bool {
+    report
+        .checks
+        .iter()
+        .any(|it| it.verdict == Verdict::Invalid)
+}
+
+fn env_number(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
+}
+
+#[test]
+fn calibration_measures_raft_and_ignores_gossip() {
+    for (node, factor) in [("raft", 1.0), ("raft-slow", 10.0), ("raft-full-slow", 10.0)] {
+        let timing = calibrate(node, "raft").expect(node);
+        assert!(
+            (timing.heartbeat_ms / factor - 50.0).abs() < 10.0,
+            "{node}: {timing}"
+        );
+        assert!(
+            (150.0..310.0).contains(&(timing.election_ms / factor)),
+            "{node}: {timing}"
+        );
+    }
+    assert_eq!(calibrate("g-counter", "g-counter"), None);
+}
+
+#[test]
+fn runs_keep_the_options_that_the_file_sets() {
+    let cell = swarm_cell(
+        "raft-slow",
+        "rate = 7\nnemesis = ['kill', 'loss']\nnode_count = 1",
+    );
+    let runs = Vec::from_iter((0..50).map(|seed| cell.draw_options(Seed(seed))));
+    assert!(
+        runs.iter()
+            .all(|it| (it.rate, it.node_count) == (7.0, 1) && it.time_limit >= 20.0)
+    );
+    assert!(
+        runs.iter()
+            .all(|it| it.nemesis.is_empty() || it.nemesis == [Fault::Kill])
+    );
+    assert_ne!(runs[0].nemesis_interval, runs[1].nemesis_interval);
+}
+
+#[test]
+fn kill_follows_the_message_that_triggers_it() {
+    let options = RunOptions {
+        nemesis: vec![Fault::Kill],
+        nemesis_target: vec![NemesisTarget::Sender],
+        ..raft_options()
+    };
+    let mut triggered = 0;
+    for seed in 0..10 {
+        let mut sent = Vec::new();
+        simulate(
+            "raft",
+            None,
+            Seed(seed),
+            options.clone(),
+            &mut |event| match event {
+                Event::Message(it) if it.kind == MessageEventKind::Send => sent.push(it.clone()),
+                Event::Fault(fault) if fault.is_start && fault.description.contains("message") => {
+                    let id = fault.description.trim_end_matches(')').rsplit(' ').next();
+                    let message = &sent[id.and_then(|it| it.parse::<usize>().ok()).expect("an ID")];
+                    assert_eq!(fault.nodes, [&*message.src]);
+                    assert!(fault.time_ns - message.time_ns <= 20_000_000);
+                    triggered += 1;
+                }
+                _ => {}
+            },
+        )
+        .expect("a run");
+    }
+    assert!(triggered >= 10, "{triggered}");
+}
+
+#[test]
+fn held_messages_arrive_late_and_replay_from_the_plan() {
+    let options = RunOptions {
+        nemesis: vec![Fault::Delay],
+        nemesis_target: vec![NemesisTarget::Sender],
+        ..raft_options()
+    };
+    let mut longest_ns = 0;
+    for seed in 0..5 {
+        let plan = Plan::generate(vec![], Seed(seed), options.clone()).expect("a plan");
+        let stored = serde_json::from_value(serde_json::json!(plan)).expect("a plan");
+        let [first, second] = [&plan, &stored].map(|plan| {
+            let mut steps = Vec::new();
+            let mut record = |event: &Event| {
+                if let Event::Message(it) = event {
+                    steps.push((it.id, it.time_ns));
+                }
+            };
+            simulate_plan(plan, "raft", None, &mut record).expect("a run");
+            steps.sort_unstable();
+            steps
+        });
+        assert_eq!(first, second);
+        let latencies = first
+            .chunk_by(|a, b| a.0 == b.0)
+            .map(|it| it[it.len() - 1].1 - it[0].1);
+        longest_ns = latencies.fold(longest_ns, u64::max);
+    }
+    assert!(longest_ns > 100_000_000, "{longest_ns}");
+}
+
+/// The second half breaks a majority, to show that the final phase notices.
+#[test]
+fn liveness_needs_only_a_majority() {
+    let options = RunOptions {
+        nemesis: vec![Fault::Kill],
+        liveness: Some(Liveness::Majority),
+        ..raft_options()
+    };
+    for seed in 0..20 {
+        let report =
+            simulate("raft", None, Seed(seed), options.clone(), &mut |_| {}).expect("a run");
+        assert_eq!(unexpected_verdicts(&report), [""; 0], "seed {seed}");
+    }
+    let mut plan = Plan::generate(vec![], Seed(1), options).expect("a plan");
+    let is_final =
+        |it: &&harness::plan::PlannedFault| matches!(it.trigger, Trigger::Recovery { .. });
+    let mut second = plan
+        .faults
+        .iter()
+        .find(is_final)
+        .expect("a permanent fault")
+        .clone();
+    let Trigger::Recovery { node } = second.trigger else {
+        unreachable!()
+    };
+    second.action = harness::plan::FaultAction::Pause(vec![(node + 1) % 3]);
+    second.trigger = Trigger::Recovery {
+        node: (node + 1) % 3,
+    };
+    plan.faults.push(second);
+    let report = simulate_plan(&plan, "raft", None, &mut |_| {}).expect("a run");
+    let failures = unexpected_verdicts(&report);
+    assert!(
+        failures
+            .iter()
+            .any(|it| it.starts_with("progress is invalid")),
+        "{failures:?}"
+    );
+}
+
+/// `RUNS` sets the number of runs for each of the two timings.
+#[test]
+fn correct_raft_has_no_false_alarm() {
+    let (first, mut alarms) = (env_number("FIRST", 1), Vec::new());
+    let runs = env_number("RUNS", crate::case_count(40) as u64 / 2);
+    for (node, first) in [("raft-full", first), ("raft-full-slow", first + runs)] {
+        let cell = swarm_cell(node, "");
+        for seed in first..first + runs {
+            let failures = unexpected_verdicts(&run(&cell, node, None, seed));
+            alarms.extend(
+                failures
+                    .first()
+                    .map(|it| format!("{node}, seed {seed}: {it}")),
+            );
+        }
+    }
+    assert!(
+        alarms.is_empty(),
+        "{} runs:\n{}",
+        alarms.len(),
+        alarms.join("\n")
+    );
+}
+
+/// Prints the number of failing runs of each bug. To measure a technique, turn it off with `KEYS`,
+/// such as `nemesis_target = ["node"]`. `RUNS` limits the runs, and `ONLY` selects bugs.
+#[test]
+#[ignore = "slow"]
+fn swarm_finds_every_benchmark_bug() {
+    let (keys, only) = (
+        std::env::var("KEYS").unwrap_or_default(),
+        std::env::var("ONLY"),
+    );
+    let node = std::env::var("NODE").unwrap_or_else(|_| "raft-full".to_owned());
+    let (cell, mut missed) = (swarm_cell(&node, &keys), Vec::new());
+    for bug in BUGS
+        .lines()
+        .filter(|bug| only.as_ref().map_or(true, |it| it.contains(bug)))
+    {
+        let (mut runs, mut failing) = (0, Vec::new());
+        while runs < env_number("RUNS", 1000) && failing.len() < 10 {
+            runs += 1;
+            failing.extend(has_failed(&run(&cell, &node, Some(bug), runs)).then_some(runs));
+        }
+        println!(
+            "{bug:24} {:2} of {runs:4} runs fail: {failing:?}",
+            failing.len()
+        );
+        missed.extend(failing.is_empty().then_some(bug));
+    }
+    assert_eq!(missed, [""; 0]);
+}
