@@ -12,7 +12,7 @@
 //! [`starters`] writes templates for new nodes in several languages.
 //!
 //! [`NODES`] lists the reference nodes, and [`bug_names`] lists the bugs that can be injected into
-//! them.
+//! them. [`RAFT_VARIANTS`] lists the Raft nodes with other timers and features.
 //!
 //! [`Services`] implements the key-value stores and the timestamp oracle that any node can call.
 //!
@@ -32,7 +32,7 @@ mod stdio;
 
 pub use bugs::bug_names;
 pub use reference::exercises::exercise_program;
-pub use reference::{BuildNodeError, NODES, NodeDef, build};
+pub use reference::{BuildNodeError, NODES, NodeDef, RAFT_VARIANTS, build};
 pub use runtime::context::Context;
 pub use runtime::instance::{Instance, InstanceConfig, Outputs};
 pub use runtime::message::Message;

@@ -52,8 +52,10 @@ pub fn run_stdio(
         wall_offset_ns: 0,
         storage: &storage,
     };
+    let instance = build(name, bug, config)?;
     let mut process = Process {
-        instance: build(name, bug, config)?,
+        sync_policy: instance.sync_policy(),
+        instance,
         started: Instant::now(),
         buffered: Outputs::default(),
         file,
@@ -71,6 +73,8 @@ struct Process {
     instance: Instance,
     started: Instant,
     buffered: Outputs,
+    /// The strictest policy of the records in `buffered`.
+    sync_policy: SyncPolicy,
     file: Option<File>,
     /// Whether this process has synced the directory of `file`.
     is_name_durable: bool,
@@ -108,6 +112,12 @@ impl Process {
     }
 
     fn buffer_outputs(&mut self, outputs: Outputs) -> io::Result<()> {
+        let policy = self.instance.sync_policy();
+        if self.buffered.stored.is_empty()
+            || (!outputs.stored.is_empty() && policy == SyncPolicy::BeforeSending)
+        {
+            self.sync_policy = policy;
+        }
         self.buffered.stored.extend(outputs.stored);
         self.buffered.stdout.extend(outputs.stdout);
         self.buffered.stderr.extend(outputs.stderr);
@@ -149,10 +159,10 @@ impl Process {
         Ok(())
     }
 
-    /// Syncs the storage file, if it exists and the node has this policy.
+    /// Syncs the storage file, if it exists and its latest records have this policy.
     fn sync_if(&mut self, policy: SyncPolicy) -> io::Result<()> {
         match &self.file {
-            Some(file) if self.instance.sync_policy() == policy => {
+            Some(file) if self.sync_policy == policy => {
                 match std::mem::replace(&mut self.is_name_durable, true) {
                     true => file.sync_data(),
                     false => storage::sync_with_directory(file, Path::new(STORAGE_FILE)),

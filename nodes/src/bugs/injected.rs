@@ -61,6 +61,22 @@ pub(crate) enum Bug {
     KeepsLeading,
     AcksBeforeCommit,
     UsesService,
+    /// Never aborts a leadership transfer, and then refuses all updates.
+    StuckTransfer,
+    /// Deletes the stored entries after a snapshot along with those that it covers.
+    CompactsPastSnapshot,
+    /// Starts elections as a learner, and counts its own vote.
+    NonvoterCanLead,
+    /// Changes the membership before the previous change is committed.
+    TwoChangesInFlight,
+    /// Changes the membership before it has committed an entry of its term.
+    ChangesBeforeNoop,
+    /// Sends a vote before it syncs it.
+    VotesBeforeSync,
+    /// Acknowledges entries while they are still in a write buffer.
+    AcksBeforeWrite,
+    /// Serves reads before it has committed an entry of its term.
+    ReadsBeforeOwnCommit,
     // kafka
     IgnoresCommits,
     ListsLogEnd,

@@ -7,8 +7,8 @@ mod injected;
 
 pub(crate) use injected::{Bug, InjectedBug};
 
-/// All injectable bugs, as tuples of node name, `--bug` name and variant.
-pub(crate) const BUGS: &[(&str, &str, Bug)] = &[
+/// The bugs of the zoo, as tuples of node name, `--bug` name and variant.
+const BUGS: &[(&str, &str, Bug)] = &[
     ("echo", "echoes-previous", Bug::EchoesPrevious),
     ("echo", "cuts-text", Bug::CutsText),
     ("echo", "skips-every-tenth", Bug::SkipsEveryTenth),
@@ -162,7 +162,32 @@ pub(crate) const BUGS: &[(&str, &str, Bug)] = &[
     ("lin-tso", "trusts-clock", Bug::TrustsClock),
 ];
 
-/// Returns the names of the bugs that can be injected into the reference node `node`.
+/// The Raft bugs that need a rare schedule or a check that the zoo does not run. The `raft` node
+/// and its variants accept them, but the workload file does not list them.
+const RARE_RAFT_BUGS: &[(&str, &str, Bug)] = &[
+    ("raft", "stuck-transfer", Bug::StuckTransfer),
+    ("raft", "compact-past-snapshot", Bug::CompactsPastSnapshot),
+    ("raft", "nonvoter-can-lead", Bug::NonvoterCanLead),
+    ("raft", "two-changes-in-flight", Bug::TwoChangesInFlight),
+    ("raft", "change-before-noop", Bug::ChangesBeforeNoop),
+    ("raft", "vote-before-sync", Bug::VotesBeforeSync),
+    ("raft", "ack-before-write", Bug::AcksBeforeWrite),
+    ("raft", "read-before-own-commit", Bug::ReadsBeforeOwnCommit),
+];
+
+/// Returns the rows of [`BUGS`] and [`RARE_RAFT_BUGS`].
+pub(crate) fn all_bugs() -> impl Iterator<Item = &'static (&'static str, &'static str, Bug)> {
+    BUGS.iter().chain(RARE_RAFT_BUGS)
+}
+
+impl InjectedBug {
+    /// Returns the `--bug` name. For a bug that several nodes share, returns the first name.
+    pub(crate) fn name(self) -> Option<&'static str> {
+        all_bugs().find(|bug| self.has(bug.2)).map(|bug| bug.1)
+    }
+}
+
+/// Returns the names of the bugs of the reference node `node` that its workload file lists.
 pub fn bug_names(node: &str) -> impl Iterator<Item = &'static str> {
     BUGS.iter()
         .filter(move |bug| bug.0 == node)

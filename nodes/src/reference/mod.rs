@@ -19,16 +19,17 @@ mod vector_kv;
 
 use protocol::Service;
 
-use crate::bugs::{BUGS, Bug, InjectedBug};
+use crate::bugs::{Bug, InjectedBug, all_bugs};
 use crate::runtime::instance::{Instance, InstanceConfig};
 use crate::runtime::node::Node;
 use crate::runtime::storage::SyncPolicy;
-use crate::state_machine::{Bank, Kv, Lists, Logs};
+use crate::state_machine::{Bank, Lists, Logs};
+use raft::{Raft, Variant};
 
 /// The name, description and constructor of a reference node.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeDef {
-    /// The name of the node, which is also the name of its workload.
+    /// The name of the node, which in [`NODES`] is also the name of its workload.
     pub name: &'static str,
     /// A short description.
     pub title: &'static str,
@@ -70,15 +71,12 @@ pub const NODES: &[NodeDef] = &[
     NodeDef {
         name: "lin-kv",
         title: "Linearizable key-value store, replicated with Raft",
-        new: |bugs| Box::new(raft::Raft::new(bugs, Kv::new(bugs))),
+        new: |bugs| raft_node(bugs, Variant::default()),
     },
     NodeDef {
         name: "raft",
         title: "Same as lin-kv, with Raft-specific bugs for --bug",
-        new: |bugs| match bugs.has(Bug::UsesService) {
-            true => Box::new(proxy::Proxy::new(bugs, Service::LinKv)),
-            false => Box::new(raft::Raft::new(bugs, Kv::new(bugs))),
-        },
+        new: |bugs| raft_node(bugs, Variant::default()),
     },
     NodeDef {
         name: "kafka",
@@ -132,6 +130,56 @@ pub const NODES: &[NodeDef] = &[
     },
 ];
 
+/// The variants of the `raft` node. They run its workload and accept its bugs.
+pub const RAFT_VARIANTS: &[NodeDef] = &[
+    NodeDef {
+        name: "raft-slow",
+        title: "Same as raft, with all timers ten times as long",
+        new: |bugs| {
+            raft_node(
+                bugs,
+                Variant {
+                    is_slow: true,
+                    is_full: false,
+                },
+            )
+        },
+    },
+    NodeDef {
+        name: "raft-full",
+        title: "Raft with snapshots, membership changes and leadership transfer",
+        new: |bugs| {
+            raft_node(
+                bugs,
+                Variant {
+                    is_slow: false,
+                    is_full: true,
+                },
+            )
+        },
+    },
+    NodeDef {
+        name: "raft-full-slow",
+        title: "Same as raft-full, with all timers ten times as long",
+        new: |bugs| {
+            raft_node(
+                bugs,
+                Variant {
+                    is_slow: true,
+                    is_full: true,
+                },
+            )
+        },
+    },
+];
+
+fn raft_node(bugs: InjectedBug, variant: Variant) -> Box<dyn Node> {
+    match bugs.has(Bug::UsesService) {
+        true => Box::new(proxy::Proxy::new(bugs, Service::LinKv)),
+        false => Box::new(Raft::new(bugs, variant)),
+    }
+}
+
 /// The error returned when a node or bug name is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BuildNodeError {
@@ -159,7 +207,8 @@ pub fn build(
     config: InstanceConfig,
 ) -> Result<Instance, BuildNodeError> {
     let unknown = || BuildNodeError::UnknownNode(name.to_owned());
-    let def = NODES.iter().find(|n| n.name == name).ok_or_else(unknown)?;
+    let mut defs = NODES.iter().chain(RAFT_VARIANTS);
+    let def = defs.find(|n| n.name == name).ok_or_else(unknown)?;
     let bugs = match bug {
         None => InjectedBug::default(),
         Some(bug) => find_bug(def, bug)?,
@@ -185,7 +234,9 @@ pub fn build(
 }
 
 fn find_bug(def: &NodeDef, bug: &str) -> Result<InjectedBug, BuildNodeError> {
-    let found = BUGS.iter().find(|b| (b.0, b.1) == (def.name, bug));
+    let is_raft = RAFT_VARIANTS.iter().any(|variant| variant.name == def.name);
+    let node = if is_raft { "raft" } else { def.name };
+    let found = all_bugs().find(|b| (b.0, b.1) == (node, bug));
     let unknown = || BuildNodeError::UnknownBug {
         node: def.name,
         bug: bug.to_owned(),

@@ -31,6 +31,9 @@ pub struct Context {
     /// The deadline of each timer in monotonic nanoseconds, by name.
     pub(crate) timers: BTreeMap<&'static str, u64>,
     pub(crate) calls: PendingCalls,
+    /// Whether the current handler's records are synced only after its messages are sent. Only
+    /// injected bugs set this.
+    pub(crate) syncs_after_sending: bool,
     rng: ChaCha8Rng,
     next_reply_id: u64,
     earlier_incarnations: u64,
@@ -49,6 +52,7 @@ impl Context {
             out: Outputs::default(),
             timers: BTreeMap::new(),
             calls: PendingCalls::default(),
+            syncs_after_sending: false,
             rng: ChaCha8Rng::seed_from_u64(seed),
             next_reply_id: 0,
             earlier_incarnations,

@@ -72,10 +72,13 @@ impl Instance {
         }
     }
 
-    /// Returns the point at which the node's storage must be synced.
+    /// Returns the point at which the records in the most recent [`Outputs`] must be synced.
     #[must_use]
     pub fn sync_policy(&self) -> SyncPolicy {
-        self.sync_policy
+        match self.ctx.syncs_after_sending {
+            true => SyncPolicy::AfterSending,
+            false => self.sync_policy,
+        }
     }
 
     /// Sets the offset of the wall clock from the monotonic clock, in nanoseconds.
@@ -86,6 +89,7 @@ impl Instance {
     /// Handles a line of stdin, with or without the newline. `now_ns` must never decrease.
     pub fn on_line(&mut self, now_ns: u64, line: &[u8]) -> Outputs {
         self.ctx.now_ns = now_ns;
+        self.ctx.syncs_after_sending = false;
         match Message::parse(line.trim_ascii()) {
             Ok(message) => self.on_message(&message),
             Err(_) if line.trim_ascii().is_empty() => {}
@@ -108,6 +112,7 @@ impl Instance {
     /// Runs all timers and retries that are due. Has no effect if none is due.
     pub fn on_timer(&mut self, now_ns: u64) -> Outputs {
         self.ctx.now_ns = now_ns;
+        self.ctx.syncs_after_sending = false;
         let timers = &self.ctx.timers;
         let mut due: Vec<_> = timers.iter().filter(|t| *t.1 <= now_ns).collect();
         due.sort_unstable_by_key(|t| (t.1, t.0));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use protocol::number;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{StateMachine, command_type};
@@ -11,11 +12,13 @@ use crate::runtime::node::ErrorReply;
 
 /// A map from keys to registers. Keys and values can be any JSON. A missing `key` or `value` field
 /// counts as `null`, as in Maelstrom.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Kv {
+    #[serde(skip)]
     bugs: InjectedBug,
     entries: BTreeMap<String, Value>,
     /// The number of reads. Used only by injected bugs.
+    #[serde(skip)]
     reads: u64,
 }
 

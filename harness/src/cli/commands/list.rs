@@ -133,7 +133,8 @@ fn suite_rows() -> Result<Vec<Row>, CliError> {
 }
 
 fn node_rows() -> Vec<Row> {
-    let stdio = nodes::NODES.iter().map(|n| row(n.name, n.title));
+    let stdio = nodes::NODES.iter().chain(nodes::RAFT_VARIANTS);
+    let stdio = stdio.map(|n| row(n.name, n.title));
     let in_python = built_in_workloads().filter(|w| nodes::exercise_program(w.name).is_some());
     stdio
         .chain(in_python.map(|w| row(w.name, format!("{} (requires python3)", w.title))))

@@ -125,6 +125,8 @@ fn map_http_result(
 
 /// Returns the error message for an unknown node or bug, with suggestions of similar names.
 fn unknown_node_message(name: &str, bug: Option<&str>) -> String {
+    let is_raft = nodes::RAFT_VARIANTS.iter().any(|node| node.name == name);
+    let name = if is_raft { "raft" } else { name };
     let known = workload_names();
     let known = known.chain([QUORUM_KV, QUORUM_CLIENT, ACK_ONLY_NODE]);
     if !known.clone().any(|n| n == name) {

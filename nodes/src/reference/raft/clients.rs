@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use protocol::RawValue;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::log::{Op, OpId};
-use super::{FORWARD_TIMER, Raft, Role, majority};
+use super::{FORWARD_TIMER, Raft, Role, log_bug};
 use crate::bugs::Bug;
 use crate::runtime::context::Context;
 use crate::runtime::message::Message;
-use crate::runtime::node::HandlerResult;
+use crate::runtime::node::{ErrorReply, HandlerResult};
 use crate::state_machine::{Kv, Response, StateMachine, parse_command};
 
 /// Time after which a command is forwarded again.
@@ -33,7 +32,7 @@ pub(super) struct ClientRequests {
 struct PendingRequest {
     client: String,
     msg_id: Box<RawValue>,
-    command: Value,
+    op: Op,
     received_ns: u64,
 }
 
@@ -44,7 +43,7 @@ pub(super) struct ForwardResponse {
     response: Response,
 }
 
-impl<M: StateMachine> Raft<M> {
+impl Raft {
     pub(super) fn on_client_request(
         &mut self,
         ctx: &mut Context,
@@ -64,18 +63,24 @@ impl<M: StateMachine> Raft<M> {
             return Ok(());
         }
         if requests.pending.is_empty() {
-            ctx.set_timer(FORWARD_TIMER, RETRY_INTERVAL_NS);
+            ctx.set_timer(FORWARD_TIMER, self.variant.scale(RETRY_INTERVAL_NS));
         }
         requests.count += 1;
         let id = (ctx.node_id().to_owned(), ctx.incarnation(), requests.count);
+        let oldest = requests.pending.keys().next().unwrap_or(&id).2;
+        let op = Op {
+            id,
+            command,
+            oldest_pending: self.variant.is_full.then_some(oldest),
+        };
         let request = PendingRequest {
             client: message.src.to_string(),
             msg_id: msg_id.to_owned(),
-            command: command.clone(),
+            op: op.clone(),
             received_ns: ctx.now_ns(),
         };
-        requests.pending.insert(id.clone(), request);
-        self.forward(ctx, Op { id, command });
+        requests.pending.insert(op.id.clone(), request);
+        self.forward(ctx, op);
         Ok(())
     }
 
@@ -88,12 +93,9 @@ impl<M: StateMachine> Raft<M> {
 
     /// Forwards the pending commands that are at least `age_ns` old.
     fn forward_older_than(&mut self, ctx: &mut Context, age_ns: u64) {
-        let pending = self.requests.pending.iter();
-        let due = pending.filter(|(_, request)| request.received_ns + age_ns <= ctx.now_ns());
-        let ops = due.map(|(id, request)| Op {
-            id: id.clone(),
-            command: request.command.clone(),
-        });
+        let pending = self.requests.pending.values();
+        let due = pending.filter(|request| request.received_ns + age_ns <= ctx.now_ns());
+        let ops = due.map(|request| request.op.clone());
         for op in ops.collect::<Vec<_>>() {
             self.forward(ctx, op);
         }
@@ -106,14 +108,16 @@ impl<M: StateMachine> Raft<M> {
 
     /// Drops expired requests and forwards the overdue ones again.
     pub(super) fn on_forward_timeout(&mut self, ctx: &mut Context) {
+        let timeout_ns = self.variant.scale(REQUEST_TIMEOUT_NS);
+        let retry_ns = self.variant.scale(RETRY_INTERVAL_NS);
         let pending = &mut self.requests.pending;
-        pending.retain(|_, request| ctx.now_ns() < request.received_ns + REQUEST_TIMEOUT_NS);
+        pending.retain(|_, request| ctx.now_ns() < request.received_ns + timeout_ns);
         if !pending.is_empty() {
-            ctx.set_timer(FORWARD_TIMER, RETRY_INTERVAL_NS);
+            ctx.set_timer(FORWARD_TIMER, retry_ns);
             // Only a follower resends. A leader proposes commands locally, so they cannot be lost
             // in transit.
             if let Role::Follower(_) = self.role {
-                self.forward_older_than(ctx, RETRY_INTERVAL_NS);
+                self.forward_older_than(ctx, retry_ns);
             }
         }
     }
@@ -123,12 +127,20 @@ impl<M: StateMachine> Raft<M> {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        if M::is_read_only(&op.command) {
+        if Kv::is_read_only(&op.command) {
             leader.read_seq += 1;
             leader.reads.push_back((leader.read_seq, op));
             self.advance(ctx);
-        } else if let Some(response) = self.responses.get(&op.id) {
+        } else if let Some(response) = self.sessions.response(&op.id) {
             self.respond(ctx, op.id, response.clone());
+        } else if leader.transfer.as_ref().is_some_and(|it| it.is_stuck) {
+            if !leader.proposed.contains(&op.id) {
+                log_bug(ctx, self.bugs);
+                let error = ErrorReply::unavailable("Leadership transfer in progress");
+                self.respond(ctx, op.id, Response::new("error", Err(error)));
+            }
+        } else if leader.transfer.is_some() || leader.is_leaving {
+            leader.held.push(op);
         } else if leader.proposed.insert(op.id.clone()) || self.bugs.has(Bug::ExecutesTwice) {
             if self.bugs.has(Bug::AcksBeforeCommit) && op.command["type"] == "write" {
                 let response = Kv::default().respond(&op.command);
@@ -145,42 +157,58 @@ impl<M: StateMachine> Raft<M> {
             && let Some(entry) = self.log.entries_after(self.applied_index).first()
         {
             self.applied_index += 1;
-            let Some(Op { id, command }) = &entry.op else {
+            let Some(op) = &entry.op else {
                 continue;
             };
-            let response = self.responses.get(id).cloned().unwrap_or_else(|| {
-                if self.bugs.has(Bug::AppliesTwice) {
-                    self.machine.respond(command);
-                }
-                self.machine.respond(command)
-            });
-            if !self.bugs.has(Bug::ExecutesTwice) {
-                self.responses.insert(id.clone(), response.clone());
-            }
+            let Op { id, command, .. } = op;
             let was_proposed_here = match &mut self.role {
                 Role::Leader(leader) => leader.proposed.remove(id),
                 _ => false,
             };
+            if self.sessions.is_expired(id) {
+                continue;
+            }
+            let response = self.sessions.response(id).cloned().unwrap_or_else(|| {
+                let first = self.machine.respond(command);
+                if !self.bugs.has(Bug::AppliesTwice) {
+                    return first;
+                }
+                let second = self.machine.respond(command);
+                if second != first {
+                    log_bug(ctx, self.bugs);
+                }
+                second
+            });
+            if !self.bugs.has(Bug::ExecutesTwice) {
+                self.sessions.insert(op, response.clone());
+            }
             if was_proposed_here || id.0 == ctx.node_id() {
                 self.respond(ctx, id.clone(), response);
             }
         }
+        self.compact_if_due(ctx);
     }
 
     /// Responds to the reads that have passed the read barrier. The leader must have committed an
     /// entry of its own term, and a majority must have confirmed its leadership after the read
     /// arrived.
     pub(super) fn serve_reads(&mut self, ctx: &mut Context) {
+        let has_committed = self.has_committed_in_term();
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let read_seq = match self.log.term_at(self.commit_index) == Some(self.log.term()) {
-            _ if self.bugs.has(Bug::ReadsWithoutBarrier) => leader.read_seq,
-            true => leader.confirmed_read_seq(majority(ctx)),
-            false => 0,
+        let confirmed = leader.confirmed_read_seq(&self.log);
+        let correct = if has_committed { confirmed } else { 0 };
+        let read_seq = match self.bugs.0 {
+            Some(Bug::ReadsWithoutBarrier) => leader.read_seq,
+            Some(Bug::ReadsBeforeOwnCommit) => confirmed,
+            _ => correct,
         };
         let count = leader.reads.partition_point(|read| read.0 <= read_seq);
-        for (_, op) in leader.reads.drain(..count).collect::<Vec<_>>() {
+        for (seq, op) in leader.reads.drain(..count).collect::<Vec<_>>() {
+            if seq > correct {
+                log_bug(ctx, self.bugs);
+            }
             let response = self.machine.respond(&op.command);
             self.respond(ctx, op.id, response);
         }
@@ -207,7 +235,7 @@ impl<M: StateMachine> Raft<M> {
         let Response { kind, fields } = &response;
         ctx.reply_to(&request.client, &request.msg_id, kind, fields);
         if self.bugs.has(Bug::CachesReads) && kind == "read_ok" {
-            let command = request.command.to_string();
+            let command = request.op.command.to_string();
             self.requests.cache.insert(command, response);
         }
     }

@@ -5,16 +5,15 @@ use std::collections::BTreeSet;
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
-use super::{ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, Raft, Role, majority};
+use super::{ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, Raft, Role, log_bug};
 use crate::bugs::Bug;
 use crate::runtime::context::Context;
 use crate::runtime::message::Message;
 use crate::runtime::node::HandlerResult;
-use crate::state_machine::StateMachine;
 
 /// The minimum election timeout. The actual timeout is sampled uniformly between this and twice
 /// this value.
-const MIN_ELECTION_TIMEOUT_NS: u64 = 150_000_000;
+pub(super) const MIN_ELECTION_TIMEOUT_NS: u64 = 150_000_000;
 /// The maximum factor by which failed elections extend the election timeout. The backoff lets
 /// elections succeed on networks with high latency.
 const MAX_BACKOFF: u64 = 4;
@@ -33,18 +32,25 @@ struct RequestVoteResponse {
     vote_granted: bool,
 }
 
-impl<M: StateMachine> Raft<M> {
+impl Raft {
     /// Restarts the election timer.
     pub(super) fn reset_election_timer(&mut self, ctx: &mut Context) {
         let timeout_ns = ctx
             .rng()
             .random_range(MIN_ELECTION_TIMEOUT_NS..2 * MIN_ELECTION_TIMEOUT_NS);
         let backoff = self.election_attempts.clamp(1, MAX_BACKOFF);
-        ctx.set_timer(ELECTION_TIMER, timeout_ns * backoff);
+        ctx.set_timer(ELECTION_TIMER, self.variant.scale(timeout_ns * backoff));
     }
 
-    /// Becomes a candidate for the next term and requests votes from all peers.
+    /// Becomes a candidate for the next term and requests votes from the other voters. A learner
+    /// does nothing.
     pub(super) fn start_election(&mut self, ctx: &mut Context) {
+        if !self.log.voters().contains(ctx.node_id()) {
+            if !self.bugs.has(Bug::NonvoterCanLead) {
+                return;
+            }
+            log_bug(ctx, self.bugs);
+        }
         let request = RequestVote {
             term: self.log.term() + 1,
             candidate_id: ctx.node_id().to_owned(),
@@ -56,13 +62,17 @@ impl<M: StateMachine> Raft<M> {
         self.set_role(ctx, Role::Candidate(BTreeSet::new()));
         self.election_attempts += 1;
         self.reset_election_timer(ctx);
-        for peer in ctx.peers().map(str::to_owned).collect::<Vec<_>>() {
-            let call = ctx.call(&peer, "request_vote", &request, 2 * HEARTBEAT_INTERVAL_NS);
+        let retry_ns = self.variant.scale(2 * HEARTBEAT_INTERVAL_NS);
+        let voters = ctx.peers().filter(|id| self.log.voters().contains(*id));
+        for peer in voters.map(str::to_owned).collect::<Vec<_>>() {
+            let call = ctx.call(&peer, "request_vote", &request, retry_ns);
             self.pending_calls.insert(call);
         }
         self.count_votes(ctx);
     }
 
+    /// Votes regardless of this node's configuration, which may be older than the candidate's
+    /// (section 4.1 of the thesis).
     pub(super) fn on_request_vote(
         &mut self,
         ctx: &mut Context,
@@ -77,6 +87,12 @@ impl<M: StateMachine> Raft<M> {
             && (can_vote || self.bugs.has(Bug::VotesTwice))
             && (is_up_to_date || self.bugs.has(Bug::VoteIgnoresLog));
         if vote_granted {
+            if self.bugs.has(Bug::VotesBeforeSync) {
+                ctx.syncs_after_sending = true;
+            }
+            if !can_vote || !is_up_to_date || ctx.syncs_after_sending {
+                log_bug(ctx, self.bugs);
+            }
             self.log.set_term(ctx, term, Some(candidate));
             self.reset_election_timer(ctx);
         }
@@ -100,7 +116,7 @@ impl<M: StateMachine> Raft<M> {
     }
 
     fn count_votes(&mut self, ctx: &mut Context) {
-        let quorum = majority(ctx) - usize::from(self.bugs.has(Bug::WinsWithMinority));
+        let quorum = self.log.majority() - usize::from(self.bugs.has(Bug::WinsWithMinority));
         if matches!(&self.role, Role::Candidate(voters) if voters.len() + 1 >= quorum) {
             self.become_leader(ctx);
         }

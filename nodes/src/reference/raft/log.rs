@@ -1,5 +1,7 @@
-//! Raft's persistent state: the term, the vote and the log entries. Every change is persisted
-//! before any message that depends on it is sent.
+//! Raft's persistent state: the term, the vote, the snapshot and the log entries. Every change is
+//! persisted before any message that depends on it is sent.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -13,27 +15,48 @@ use crate::runtime::context::Context;
 pub(super) struct Op {
     pub(super) id: OpId,
     pub(super) command: Value,
+    /// The lowest sequence number that the accepting node was still waiting for. Only nodes that
+    /// take snapshots set it, to keep the deduplication table small.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) oldest_pending: Option<u64>,
 }
 
 /// Identifies a command by the node that accepted it, that node's incarnation and a sequence
 /// number.
 pub(super) type OpId = (String, u64, u64);
 
+/// A configuration: the IDs of the voting nodes. All other nodes are learners.
+pub(super) type Voters = BTreeSet<String>;
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) term: u64,
-    /// `None` in the no-op entry that a leader appends at the start of its term.
+    /// `None` in a configuration entry, and in the no-op entry that starts a leader's term.
     pub(super) op: Option<Op>,
+    /// The new configuration, which takes effect as soon as the entry is appended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) voters: Option<Voters>,
+}
+
+/// The state after a committed prefix of the log. The default stands for the empty prefix.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Snapshot {
+    pub(super) last_included_index: usize,
+    pub(super) last_included_term: u64,
+    pub(super) voters: Voters,
+    pub(super) data: Value,
 }
 
 /// A record in storage.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Record {
     /// The current term, and the candidate that the node voted for in that term.
     Term(u64, Option<String>),
     /// An entry that replaces the log from the given index onwards.
     Entry(usize, Entry),
+    /// A snapshot that replaces the entries that it covers.
+    Snapshot(Snapshot),
 }
 
 /// The log, current term and vote of a node. Indexes start at 1. Index 0 denotes the empty log and
@@ -42,16 +65,51 @@ enum Record {
 pub(super) struct Log {
     term: u64,
     voted_for: Option<String>,
+    snapshot: Snapshot,
+    /// The entries after the snapshot.
     entries: Vec<Entry>,
+    /// The indexes of the configuration entries in `entries`, in ascending order.
+    config_indexes: Vec<usize>,
+    /// Records that are applied but not yet stored. Used only by `Bug::AcksBeforeWrite`.
+    unwritten: Vec<Record>,
+    /// The term of the last `Term` record and the index of the last `Entry` record in storage.
+    recovered: (u64, usize),
 }
 
 impl Log {
     /// Replays one storage record after a restart. Malformed records are ignored.
     pub(super) fn recover(&mut self, record: &str, bugs: InjectedBug) {
-        match serde_json::from_str(record) {
-            Ok(Record::Term(..)) if bugs.has(Bug::ForgetsTerm) => {}
-            Ok(record) => self.apply(record),
-            Err(_) => {}
+        let Ok(record) = serde_json::from_str(record) else {
+            return;
+        };
+        match &record {
+            Record::Term(term, _) => self.recovered.0 = *term,
+            Record::Entry(index, _) => self.recovered.1 = *index,
+            Record::Snapshot(snapshot) if !self.contains(snapshot) => self.recovered.1 = 0,
+            Record::Snapshot(_) => {}
+        }
+        match record {
+            Record::Term(..) if bugs.has(Bug::ForgetsTerm) => {}
+            // Compaction deleted all stored entries, including those after the snapshot. The node
+            // still had them in memory, so the gap appears only now.
+            Record::Snapshot(_) if bugs.has(Bug::CompactsPastSnapshot) => {
+                self.truncate(self.snapshot_index());
+                self.apply(record);
+            }
+            Record::Entry(index, _) if index > self.last_index() + 1 => {}
+            record => self.apply(record),
+        }
+    }
+
+    /// Returns whether an injected bug has lost the term or entries during recovery.
+    pub(super) fn is_recovery_incomplete(&self) -> bool {
+        self.term < self.recovered.0 || self.last_index() < self.recovered.1
+    }
+
+    /// Sets the configuration of the empty log.
+    pub(super) fn bootstrap(&mut self, voters: Voters) {
+        if self.snapshot_index() == 0 {
+            self.snapshot.voters = voters;
         }
     }
 
@@ -59,15 +117,52 @@ impl Log {
         match record {
             Record::Term(term, vote) => (self.term, self.voted_for) = (term, vote),
             Record::Entry(index, entry) => {
-                self.entries.truncate(index - 1);
+                self.truncate(index - 1);
+                if entry.voters.is_some() {
+                    self.config_indexes.push(index);
+                }
                 self.entries.push(entry);
+            }
+            Record::Snapshot(snapshot) => {
+                let index = snapshot.last_included_index;
+                if self.contains(&snapshot) {
+                    self.entries.drain(..index - self.snapshot_index());
+                    self.config_indexes.retain(|config| *config > index);
+                } else {
+                    self.truncate(self.snapshot_index());
+                }
+                self.snapshot = snapshot;
             }
         }
     }
 
+    /// Returns whether the log has the last entry that `snapshot` covers.
+    fn contains(&self, snapshot: &Snapshot) -> bool {
+        self.term_at(snapshot.last_included_index) == Some(snapshot.last_included_term)
+    }
+
+    /// Removes the entries after `index`, which reverts their configurations.
+    fn truncate(&mut self, index: usize) {
+        self.entries.truncate(index - self.snapshot_index());
+        let kept = self.config_indexes.partition_point(|at| *at <= index);
+        self.config_indexes.truncate(kept);
+    }
+
     fn write(&mut self, ctx: &mut Context, record: Record) {
+        self.flush(ctx);
         ctx.store(&record);
         self.apply(record);
+    }
+
+    /// Stores the records that [`Log::put_unwritten`] has buffered.
+    pub(super) fn flush(&mut self, ctx: &mut Context) {
+        for record in self.unwritten.drain(..) {
+            ctx.store(&record);
+        }
+    }
+
+    pub(super) fn has_unwritten(&self) -> bool {
+        !self.unwritten.is_empty()
     }
 
     pub(super) fn term(&self) -> u64 {
@@ -87,39 +182,93 @@ impl Log {
     /// all later entries. An existing entry with the same term is identical and is kept, because
     /// the entries after it may have been acknowledged.
     pub(super) fn put(&mut self, ctx: &mut Context, index: usize, entry: Entry) {
-        if self.term_at(index) != Some(entry.term) {
+        if self.is_new(index, &entry) {
             self.write(ctx, Record::Entry(index, entry));
         }
     }
 
-    pub(super) fn last_index(&self) -> usize {
-        self.entries.len()
-    }
-
-    pub(super) fn last_term(&self) -> u64 {
-        self.entries.last().map_or(0, |entry| entry.term)
-    }
-
-    /// Returns the term of the entry at `index`, or `None` if the log is shorter than that.
-    pub(super) fn term_at(&self, index: usize) -> Option<u64> {
-        match index.checked_sub(1) {
-            None => Some(0),
-            Some(offset) => Some(self.entries.get(offset)?.term),
+    /// Like [`Log::put`], but stores the entry only with the next write or [`Log::flush`].
+    pub(super) fn put_unwritten(&mut self, index: usize, entry: Entry) {
+        if self.is_new(index, &entry) {
+            self.unwritten.push(Record::Entry(index, entry.clone()));
+            self.apply(Record::Entry(index, entry));
         }
     }
 
-    /// Returns the entries after `index`.
+    fn is_new(&self, index: usize, entry: &Entry) -> bool {
+        index > self.snapshot_index() && self.term_at(index) != Some(entry.term)
+    }
+
+    pub(super) fn snapshot(&self) -> &Snapshot {
+        &self.snapshot
+    }
+
+    pub(super) fn snapshot_index(&self) -> usize {
+        self.snapshot.last_included_index
+    }
+
+    /// Persists a newer snapshot and discards the entries that it covers. Later entries are kept,
+    /// unless the log conflicts with the snapshot (figure 13 of the paper).
+    pub(super) fn set_snapshot(&mut self, ctx: &mut Context, snapshot: Snapshot) {
+        debug_assert!(snapshot.last_included_index > self.snapshot_index());
+        self.write(ctx, Record::Snapshot(snapshot));
+    }
+
+    /// Returns the index of the latest configuration entry, or 0 if none follows the snapshot.
+    pub(super) fn config_index(&self) -> usize {
+        self.config_indexes.last().copied().unwrap_or(0)
+    }
+
+    /// Returns the configuration as of `index`, which must not precede the snapshot.
+    pub(super) fn voters_at(&self, index: usize) -> &Voters {
+        let config = self.config_indexes.iter().rfind(|at| **at <= index);
+        let voters = config.and_then(|at| self.entries_after(at - 1)[0].voters.as_ref());
+        voters.unwrap_or(&self.snapshot.voters)
+    }
+
+    /// Returns the latest configuration, whether or not it is committed.
+    pub(super) fn voters(&self) -> &Voters {
+        self.voters_at(self.last_index())
+    }
+
+    /// Returns the size of the smallest majority of the voters.
+    pub(super) fn majority(&self) -> usize {
+        self.voters().len() / 2 + 1
+    }
+
+    pub(super) fn last_index(&self) -> usize {
+        self.snapshot_index() + self.entries.len()
+    }
+
+    pub(super) fn last_term(&self) -> u64 {
+        let last = self.entries.last();
+        last.map_or(self.snapshot.last_included_term, |entry| entry.term)
+    }
+
+    /// Returns the term of the entry at `index`, or `None` if the log is shorter than that or the
+    /// index precedes the snapshot.
+    pub(super) fn term_at(&self, index: usize) -> Option<u64> {
+        match index.checked_sub(self.snapshot_index())? {
+            0 => Some(self.snapshot.last_included_term),
+            count => Some(self.entries.get(count - 1)?.term),
+        }
+    }
+
+    /// Returns the entries after `index`, or no entries if `index` precedes the snapshot.
     pub(super) fn entries_after(&self, index: usize) -> &[Entry] {
-        self.entries.get(index..).unwrap_or_default()
+        let offset = index.checked_sub(self.snapshot_index());
+        let entries = offset.and_then(|offset| self.entries.get(offset..));
+        entries.unwrap_or_default()
     }
 
     /// Returns the `prev_log_index` that the leader should try after a mismatch at `index`. This is
     /// the last index if the log is too short, and otherwise the last index before the conflicting
     /// term.
     pub(super) fn index_before_conflict(&self, index: usize) -> usize {
-        match self.term_at(index) {
-            None => self.last_index(),
-            Some(term) => self.entries[..index].partition_point(|entry| entry.term < term),
-        }
+        let Some(term) = self.term_at(index) else {
+            return self.last_index();
+        };
+        let entries = &self.entries[..index - self.snapshot_index()];
+        self.snapshot_index() + entries.partition_point(|entry| entry.term < term)
     }
 }

@@ -1,20 +1,27 @@
 //! A state machine replicated with Raft. It is linearizable, and available while a majority of the
 //! nodes can communicate.
 //!
-//! See Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*, 2014. Reads
-//! follow section 6.4 of Ongaro's thesis (read index). Snapshots and membership changes are not
-//! implemented.
+//! See Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*, 2014, and
+//! Ongaro's thesis, *Consensus: Bridging Theory and Practice*, 2014. Reads follow section 6.4 of
+//! the thesis (read index).
 //!
 //! - `log`: the persistent state.
 //! - `election`, `replication`: the `request_vote` and `append_entries` RPCs.
-//! - `clients`: request forwarding, exactly-once execution and reads.
+//! - `clients`, `sessions`: request forwarding, exactly-once execution and reads.
+//! - `snapshot`, `membership`, `transfer`: log compaction, membership changes and leadership
+//!   transfer. Only the full [`Variant`] uses them, when `maintenance` schedules them.
 
 mod clients;
 mod election;
 mod log;
+mod maintenance;
+mod membership;
 mod replication;
+mod sessions;
+mod snapshot;
+mod transfer;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
@@ -22,10 +29,12 @@ use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
 use crate::runtime::message::Message;
 use crate::runtime::node::{HandlerResult, Node};
-use crate::state_machine::{Response, StateMachine};
+use crate::state_machine::Kv;
 use clients::ClientRequests;
-use log::{Log, OpId};
+use log::Log;
+use maintenance::Features;
 use replication::Leader;
+use sessions::Sessions;
 
 /// The timer that starts an election if no leader has been heard from.
 const ELECTION_TIMER: &str = "election";
@@ -33,9 +42,31 @@ const ELECTION_TIMER: &str = "election";
 const HEARTBEAT_TIMER: &str = "heartbeat";
 /// The timer that retries forwarded commands.
 const FORWARD_TIMER: &str = "forward";
+/// The timer that starts membership changes and leadership transfers.
+const MAINTENANCE_TIMER: &str = "maintenance";
+/// The timer that aborts a leadership transfer.
+const TRANSFER_TIMER: &str = "transfer";
+/// The timer that writes buffered entries. Used only by `Bug::AcksBeforeWrite`.
+const WRITE_TIMER: &str = "write";
 
 /// The interval between heartbeats, and between retries of `append_entries`.
 const HEARTBEAT_INTERVAL_NS: u64 = 50_000_000;
+
+/// The timing and feature set of a Raft node.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Variant {
+    /// Whether all timers are ten times as long.
+    pub(super) is_slow: bool,
+    /// Whether the node takes snapshots, changes the membership and transfers leadership.
+    pub(super) is_full: bool,
+}
+
+impl Variant {
+    /// Converts a duration of the fast variant to this variant.
+    fn scale(self, duration_ns: u64) -> u64 {
+        duration_ns * if self.is_slow { 10 } else { 1 }
+    }
+}
 
 enum Role {
     /// A follower, with the ID of the current term's leader if it is known.
@@ -45,9 +76,11 @@ enum Role {
     Leader(Leader),
 }
 
-/// A Raft node that replicates the state machine `M`.
-pub(super) struct Raft<M> {
+/// A Raft node that replicates a key-value store.
+pub(super) struct Raft {
     bugs: InjectedBug,
+    variant: Variant,
+    features: Features,
     log: Log,
     role: Role,
     /// The IDs of the in-flight RPCs that were sent in the current role.
@@ -56,24 +89,35 @@ pub(super) struct Raft<M> {
     election_attempts: u64,
     commit_index: usize,
     applied_index: usize,
-    machine: M,
-    /// The responses to all applied commands, used to deduplicate retries.
-    responses: BTreeMap<OpId, Response>,
+    machine: Kv,
+    sessions: Sessions,
     requests: ClientRequests,
 }
 
-impl<M: StateMachine> Raft<M> {
-    pub(super) fn new(bugs: InjectedBug, machine: M) -> Self {
+impl Raft {
+    pub(super) fn new(bugs: InjectedBug, mut variant: Variant) -> Self {
+        variant.is_full |= matches!(
+            bugs.0,
+            Some(
+                Bug::StuckTransfer
+                    | Bug::CompactsPastSnapshot
+                    | Bug::NonvoterCanLead
+                    | Bug::TwoChangesInFlight
+                    | Bug::ChangesBeforeNoop
+            )
+        );
         Self {
             bugs,
+            variant,
+            features: Features::default(),
             log: Log::default(),
             role: Role::Follower(None),
             pending_calls: BTreeSet::new(),
             election_attempts: 0,
             commit_index: 0,
             applied_index: 0,
-            machine,
-            responses: BTreeMap::new(),
+            machine: Kv::new(bugs),
+            sessions: Sessions::default(),
             requests: ClientRequests::default(),
         }
     }
@@ -106,19 +150,28 @@ impl<M: StateMachine> Raft<M> {
     }
 }
 
-/// Returns the size of the smallest majority of the cluster.
-fn majority(ctx: &Context) -> usize {
-    let node_count = ctx.peers().count() + 1;
-    node_count / 2 + 1
+/// Writes `bug: NAME` to stderr. Called whenever the injected bug makes the node act differently
+/// from a correct one, so that tests can locate the cause of a failure.
+fn log_bug(ctx: &mut Context, bugs: InjectedBug) {
+    ctx.log(&format!("bug: {}", bugs.name().unwrap_or_default()));
 }
 
-impl<M: StateMachine> Node for Raft<M> {
+impl Node for Raft {
     fn recover(&mut self, record: &str) {
         self.log.recover(record, self.bugs);
     }
 
     fn on_start(&mut self, ctx: &mut Context) {
-        match majority(ctx) {
+        if self.log.is_recovery_incomplete() {
+            log_bug(ctx, self.bugs);
+        }
+        let nodes = ctx.peers().chain([ctx.node_id()]);
+        self.log.bootstrap(nodes.map(str::to_owned).collect());
+        self.restore_snapshot();
+        if self.variant.is_full {
+            self.start_maintenance(ctx);
+        }
+        match self.log.majority() {
             1 => self.start_election(ctx),
             _ => self.reset_election_timer(ctx),
         }
@@ -133,6 +186,8 @@ impl<M: StateMachine> Node for Raft<M> {
         match &*message.kind {
             "request_vote" => self.on_request_vote(ctx, message)?,
             "append_entries" => self.on_append_entries(ctx, message)?,
+            "install_snapshot" => self.on_install_snapshot(ctx, message)?,
+            "timeout_now" => self.on_timeout_now(ctx, message)?,
             "forward" => self.propose(ctx, message.parse_body()?),
             "forward_res" => self.on_forward_response(ctx, message.parse_body()?),
             _ => {}
@@ -154,6 +209,9 @@ impl<M: StateMachine> Node for Raft<M> {
         match name {
             ELECTION_TIMER => self.start_election(ctx),
             HEARTBEAT_TIMER => self.send_heartbeats(ctx),
+            MAINTENANCE_TIMER => self.on_maintenance_timer(ctx),
+            TRANSFER_TIMER => self.on_transfer_timeout(ctx),
+            WRITE_TIMER => self.log.flush(ctx),
             _ => self.on_forward_timeout(ctx),
         }
     }
