@@ -7,8 +7,10 @@
 mod kafka_checks;
 mod maelstrom;
 mod processes;
+mod raft_membership;
 mod raft_model;
 mod raft_rules;
+mod raft_table;
 mod scale;
 #[path = "../support/mod.rs"]
 mod support;

@@ -5,18 +5,28 @@ use checker::Verdict;
 use checker::report::CheckResult;
 use protocol::RawValue;
 use workloads::checks::RunChecks;
-use workloads::{Event, RunSetup, workload_by_name};
+use workloads::{Event, RunSetup, Workload, workload_by_name};
 
 use super::raft_model::{RaftBug, generate_events};
 use super::trial::trial_options;
 
 fn check_raft(node_count: usize, events: &[Event]) -> CheckResult {
+    let workload = workload_by_name("raft").expect("built in");
+    check_workload(workload, node_count, events)
+}
+
+/// Returns the result of the `raft` check of `workload`.
+pub(super) fn check_workload(
+    workload: &Workload,
+    node_count: usize,
+    events: &[Event],
+) -> CheckResult {
     let options = &trial_options("raft", node_count, &[]);
     let setup = RunSetup {
         options,
         node_ids: &options.node_ids(),
     };
-    let mut checks = RunChecks::new(workload_by_name("raft").expect("built in"), &setup);
+    let mut checks = RunChecks::new(workload, &setup);
     events.iter().for_each(|event| checks.on_event(event));
     let mut results = checks.finish().checks.into_iter();
     results.find(|check| check.name == "raft").expect("a check")
@@ -66,6 +76,7 @@ fn unrecognized_message_names_give_unknown_verdict() {
         "append_entries_res",
         "leader_commit",
         "success",
+        "prev_log_term",
     ] {
         let mut events = generate_events(1, 3, None);
         assert_eq!(check_raft(3, &events).verdict, Verdict::Valid);

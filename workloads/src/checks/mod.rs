@@ -10,6 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use checker::Verdict;
 use checker::report::CheckResult;
 
+use crate::builtin::raft::RaftMonitor;
 use crate::client::generator::RunSetup;
 use crate::event::{Event, ProblemCategory};
 use crate::monitor::Monitor;
@@ -99,6 +100,9 @@ impl RunChecks {
         {
             match &check.kind {
                 workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
+                workload::CheckKind::Raft(table) => {
+                    checks.push(Box::new(RaftMonitor::new(table, setup.node_ids)));
+                }
                 workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
                 workload::CheckKind::CustomModel(spec) => {
                     checks.push(Box::new(GuaranteeMonitor::for_custom_model(

@@ -3,12 +3,12 @@
 use checker::{Guarantee, Level, ModelKind};
 
 use super::raw::WorkloadFile;
-use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, txn, vector_kv};
+use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, raft, txn, vector_kv};
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
 use crate::rules::parse_allowlist_rule;
 use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
-use crate::workload::{CheckDef, CheckKind, CustomModelSpec, GuaranteeSpec};
+use crate::workload::{CheckDef, CheckKind, CustomModelSpec, GuaranteeSpec, Workload};
 
 /// Returns a guarantee check for each model of the operations, followed by the monitors of the
 /// `[check.NAME]` tables.
@@ -85,7 +85,7 @@ pub(super) fn apply_check_tables(
         lww_kv::MONITORS,
         vector_kv::MONITORS,
         anti_entropy::MONITORS,
-        crate::builtin::raft::MONITORS,
+        raft::MONITORS,
         crate::builtin::cas::MONITORS,
         crate::builtin::exercises::MONITORS,
     ];
@@ -108,6 +108,31 @@ pub(super) fn apply_check_tables(
                 "",
                 "a check needs either `model` or `monitor`: to check messages, use [rule.NAME]",
             ),
+        }
+    }
+}
+
+/// Applies the `[raft]` table to the check of that name. Removes the inherited `leader` rule, which
+/// only knows the built-in message names. The monitor checks the same property.
+pub(super) fn apply_raft_table(
+    file: &mut TomlFile<'_>,
+    raw: &WorkloadFile,
+    workload: &mut Workload,
+) {
+    let Some(table) = &raw.raft else { return };
+    let at = &mut file.cursor("raft");
+    let table = Box::leak(Box::new(table.parse(at)));
+    let checks = &mut workload.checks;
+    match checks.iter_mut().find(|check| check.name == raft::NAME) {
+        Some(check) => check.kind = CheckKind::Raft(table),
+        None => {
+            at.error_if_first("[raft] has no effect here: set extends = \"raft\" in [workload]");
+        }
+    }
+    checks.retain(|check| check.name != "leader");
+    for requirement in &mut workload.requirements {
+        if requirement.check == "leader" {
+            requirement.check = raft::NAME;
         }
     }
 }

@@ -111,6 +111,7 @@ pub(crate) fn parse(
             .as_deref()
             .map_or(workload.title, leak_single_line);
         workload.doc = header.doc.as_deref().map_or(workload.doc, leak_single_line);
+        checks::apply_raft_table(file, &raw, &mut workload);
         checks::add_rules(file, &raw, &mut workload.checks);
         workload.availability = raw
             .availability

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::availability::RawAvailability;
+use crate::builtin::raft::RawRaftTable;
 use crate::client::operations::{RawOp, RawOpSettings};
 use crate::options::RunOptions;
 use crate::rules::RawRule;
@@ -35,6 +36,8 @@ pub(super) struct WorkloadFile {
     /// Rules that messages must follow.
     #[serde(default)]
     pub(super) rule: BTreeMap<String, RawRule>,
+    /// The names that a program uses for Raft's messages and fields. Requires `extends = "raft"`.
+    pub(super) raft: Option<RawRaftTable>,
     /// Checks with custom names and descriptions.
     #[serde(default)]
     pub(super) check: BTreeMap<String, RawCheck>,

@@ -66,7 +66,12 @@ impl<'a> RawFields<'a> {
 
     /// Returns the raw JSON of a field. If the name occurs more than once, the last value wins.
     pub(crate) fn get(&self, name: &str) -> Option<&'a str> {
-        Some(self.0.iter().rfind(|(other, _)| other.0 == name)?.1.get())
+        self.get_raw(name).map(RawValue::get)
+    }
+
+    /// Like `get`, but returns a value that can be split into fields in turn.
+    pub(crate) fn get_raw(&self, name: &str) -> Option<&'a RawValue> {
+        Some(self.0.iter().rfind(|(other, _)| other.0 == name)?.1)
     }
 
     /// Returns the `type` field, or an empty string if it is missing or not a string.
@@ -75,13 +80,9 @@ impl<'a> RawFields<'a> {
         kind.map(|kind| kind.0).unwrap_or_default()
     }
 
-    /// Returns an ID field such as `msg_id` or `in_reply_to`. Nodes may use any JSON value as an ID
-    /// among themselves, so values other than unsigned integers are hashed.
+    /// Returns an ID field such as `msg_id` or `in_reply_to`.
     pub(crate) fn get_id(&self, name: &str) -> Option<u64> {
-        let text = self.get(name)?;
-        let parse_as_json = || number::to_u64(&serde_json::from_str(text).ok()?);
-        let id = text.parse().ok().or_else(parse_as_json);
-        Some(id.unwrap_or_else(|| FxBuildHasher.hash_one(text)))
+        self.get(name).map(parse_id)
     }
 
     /// Parses the fields in `names`. `src` and `dest` come from the envelope unless the body has
@@ -100,6 +101,14 @@ impl<'a> RawFields<'a> {
                 .collect(),
         )
     }
+}
+
+/// Parses the JSON of an ID. Nodes may use any JSON value as an ID among themselves, so values
+/// other than unsigned integers are hashed.
+pub(crate) fn parse_id(text: &str) -> u64 {
+    let parse_as_json = || number::to_u64(&serde_json::from_str(text).ok()?);
+    let id = text.parse().ok().or_else(parse_as_json);
+    id.unwrap_or_else(|| FxBuildHasher.hash_one(text))
 }
 
 impl<'a> Visitor<'a> for RawFields<'a> {

@@ -28,7 +28,7 @@ mod rule;
 mod tests;
 mod values;
 
-pub(crate) use message::RawFields;
+pub(crate) use message::{RawFields, parse_id};
 pub(crate) use monitor::RulesMonitor;
 pub(crate) use parse::{RawRule, parse_allowlist_rule};
 pub(crate) use recent::BoundedMap;

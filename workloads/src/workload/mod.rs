@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::builtin::raft::RaftTable;
 use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
 use crate::client::operations::{OpDef, Operations, RequiredOp, RpcExample, TemplateGenerator};
 use crate::monitor::MonitorFactory;
@@ -303,6 +304,8 @@ pub(crate) enum CheckKind {
     CustomModel(CustomModelSpec),
     /// Runs a monitor, written in Rust, over all events.
     Monitor(MonitorFactory),
+    /// Runs the Raft monitor on the messages that a `[raft]` table describes.
+    Raft(&'static RaftTable),
     /// Evaluates a message rule from the workload file.
     Rule(&'static Rule),
 }

@@ -1,11 +1,17 @@
 //! Matches replies to their requests.
 //!
-//! A `msg_id` can repeat because of a duplicate, a retry, or a restart of the caller. A reply that
-//! could belong to several requests can justify a node's later actions, but never counts as a
-//! violation.
+//! Without `in_reply_to`, a reply is matched by its link, its term and the index that it
+//! acknowledges. A `msg_id` can also repeat, because of a duplicate, a retry, or a restart of the
+//! caller. A reply that could belong to several requests can justify a node's later actions, but
+//! never counts as a violation.
+
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
 
 use super::elections::TermRecord;
-use super::message::Request;
+use super::message::{Reply, Request};
+use super::table::Kind;
 use crate::rules::BoundedMap;
 
 /// A request that has been delivered to its receiver.
@@ -19,6 +25,7 @@ pub(super) struct DeliveredRequest {
 }
 
 /// The requests that a reply may belong to.
+#[derive(Default)]
 pub(super) struct ReplyMatch {
     pub(super) requests: Vec<DeliveredRequest>,
     /// Whether exactly one request matches and the reply is not a duplicate.
@@ -33,17 +40,38 @@ struct Call {
     pending: u32,
 }
 
-/// Identifies a call as `(caller index, callee index, is a request_vote, msg_id)`.
-pub(super) type CallKey = (usize, usize, bool, u64);
+/// Identifies the calls of one kind on a link as `(caller index, callee index, kind)`.
+pub(super) type Channel = (usize, usize, Kind);
 
-/// The recently delivered requests, for matching with replies.
+/// The requests of one term that a channel has delivered.
+struct TermCalls {
+    /// The `receiver_term` of the first request.
+    receiver_term: Option<TermRecord>,
+    /// The first request that ended at each index.
+    by_last_index: BTreeMap<i64, DeliveredRequest>,
+}
+
+/// The delivered requests, for matching with replies.
 #[derive(Default)]
-pub(super) struct CallTracker(BoundedMap<CallKey, Call>);
+pub(super) struct CallTracker {
+    by_id: BoundedMap<(Channel, u64), Call>,
+    by_term: FxHashMap<Channel, BTreeMap<i64, TermCalls>>,
+}
 
 impl CallTracker {
     /// Records the delivery of a request.
-    pub(super) fn on_delivery(&mut self, key: CallKey, delivered: DeliveredRequest) {
-        let mut call = self.0.remove(&key).unwrap_or_default();
+    pub(super) fn on_delivery(&mut self, channel: Channel, delivered: DeliveredRequest) {
+        let (terms, request) = (self.by_term.entry(channel).or_default(), &delivered.request);
+        let calls = terms.entry(request.term).or_insert_with(|| TermCalls {
+            receiver_term: delivered.receiver_term,
+            by_last_index: BTreeMap::new(),
+        });
+        let first = calls.by_last_index.entry(request.last().index);
+        first.or_insert_with(|| delivered.clone());
+        let Some(key) = request.msg_id.map(|id| (channel, id)) else {
+            return;
+        };
+        let mut call = self.by_id.remove(&key).unwrap_or_default();
         if call.requests.last().map(|last| &last.request) != Some(&delivered.request) {
             call.is_ambiguous = call.pending > 0;
             if !call.is_ambiguous {
@@ -52,13 +80,54 @@ impl CallTracker {
             call.requests.push(delivered);
         }
         call.pending += 1;
-        self.0.insert(key, call);
+        self.by_id.insert(key, call);
     }
 
-    /// Returns the requests that a reply may belong to, or `None` if none was delivered. A
-    /// successful reply also returns earlier ambiguous requests, each only once.
-    pub(super) fn match_reply(&mut self, key: CallKey, is_success: bool) -> Option<ReplyMatch> {
-        let mut call = self.0.remove(&key)?;
+    /// Returns the requests that `reply` may belong to, or `None` if its `in_reply_to` matches no
+    /// request. `term_before_kill` is the term that the sender had reached when it was last killed.
+    pub(super) fn match_reply(
+        &mut self,
+        channel: Channel,
+        reply: &Reply,
+        term_before_kill: Option<TermRecord>,
+    ) -> Option<ReplyMatch> {
+        let is_success = reply.is_success != Some(false);
+        if let Some(id) = reply.in_reply_to {
+            let matched = self.match_by_id((channel, id), is_success)?;
+            let ends_at = |index| {
+                let mut requests = matched.requests.iter();
+                requests.all(|one| one.request.last().index == index)
+            };
+            if !is_success || reply.index.is_none_or(ends_at) {
+                return Some(matched);
+            }
+        }
+        let mut matched = ReplyMatch::default();
+        let terms = self.by_term.get(&channel).filter(|_| is_success);
+        // Some programs fill in the term of a reply before they adopt the term of the request.
+        let terms = (terms.into_iter()).flat_map(|all| all.range(reply.term.unwrap_or(i64::MIN)..));
+        for (term, calls) in terms {
+            let all = &calls.by_last_index;
+            let covering = reply.index.and_then(|index| all.range(index..).next());
+            let (index, delivered) = covering.or(all.last_key_value())?;
+            // Requests of one term that end at the same index are interchangeable, because
+            // accepting any of them means having the leader's log up to that index.
+            matched.is_certain = matched.requests.is_empty()
+                && reply.term == Some(*term)
+                && (reply.index == Some(*index) || reply.kind == Kind::Vote && all.len() == 1);
+            let known_terms = calls.receiver_term.into_iter().chain(term_before_kill);
+            matched.requests.push(DeliveredRequest {
+                receiver_term: known_terms.max_by_key(|record| record.term),
+                ..delivered.clone()
+            });
+        }
+        Some(matched)
+    }
+
+    /// Returns the requests with this ID, or `None` if none was delivered. A successful reply also
+    /// returns earlier ambiguous requests, each only once.
+    fn match_by_id(&mut self, key: (Channel, u64), is_success: bool) -> Option<ReplyMatch> {
+        let mut call = self.by_id.remove(&key)?;
         let earlier = if is_success {
             call.requests.len() - 1
         } else {
@@ -68,7 +137,7 @@ impl CallTracker {
         requests.extend(call.requests.last().cloned());
         let is_certain = !call.is_ambiguous && call.pending > 0;
         call.pending = call.pending.saturating_sub(1);
-        self.0.insert(key, call);
+        self.by_id.insert(key, call);
         Some(ReplyMatch {
             requests,
             is_certain,

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::elections::ElectionChecker;
+use super::membership::{Membership, Quorum};
 use super::message::{LogPosition, Request};
-use super::{Action, SafetyResult, SafetyViolation, Witness, majority};
+use super::{Action, SafetyResult, SafetyViolation, Witness};
 use checker::report::AnomalyKind;
 
 /// An entry that a leader has announced as committed.
@@ -24,6 +25,8 @@ struct TermState {
     matched: BTreeMap<usize, (LogPosition, Witness)>,
     /// The terms of the entries that the leader has referred to but not yet committed, by index.
     uncommitted: BTreeMap<i64, i64>,
+    /// The last entry that the leader is known to have.
+    last: Option<LogPosition>,
 }
 
 impl TermState {
@@ -36,20 +39,19 @@ impl TermState {
 }
 
 /// Tracks committed entries and checks the commit rules.
+#[derive(Default)]
 pub(super) struct CommitChecker {
-    node_count: usize,
     terms: BTreeMap<i64, TermState>,
     /// The committed entries, by index.
     committed: BTreeMap<i64, Commit>,
 }
 
 impl CommitChecker {
-    pub(super) fn new(node_count: usize) -> Self {
-        Self {
-            node_count,
-            terms: BTreeMap::new(),
-            committed: BTreeMap::new(),
-        }
+    /// Returns the followers that may have acknowledged the log of the leader of `term`, each with
+    /// its last acknowledged entry.
+    pub(super) fn acknowledged(&self, term: i64) -> Vec<(usize, LogPosition, Witness)> {
+        let term = self.terms.get(&term).into_iter();
+        term.flat_map(|term| term.replicas(i64::MIN)).collect()
     }
 
     /// Returns the number of entries that are known to be committed.
@@ -59,8 +61,12 @@ impl CommitChecker {
 
     /// Records that the node of `action` may have acknowledged the leader's log up to `last`.
     pub(super) fn record_match(&mut self, action: &Action<'_>, last: LogPosition) {
-        let matched = &mut self.terms.entry(action.term).or_default().matched;
-        let old = matched.entry(action.node).or_insert((last, action.witness));
+        let term = self.terms.entry(action.term).or_default();
+        term.last = term.last.max(Some(last));
+        let old = term
+            .matched
+            .entry(action.node)
+            .or_insert((last, action.witness));
         if old.0.index < last.index {
             *old = (last, action.witness);
         }
@@ -73,8 +79,14 @@ impl CommitChecker {
         action: &Action<'_>,
         request: &Request,
         elections: &ElectionChecker,
+        membership: &mut Membership,
     ) -> SafetyResult {
         self.check_leader_completeness(action, elections)?;
+        let candidacy = elections.candidate_last_entry(action.node, action.term);
+        let last = &mut self.terms.entry(action.term).or_default().last;
+        *last = Some(request.last())
+            .max(*last)
+            .max(candidacy.map(|one| one.0));
         for entry in request
             .positions()
             .filter(|entry| elections.is_real_entry(*entry))
@@ -97,7 +109,7 @@ impl CommitChecker {
         }
         new.into_iter()
             .rev()
-            .try_for_each(|entry| self.check_commit(action, entry))
+            .try_for_each(|entry| self.check_commit(action, entry, elections, membership))
     }
 
     /// Checks Leader Completeness: a leader's log must contain all entries committed in earlier
@@ -125,10 +137,26 @@ impl CommitChecker {
         Ok(())
     }
 
-    fn check_commit(&mut self, action: &Action<'_>, entry: LogPosition) -> SafetyResult {
+    fn check_commit(
+        &mut self,
+        action: &Action<'_>,
+        entry: LogPosition,
+        elections: &ElectionChecker,
+        membership: &mut Membership,
+    ) -> SafetyResult {
         let newest = self.committed.last_key_value().map(|(index, _)| *index);
-        if newest < Some(entry.index) && !self.is_committable(entry.index) {
-            return Err(self.premature_commit_violation(action, entry));
+        if newest < Some(entry.index) {
+            membership.require_quorum(
+                action,
+                |membership, quorum| {
+                    self.is_committable(entry.index, elections, membership, quorum)
+                },
+                |membership| {
+                    let config = membership.config_at(entry, elections);
+                    let voters = config.map(|config| config.voters).unwrap_or_default();
+                    self.premature_commit_violation(action, entry, &voters)
+                },
+            )?;
         }
         let commit = self.committed.entry(entry.index).or_insert(Commit {
             entry,
@@ -139,13 +167,26 @@ impl CommitChecker {
     }
 
     /// Returns whether the leader of any term could have committed `index`, even if it never
-    /// announced the commit. An entry on all nodes is safe regardless of its term (section 5.4.2 of
-    /// the paper).
-    fn is_committable(&self, index: i64) -> bool {
+    /// announced the commit. An entry on all voters is safe regardless of its term (section 5.4.2
+    /// of the paper).
+    fn is_committable(
+        &self,
+        index: i64,
+        elections: &ElectionChecker,
+        membership: &mut Membership,
+        quorum: Quorum,
+    ) -> bool {
         self.terms.iter().rev().any(|(number, term)| {
-            let own = term.replicas(index).filter(|one| one.1.term == *number);
-            1 + own.count() >= majority(self.node_count)
-                || 1 + term.replicas(index).count() >= self.node_count
+            let Some(last) = term.last.filter(|last| last.index >= index) else {
+                return false;
+            };
+            let leader = elections.leader(*number);
+            let own = || term.replicas(index).filter(|one| one.1.term == *number);
+            let all = || term.replicas(index).map(|one| one.0).chain(leader);
+            membership.any_config(last, index, elections, |config| {
+                config.has_quorum(own().map(|one| one.0).chain(leader), quorum)
+                    || config.count(all()) == config.voters.len()
+            })
         })
     }
 
@@ -153,11 +194,14 @@ impl CommitChecker {
         &self,
         action: &Action<'_>,
         entry: LogPosition,
+        voters: &[usize],
     ) -> SafetyViolation {
-        let term = self.terms.get(&action.term).into_iter();
-        let replicas: Vec<_> = term.flat_map(|term| term.replicas(entry.index)).collect();
-        let (count, needed) = (1 + replicas.len(), majority(self.node_count));
-        let names = action.format_nodes(replicas.iter().map(|one| one.0).chain([action.node]));
+        let mut replicas = self.acknowledged(action.term);
+        replicas.retain(|one| one.1.index >= entry.index);
+        let nodes = replicas.iter().map(|one| one.0).chain([action.node]);
+        let nodes = nodes.filter(|node| voters.contains(node));
+        let (count, needed) = (nodes.clone().count(), Quorum::Majority.size(voters.len()));
+        let names = action.format_nodes(nodes);
         let text = format!(
             "{}, the leader of term {}, committed {entry}",
             action.node_name(),

@@ -1,5 +1,5 @@
-//! Election rules: terms never decrease, each node votes at most once per term, and a leader needs
-//! a majority.
+//! Election rules: terms never decrease, each node votes at most once per term, and a term has at
+//! most one leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use checker::report::AnomalyKind;
 use rustc_hash::FxHashMap;
 
 use super::message::LogPosition;
-use super::{Action, SafetyResult, SafetyViolation, Witness, majority};
+use super::{Action, SafetyResult, SafetyViolation, Witness};
 
 /// A term in which a node has acted as candidate, voter, leader or follower, with the messages that
 /// show it. From then on, the node must reject older terms.
@@ -45,20 +45,36 @@ pub(super) struct ElectionChecker {
     /// The candidates, by term and node.
     candidates: FxHashMap<(i64, usize), Candidate>,
     terms: BTreeSet<i64>,
+    /// The leader of each term, and its first request.
+    leaders: FxHashMap<i64, (usize, Witness)>,
+    /// The end of the log before the first election, such as a bootstrap configuration.
+    bootstrap: Option<LogPosition>,
+    /// Whether a candidate must persist its term and its own vote before it requests votes. Safety
+    /// only requires this before it leads, and some libraries do both concurrently.
+    is_candidacy_durable: bool,
 }
 
 impl ElectionChecker {
-    pub(super) fn new(node_count: usize) -> Self {
+    pub(super) fn new(node_count: usize, is_candidacy_durable: bool) -> Self {
         Self {
             nodes: vec![NodeState::default(); node_count],
             votes: FxHashMap::default(),
             candidates: FxHashMap::default(),
             terms: BTreeSet::new(),
+            leaders: FxHashMap::default(),
+            bootstrap: None,
+            is_candidacy_durable,
         }
     }
 
     /// Records that `node` was killed.
     pub(super) fn on_kill(&mut self, node: usize) {
+        if !self.is_candidacy_durable {
+            self.votes.retain(|(term, voter), (candidate, _)| {
+                let has_led = self.leaders.get(term).is_some_and(|one| one.0 == node);
+                (*voter, *candidate) != (node, node) || has_led
+            });
+        }
         let node = &mut self.nodes[node];
         node.term_before_kill = node.latest_term;
         node.kills += 1;
@@ -76,10 +92,10 @@ impl ElectionChecker {
         self.nodes[node].term_before_kill
     }
 
-    /// Returns whether `entry` is from a term that had an election. Any other entry is a
-    /// placeholder at the start of every log.
+    /// Returns whether a leader appended `entry`. Any other entry is a placeholder or a bootstrap
+    /// entry at the start of every log.
     pub(super) fn is_real_entry(&self, entry: LogPosition) -> bool {
-        self.terms.contains(&entry.term)
+        self.terms.contains(&entry.term) && Some(entry) > self.bootstrap
     }
 
     /// Returns the number of terms that had a candidate.
@@ -87,10 +103,15 @@ impl ElectionChecker {
         self.terms.len()
     }
 
-    /// Returns whether `node` may have received a majority of the votes in `term`.
-    pub(super) fn has_won(&self, node: usize, term: i64) -> bool {
+    /// Returns the node that has acted as leader in `term`.
+    pub(super) fn leader(&self, term: i64) -> Option<usize> {
+        Some(self.leaders.get(&term)?.0)
+    }
+
+    /// Returns the votes that `node` may have received in `term`, by voter.
+    pub(super) fn votes(&self, node: usize, term: i64) -> BTreeMap<usize, Witness> {
         let candidate = self.candidates.get(&(term, node));
-        candidate.is_some_and(|one| one.votes.len() >= majority(self.nodes.len()))
+        candidate.map(|one| one.votes.clone()).unwrap_or_default()
     }
 
     /// Returns the last log entry that `node` reported as a candidate in `term`.
@@ -146,12 +167,23 @@ impl ElectionChecker {
         action: &Action<'_>,
         last: LogPosition,
     ) -> SafetyResult {
+        let before = self.nodes[action.node].latest_term;
+        let earlier = self.term_before_kill(action.node);
+        self.check_term(action, earlier, "started an election in")?;
+        if !self.is_candidacy_durable {
+            self.nodes[action.node].latest_term = before;
+        }
+        if self.terms.is_empty() {
+            self.bootstrap = Some(last);
+        }
         self.terms.insert(action.term);
         let candidate = self
             .candidates
             .entry((action.term, action.node))
             .or_default();
-        candidate.last.get_or_insert((last, action.witness));
+        if candidate.last.is_none_or(|(old, _)| old < last) {
+            candidate.last = Some((last, action.witness));
+        }
         self.record_vote(action, action.node);
         self.check_vote(action, action.node)
     }
@@ -188,25 +220,16 @@ impl ElectionChecker {
         Err(SafetyViolation::new(AnomalyKind::DoubleVote, text).with_witnesses([first.witness]))
     }
 
-    /// Checks that the sender of an `append_entries` request won the election for its term.
-    pub(super) fn check_leader(&mut self, action: &Action<'_>) -> SafetyResult {
-        if self.has_won(action.node, action.term) {
+    /// Records the leader of a term, and checks that the term had no other leader.
+    pub(super) fn check_sole_leader(&mut self, action: &Action<'_>) -> SafetyResult {
+        self.terms.insert(action.term);
+        let first = self.leaders.entry(action.term);
+        let (leader, witness) = *first.or_insert((action.node, action.witness));
+        if leader == action.node {
             return Ok(());
         }
-        let candidate = self
-            .candidates
-            .entry((action.term, action.node))
-            .or_default();
-        let votes = &candidate.votes;
-        let text = format!(
-            "{} acted as leader in term {} with {} of the {} required votes{}",
-            action.node_name(),
-            action.term,
-            votes.len(),
-            majority(self.nodes.len()),
-            action.format_nodes(votes.keys().copied()),
-        );
-        Err(SafetyViolation::new(AnomalyKind::UnelectedLeader, text)
-            .with_witnesses(votes.values().copied()))
+        let (name, other) = (action.node_name(), &action.names[leader]);
+        let text = format!("{other} and {name} both led term {}", action.term);
+        Err(SafetyViolation::new(AnomalyKind::TwoLeaders, text).with_witnesses([witness]))
     }
 }

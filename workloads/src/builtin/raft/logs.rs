@@ -7,7 +7,8 @@ use checker::report::AnomalyKind;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::elections::ElectionChecker;
-use super::message::{LogPosition, Request};
+use super::message::{LogPosition, Payload, Request};
+use super::table::Kind;
 use super::{Action, SafetyResult, SafetyViolation, Witness};
 
 /// An entry as it was first sent.
@@ -27,8 +28,11 @@ struct NodeState {
     last_known: Option<(i64, LogPosition, Witness)>,
     /// Whether the node was killed after `last_known` was recorded.
     was_killed: bool,
-    /// Whether the node was sent a snapshot. Snapshots change the log in ways that are not tracked.
-    has_snapshot: bool,
+    /// The highest index of any snapshot delivered to the node.
+    snapshot_index: Option<i64>,
+    /// Whether the node was sent an unrecognized message that may be a snapshot, which changes the
+    /// log in unknown ways.
+    has_unknown_snapshot: bool,
 }
 
 impl NodeState {
@@ -70,9 +74,9 @@ impl LogChecker {
         node.was_killed = true;
     }
 
-    /// Records that `node` was sent a snapshot.
-    pub(super) fn on_snapshot(&mut self, node: usize) {
-        self.nodes[node].has_snapshot = true;
+    /// Records that `node` was sent an unrecognized message that may be a snapshot.
+    pub(super) fn on_unknown_snapshot(&mut self, node: usize) {
+        self.nodes[node].has_unknown_snapshot = true;
     }
 
     /// Returns whether a leader of a term after `term` may have changed the node's log.
@@ -86,8 +90,9 @@ impl LogChecker {
         &mut self,
         action: &Action<'_>,
         request: &Request,
-        ops: &[&str],
+        payloads: &[Payload<'_>],
     ) -> SafetyResult {
+        let ops = payloads.iter().map(|payload| payload.op);
         for ((entry, previous), op) in request.entries.iter().zip(request.positions()).zip(ops) {
             let raw_hash = FxBuildHasher.hash_one(op);
             let canonical_hash = || {
@@ -122,10 +127,14 @@ impl LogChecker {
         Ok(())
     }
 
-    /// Records the delivery of an `append_entries` request to `node`.
+    /// Records the delivery of a leader's request to `node`.
     pub(super) fn on_delivery(&mut self, node: usize, request: &Request) {
-        let newest = &mut self.nodes[node].leader_term;
-        *newest = Some(request.term).max(*newest);
+        let state = &mut self.nodes[node];
+        state.leader_term = state.leader_term.max(Some(request.term));
+        if request.kind == Kind::Snapshot {
+            state.snapshot_index = state.snapshot_index.max(Some(request.base.index));
+            state.last_known = None;
+        }
         for entry in &request.entries {
             *self.offered.entry((node, *entry)).or_default() += 1;
         }
@@ -148,13 +157,14 @@ impl LogChecker {
         elections: &ElectionChecker,
     ) -> SafetyResult {
         let (node, base) = (&mut self.nodes[action.node], request.base);
-        if request.entries.is_empty() || node.has_snapshot {
+        if request.entries.is_empty() || node.has_unknown_snapshot {
             return Ok(());
         }
         let offered = self.offered.get(&(action.node, base));
         if elections.is_real_entry(base)
+            && Some(base.index) > node.snapshot_index
             && offered.is_none_or(|count| *count == 0)
-            && !elections.has_won(action.node, base.term)
+            && elections.leader(base.term) != Some(action.node)
         {
             let text = format!(
                 "{} accepted entries that follow {base} without ever accepting that entry",
@@ -177,7 +187,7 @@ impl LogChecker {
     ) -> SafetyViolation {
         let conflicts = self.entries.iter().filter(|(entry, _)| {
             let was_offered = self.offered.get(&(node, **entry)) > Some(&0);
-            entry.index == base.index && (was_offered || elections.has_won(node, entry.term))
+            entry.index == base.index && (was_offered || elections.leader(entry.term) == Some(node))
         });
         let conflict = conflicts.max_by_key(|(entry, _)| **entry);
         let text = match conflict {
@@ -203,7 +213,7 @@ impl LogChecker {
         let Some((term, own, witness)) = node.last_known else {
             return Ok(());
         };
-        let is_known = !node.has_snapshot && !self.has_newer_leader(action.node, term);
+        let is_known = !node.has_unknown_snapshot && !self.has_newer_leader(action.node, term);
         if !is_known || term >= action.term || own <= last {
             return Ok(());
         }

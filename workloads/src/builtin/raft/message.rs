@@ -1,18 +1,12 @@
-//! Parses the fields of Raft's four message types that the checks need.
+//! Parses the fields of Raft's messages that the checks need.
 
 use std::fmt;
 
 use protocol::RawValue;
 
-use crate::rules::RawFields;
-
-/// The message types, with each request followed by its reply.
-pub(super) const MESSAGE_TYPES: [&str; 4] = [
-    "request_vote",
-    "request_vote_res",
-    "append_entries",
-    "append_entries_res",
-];
+use super::table::{Kind, RaftTable};
+use super::template::{Captures, Template};
+use crate::rules::{RawFields, parse_id};
 
 /// The term and index of a log entry. The log whose last entry compares greater is more up to date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,66 +21,24 @@ impl fmt::Display for LogPosition {
     }
 }
 
-/// A `request_vote` or `append_entries` request.
+/// A request from a candidate or a leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Request {
-    pub(super) msg_id: u64,
+    pub(super) kind: Kind,
+    pub(super) msg_id: Option<u64>,
     pub(super) term: i64,
-    /// The candidate's last entry, or the entry that precedes those that the leader sends.
+    /// The last entry of the candidate or of the snapshot, or the entry that precedes those that
+    /// the leader sends. Zero in a heartbeat.
     pub(super) base: LogPosition,
     pub(super) entries: Vec<LogPosition>,
-    /// The leader's commit index. `None` in a `request_vote`.
+    /// An index that the leader knows to be committed. `None` in a `request_vote`.
     pub(super) commit: Option<i64>,
 }
 
 impl Request {
-    /// Parses a request, and returns it with the raw `op` of each entry.
-    ///
-    /// # Errors
-    ///
-    /// Returns the name of a missing or invalid field.
-    pub(super) fn parse<'a>(
-        fields: &RawFields<'a>,
-        is_vote: bool,
-    ) -> Result<(Self, Vec<&'a str>), &'static str> {
-        let (term, index) = match is_vote {
-            true => ("last_log_term", "last_log_index"),
-            false => ("prev_log_term", "prev_log_index"),
-        };
-        let mut request = Self {
-            msg_id: fields.get_id("msg_id").ok_or("msg_id")?,
-            term: parse_integer(fields, "term")?,
-            base: LogPosition {
-                // An empty log has no last term.
-                term: match fields.get(term) {
-                    Some("null") => 0,
-                    _ => parse_integer(fields, term)?,
-                },
-                index: parse_integer(fields, index)?,
-            },
-            entries: Vec::new(),
-            commit: None,
-        };
-        let mut ops = Vec::new();
-        if !is_vote {
-            request.commit = Some(parse_integer(fields, "leader_commit")?);
-            let entries = fields.get("entries").ok_or("entries")?;
-            let entries: Option<Vec<&RawValue>> =
-                serde_json::from_str(entries).map_err(|_| "entries")?;
-            for entry in entries.into_iter().flatten().map(RawFields::from_body) {
-                request.entries.push(LogPosition {
-                    term: parse_integer(&entry, "term").map_err(|_| "entries[].term")?,
-                    index: request.last().index.saturating_add(1),
-                });
-                ops.push(entry.get("op").unwrap_or("null"));
-            }
-        }
-        Ok((request, ops))
-    }
-
     /// Returns whether this is a `request_vote`.
     pub(super) fn is_vote(&self) -> bool {
-        self.commit.is_none()
+        self.kind == Kind::Vote
     }
 
     /// Returns the last entry in the request, or `base` if there are no entries.
@@ -100,19 +52,166 @@ impl Request {
     }
 }
 
-/// Parses a reply into its `in_reply_to` and its success flag. Fails with the name of a missing or
-/// invalid field.
-pub(super) fn parse_reply(
-    fields: &RawFields<'_>,
-    is_vote: bool,
-) -> Result<(u64, bool), &'static str> {
-    let name = if is_vote { "vote_granted" } else { "success" };
-    let is_success = fields.get(name).and_then(|text| text.parse().ok());
-    let msg_id = fields.get_id("in_reply_to").ok_or("in_reply_to")?;
-    Ok((msg_id, is_success.ok_or(name)?))
+/// The unparsed contents of a log entry.
+pub(super) struct Payload<'a> {
+    pub(super) op: &'a str,
+    /// The voters, if this is a configuration entry. `null` if the table cannot name them.
+    pub(super) voters: Option<&'a str>,
 }
 
-fn parse_integer(fields: &RawFields<'_>, name: &'static str) -> Result<i64, &'static str> {
-    let text = fields.get(name).ok_or(name)?;
-    text.trim_end_matches(".0").parse().map_err(|_| name)
+/// A reply to a [`Request`].
+pub(super) struct Reply {
+    /// The kind of the request.
+    pub(super) kind: Kind,
+    pub(super) in_reply_to: Option<u64>,
+    pub(super) term: Option<i64>,
+    /// `None` if replies of this kind do not report it.
+    pub(super) is_success: Option<bool>,
+    /// The last index that the follower acknowledges.
+    pub(super) index: Option<i64>,
+}
+
+/// A message that matches a template of the table.
+pub(super) struct Message<'a> {
+    pub(super) kind: Kind,
+    pub(super) captures: Captures<'a>,
+    template: &'a Template,
+    table: &'a RaftTable,
+}
+
+impl<'a> Message<'a> {
+    /// Returns the message with these fields, or `None` if the table does not describe it.
+    pub(super) fn recognize(table: &'a RaftTable, fields: &RawFields<'a>) -> Option<Self> {
+        let message = table.messages.iter().find_map(|(kind, template)| {
+            Some(Self {
+                kind: *kind,
+                captures: template.capture(fields)?,
+                template,
+                table,
+            })
+        })?;
+        // The workload lets programs define their own snapshot messages under the same names.
+        let is_specified = match message.kind {
+            _ if table.is_custom => true,
+            Kind::Snapshot => message.captures.get("voters").is_some() && message.request().is_ok(),
+            Kind::SnapshotReply => message.reply().is_ok(),
+            _ => true,
+        };
+        is_specified.then_some(message)
+    }
+
+    /// Parses a request, and returns it with the contents of each entry.
+    ///
+    /// # Errors
+    ///
+    /// Returns the path of a missing or invalid field.
+    pub(super) fn request(&self) -> Result<(Request, Vec<Payload<'a>>), String> {
+        let [term, index] = match self.kind {
+            Kind::Vote => ["last_log_term", "last_log_index"],
+            Kind::Snapshot => ["last_included_term", "last_included_index"],
+            _ => ["prev_log_term", "prev_log_index"],
+        };
+        let base = LogPosition {
+            term: self.integer(term)?,
+            index: self.integer(index)?,
+        };
+        let term = self.captures.get("term").and_then(parse_integer);
+        let mut request = Request {
+            kind: self.kind,
+            msg_id: self.id("msg_id"),
+            term: term.ok_or_else(|| self.path("term"))?,
+            base,
+            entries: Vec::new(),
+            commit: match self.kind {
+                Kind::Vote => None,
+                Kind::Snapshot => Some(base.index),
+                _ => Some(self.integer("leader_commit")?),
+            },
+        };
+        let entries = match self.kind {
+            Kind::Append => self.value("entries", "[]"),
+            _ => Some("[]"),
+        };
+        let entries = entries.and_then(|json| serde_json::from_str(json).ok());
+        let entries: Vec<&RawValue> = entries.ok_or_else(|| self.path("entries"))?;
+        let mut payloads = Vec::new();
+        for entry in entries {
+            let (term, payload) = self.entry(entry).ok_or_else(|| {
+                let term = self.table.entry.path("term").unwrap_or_default();
+                format!("{}[].{term}", self.path("entries"))
+            })?;
+            let index = request.last().index.saturating_add(1);
+            request.entries.push(LogPosition { term, index });
+            payloads.push(payload);
+        }
+        Ok((request, payloads))
+    }
+
+    /// Returns the term and the contents of an entry.
+    fn entry(&self, entry: &'a RawValue) -> Option<(i64, Payload<'a>)> {
+        let fields = RawFields::from_body(entry);
+        let captures = self.table.entry.capture(&fields)?;
+        let voters = self.table.config_entry.as_ref().and_then(|template| {
+            let voters = template.capture(&fields)?.get("voters").map(RawValue::get);
+            voters.or_else(|| template.has_constant().then_some("null"))
+        });
+        let op = captures.get("op").map_or("null", RawValue::get);
+        Some((
+            parse_integer(captures.get("term")?)?,
+            Payload { op, voters },
+        ))
+    }
+
+    /// Parses a reply.
+    ///
+    /// # Errors
+    ///
+    /// Returns the path of a missing or invalid field.
+    pub(super) fn reply(&self) -> Result<Reply, String> {
+        let flags = ["success", "vote_granted", "rejected"];
+        let flag = flags.into_iter().find(|name| self.template.has(name));
+        let is_success = flag.map(|name| {
+            let value = self.value(name, "false").and_then(|text| text.parse().ok());
+            let value: bool = value.ok_or_else(|| self.path(name))?;
+            Ok::<_, String>(value != (name == "rejected"))
+        });
+        Ok(Reply {
+            kind: self.kind.request().unwrap_or(self.kind),
+            in_reply_to: self.id("in_reply_to"),
+            term: self.captures.get("term").and_then(parse_integer),
+            is_success: is_success.transpose()?,
+            index: self.captures.get("index").and_then(parse_integer),
+        })
+    }
+
+    /// Returns the path of the field that holds `variable`.
+    pub(super) fn path(&self, variable: &str) -> String {
+        self.template.path(variable).unwrap_or_default()
+    }
+
+    /// Returns the JSON of `variable`. A null, such as the last term of an empty log, is `zero`.
+    /// With a custom table, so is a missing field.
+    fn value(&self, variable: &str, zero: &'a str) -> Option<&'a str> {
+        let value = self.captures.get(variable).map(RawValue::get);
+        let is_zero = self.table.is_custom || self.captures.contains(variable);
+        value.or(is_zero.then_some(zero))
+    }
+
+    fn integer(&self, variable: &str) -> Result<i64, String> {
+        let value = self.value(variable, "0").and_then(parse_integer_text);
+        value.ok_or_else(|| self.path(variable))
+    }
+
+    fn id(&self, variable: &str) -> Option<u64> {
+        Some(parse_id(self.captures.get(variable)?.get()))
+    }
+}
+
+fn parse_integer(value: &RawValue) -> Option<i64> {
+    parse_integer_text(value.get())
+}
+
+/// Parses `7`, `7.0` or `"7"`. The JSON mapping of Protobuf writes 64-bit integers as strings.
+fn parse_integer_text(text: &str) -> Option<i64> {
+    text.trim_matches('"').trim_end_matches(".0").parse().ok()
 }

@@ -5,37 +5,47 @@
 //! The monitor stops at the first violation, because later ones are usually its consequences. It
 //! makes no assumptions about the first log index, no-op entries, or the order of a node's threads.
 //!
-//! - `message` parses the four message types, and `calls` matches replies to requests.
-//! - `elections`, `logs`, `commits` and `writes` implement the rules.
+//! - `table` and `template` map a program's messages to Raft's, and `message` parses them.
+//!   `coverage` reports the parts of the table that matched nothing.
+//! - `calls` matches replies to requests, and `membership` follows the configurations.
+//! - `rules` passes each message to `elections`, `leaders`, `logs`, `commits`, `snapshots` and
+//!   `writes`, which implement the rules.
 //!
 //! The tests are in `harness/tests/zoo`. They run a correct Raft under many interleavings, as well
 //! as buggy variants.
 
 mod calls;
 mod commits;
+mod coverage;
 mod elections;
+mod leaders;
 mod logs;
+mod membership;
 mod message;
+mod rules;
+mod snapshots;
+mod table;
+mod template;
 mod writes;
 
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
-use rustc_hash::FxHashMap;
 
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory};
 use crate::rules::RawFields;
-use calls::{CallTracker, DeliveredRequest, ReplyMatch};
-use commits::CommitChecker;
-use elections::ElectionChecker;
-use logs::LogChecker;
-use message::{MESSAGE_TYPES, Request};
-use writes::WriteChecker;
+use coverage::Coverage;
+use message::Message;
+use rules::Rules;
+use table::Kind;
+pub(crate) use table::{RaftTable, RawRaftTable};
 
 /// The monitors of this module, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
-    &[(NAME, |setup| Box::new(RaftMonitor::new(setup.node_ids)))];
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[(NAME, |setup| {
+    Box::new(RaftMonitor::new(RaftTable::built_in(), setup.node_ids))
+})];
 
-const NAME: &str = "raft";
+/// The name of the check.
+pub(crate) const NAME: &str = "raft";
 
 /// The message IDs of a request and its reply. Without a reply, both are the request's ID.
 type Witness = [u64; 2];
@@ -85,191 +95,77 @@ impl SafetyViolation {
     }
 }
 
-fn majority(node_count: usize) -> usize {
-    node_count / 2 + 1
-}
-
-struct RaftMonitor {
+/// The monitor that checks Raft's rules on the messages that a table describes.
+pub(crate) struct RaftMonitor {
+    table: &'static RaftTable,
     names: Vec<String>,
-    node_indices: FxHashMap<String, usize>,
-    calls: CallTracker,
-    elections: ElectionChecker,
-    logs: LogChecker,
-    commits: CommitChecker,
-    writes: WriteChecker,
-    /// Whether each of [`MESSAGE_TYPES`] was sent. If a program uses a different name for one, the
-    /// verdict is unknown.
-    was_sent: [bool; 4],
+    rules: Rules,
+    coverage: Coverage,
     /// The first violation (`Ok`), or the reason that no verdict is possible (`Err`). `None` until
     /// either is found.
     outcome: Option<Result<Anomaly, String>>,
 }
 
 impl RaftMonitor {
-    fn new(names: &[String]) -> Self {
+    pub(crate) fn new(table: &'static RaftTable, names: &[String]) -> Self {
+        let stranger = table.initial_voters.iter().find(|one| !names.contains(one));
         Self {
+            table,
             names: names.to_vec(),
-            node_indices: names.iter().cloned().zip(0..).collect(),
-            calls: CallTracker::default(),
-            elections: ElectionChecker::new(names.len()),
-            logs: LogChecker::new(names.len()),
-            commits: CommitChecker::new(names.len()),
-            writes: WriteChecker::new(names.len()),
-            was_sent: [false; 4],
-            outcome: None,
+            rules: Rules::new(table, names),
+            coverage: Coverage::new(table),
+            outcome: stranger.map(|name| {
+                Err(format!(
+                    "Not tested: `initial_voters` has {name}, but the nodes are {}.",
+                    names.join(", ")
+                ))
+            }),
         }
     }
 
-    /// Returns a message type that the verdict depends on but that no node has sent.
-    fn missing_type(&self) -> Option<&'static str> {
-        let commit_kinds = [
-            AnomalyKind::MinorityCommit,
-            AnomalyKind::OldTermCommit,
-            AnomalyKind::AckBeforeCommit,
-            AnomalyKind::LostCommit,
-        ];
-        let count = match &self.outcome {
-            Some(Ok(anomaly)) if !commit_kinds.contains(&anomaly.kind) => 2,
-            _ => MESSAGE_TYPES.len(),
-        };
-        (0..count)
-            .find(|i| !self.was_sent[*i])
-            .map(|i| MESSAGE_TYPES[i])
-    }
-
     /// Checks a message between two nodes, whose indices are `link = [source, destination]`. Fails
-    /// with the name of a missing or invalid field.
-    fn on_message(&mut self, message: &MessageEvent, link: [usize; 2]) -> Result<(), &'static str> {
-        let (fields, [src, dest]) = (RawFields::from_body(&message.body), link);
-        let (kind, is_sent) = (
-            fields.message_type(),
-            message.kind == MessageEventKind::Send,
-        );
-        let Some(type_index) = MESSAGE_TYPES.iter().position(|name| *name == kind) else {
-            if kind.to_ascii_lowercase().contains("snapshot") {
-                self.logs.on_snapshot(dest);
+    /// with the path of a missing or invalid field.
+    fn on_message(&mut self, event: &MessageEvent, link: [usize; 2]) -> Result<(), String> {
+        let (fields, [src, dest]) = (RawFields::from_body(&event.body), link);
+        let Some(message) = Message::recognize(self.table, &fields) else {
+            if self.coverage.on_unrecognized(&fields) {
+                self.rules.logs.on_unknown_snapshot(dest);
             }
             return Ok(());
         };
-        self.was_sent[type_index] = true;
-        let (is_vote, is_reply, id) = (type_index < 2, type_index % 2 == 1, message.id);
-        let result = match (is_reply, is_sent) {
+        self.coverage.on_message(&message, &fields);
+        let (is_reply, id) = (message.kind.request().is_some(), event.id);
+        let result = match (is_reply, event.kind == MessageEventKind::Send) {
             _ if self.outcome.is_some() => Ok(()),
             (false, true) => {
-                let (request, ops) = Request::parse(&fields, is_vote)?;
-                self.writes.on_request(id, &request);
-                let result = self.on_request(src, id, &request, &ops);
-                result.map_err(|violation| violation.with_witnesses([[id; 2]]))
+                let (request, payloads) = message.request()?;
+                let action = &Action {
+                    node: src,
+                    term: request.term,
+                    witness: [id; 2],
+                    names: &self.names,
+                };
+                let voters = message.captures.get("voters").map(|voters| voters.get());
+                let result = self.rules.on_request(action, &request, &payloads, voters);
+                result.map_err(|violation| violation.with_witnesses([action.witness]))
             }
             (false, false) => {
-                self.on_delivery(link, id, Request::parse(&fields, is_vote)?.0);
+                self.rules.on_delivery(link, id, message.request()?.0);
                 Ok(())
             }
             (true, true) => {
-                let (msg_id, is_success) = message::parse_reply(&fields, is_vote)?;
-                let matched = self
-                    .calls
-                    .match_reply((dest, src, is_vote, msg_id), is_success);
-                self.on_reply(link, id, &matched.ok_or("in_reply_to")?, is_success)
+                let reply = message.reply()?;
+                match self.rules.on_reply(link, id, &reply, &self.names) {
+                    Some(result) => result,
+                    None if reply.kind == Kind::Snapshot => Ok(()),
+                    None => return Err(message.path("in_reply_to")),
+                }
             }
             (true, false) => Ok(()),
         };
         if let Err(SafetyViolation(mut anomaly)) = result {
             anomaly.nodes.push(self.names[src].clone());
             self.outcome = Some(Ok(*anomaly));
-        }
-        Ok(())
-    }
-
-    fn on_request(
-        &mut self,
-        node: usize,
-        id: u64,
-        request: &Request,
-        ops: &[&str],
-    ) -> SafetyResult {
-        let action = &Action {
-            node,
-            term: request.term,
-            witness: [id; 2],
-            names: &self.names,
-        };
-        let earlier = self.elections.term_before_kill(node);
-        if request.is_vote() {
-            self.elections
-                .check_term(action, earlier, "started an election in")?;
-            self.elections.check_candidacy(action, request.base)?;
-            return self.logs.check_vote(action, node, request.base);
-        }
-        self.elections
-            .check_term(action, earlier, "acted as leader in")?;
-        self.elections.check_leader(action)?;
-        // A thread from an earlier leadership may send its old term along with parts of a newer
-        // log.
-        let newest = self.elections.latest_term(node).map(|record| record.term);
-        if newest > Some(action.term) || self.logs.has_newer_leader(node, action.term) {
-            return Ok(());
-        }
-        self.logs.check_log_matching(action, request, ops)?;
-        self.commits.check_append(action, request, &self.elections)
-    }
-
-    fn on_delivery(&mut self, [src, dest]: [usize; 2], id: u64, request: Request) {
-        if !request.is_vote() {
-            self.logs.on_delivery(dest, &request);
-        }
-        let key = (src, dest, request.is_vote(), request.msg_id);
-        let delivered = DeliveredRequest {
-            id,
-            request,
-            receiver_term: self.elections.latest_term(dest),
-        };
-        self.calls.on_delivery(key, delivered);
-    }
-
-    fn on_reply(
-        &mut self,
-        link: [usize; 2],
-        id: u64,
-        matched: &ReplyMatch,
-        is_success: bool,
-    ) -> SafetyResult {
-        let [node, caller] = link;
-        for delivered in &matched.requests {
-            let request = &delivered.request;
-            let action = &Action {
-                node,
-                term: request.term,
-                witness: [delivered.id, id],
-                names: &self.names,
-            };
-            match (is_success, request.is_vote()) {
-                (true, true) => self.elections.record_vote(action, caller),
-                (true, false) => {
-                    self.commits.record_match(action, request.last());
-                    self.writes.on_accept(node, request.last());
-                }
-                (false, _) if matched.is_certain => self.logs.on_reject(node, request),
-                (false, _) => {}
-            }
-            if is_success && matched.is_certain {
-                let (elections, logs) = (&mut self.elections, &mut self.logs);
-                let name = &self.names[caller];
-                let result = match request.is_vote() {
-                    true => elections
-                        .check_term(action, delivered.receiver_term, "voted in")
-                        .and_then(|()| elections.check_vote(action, caller))
-                        .and_then(|()| logs.check_vote(action, caller, request.base)),
-                    false => elections
-                        .check_term(
-                            action,
-                            delivered.receiver_term,
-                            &format!("followed {name} in"),
-                        )
-                        .and_then(|()| logs.check_accept(action, request, elections)),
-                };
-                result.map_err(|violation| violation.with_witnesses([action.witness]))?;
-            }
         }
         Ok(())
     }
@@ -281,7 +177,7 @@ impl Monitor for RaftMonitor {
     }
 
     fn on_event(&mut self, event: &Event) {
-        let node_index = |name: &str| self.node_indices.get(name).copied();
+        let node_index = |name: &str| self.names.iter().position(|other| other == name);
         match event {
             Event::Message(message) if message.kind != MessageEventKind::Drop => {
                 if let (Some(src), Some(dest)) =
@@ -297,11 +193,10 @@ impl Monitor for RaftMonitor {
                     )));
                 }
             }
-            Event::Complete(op) if self.outcome.is_none() => self.writes.on_complete(op),
+            Event::Complete(op) if self.outcome.is_none() => self.rules.writes.on_complete(op),
             Event::Node(event) if matches!(event.kind, NodeEventKind::Killed) => {
                 if let Some(node) = node_index(&event.node) {
-                    self.elections.on_kill(node);
-                    self.logs.on_kill(node);
+                    self.rules.on_kill(node);
                 }
             }
             _ => {}
@@ -309,27 +204,37 @@ impl Monitor for RaftMonitor {
     }
 
     fn is_violated(&self) -> bool {
-        matches!(self.outcome, Some(Ok(_))) && self.missing_type().is_none()
+        matches!(&self.outcome, Some(Ok(anomaly)) if self.coverage.gap(Some(anomaly)).is_none())
     }
 
     fn finish(&mut self) -> CheckResult {
-        let (terms, entries) = (self.elections.term_count(), self.commits.committed_count());
-        let missing = self.missing_type();
+        let rules = &mut self.rules;
+        let entries = rules.commits.committed_count();
+        let suspected = rules.membership.suspected.take().map(Ok);
+        let end = suspected.or(self.outcome.take());
+        let gap = (self.coverage).gap(end.as_ref().and_then(|end| end.as_ref().ok()));
         // Prefer a violation found in the messages, such as a minority commit, over a write that
         // was acknowledged too early, which is usually its consequence.
-        let end = self.outcome.take().or(self.writes.violation.take().map(Ok));
-        let result = match (end, missing) {
-            (Some(Err(reason)), _) => CheckResult::unknown(NAME, reason),
-            (_, Some(kind)) => CheckResult::unknown(
-                NAME,
-                format!("Not tested: no node sent {kind}. See `splitbrain explain raft`."),
-            ),
-            (Some(Ok(anomaly)), None) => CheckResult::from_anomalies(NAME, vec![anomaly], ""),
-            (None, None) => CheckResult::valid(NAME, "No message violated Raft's rules.")
-                .require_coverage(entries as u64, "no leader committed an entry"),
+        let followers = rules.membership.min_quorum().saturating_sub(1);
+        let end = end.or_else(|| rules.writes.violation(followers).map(Ok));
+        let result = match (end, gap) {
+            (Some(Err(reason)), _) | (_, Some(reason)) => CheckResult::unknown(NAME, reason),
+            (Some(Ok(mut anomaly)), None) => {
+                anomaly.summary += &self.coverage.unseen_fields_note();
+                CheckResult::from_anomalies(NAME, vec![anomaly], "")
+            }
+            (None, None) => {
+                let summary = format!(
+                    "No message violated Raft's rules.{}{}",
+                    rules.membership.skipped_rules_note(),
+                    self.coverage.skipped_rules_note()
+                );
+                CheckResult::valid(NAME, summary)
+                    .require_coverage(entries as u64, "no leader committed an entry")
+            }
         };
         result
-            .with_stat("terms", terms)
+            .with_stat("terms", rules.elections.term_count())
             .with_stat("committed", entries)
     }
 }

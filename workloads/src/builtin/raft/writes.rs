@@ -8,7 +8,6 @@ use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyKind};
 use rustc_hash::FxHashMap;
 
-use super::majority;
 use super::message::{LogPosition, Request};
 
 /// Detects writes that are acknowledged before they are replicated.
@@ -18,8 +17,9 @@ pub(super) struct WriteChecker {
     /// For each node, the highest `first_sent` message ID among the entries that it has accepted as
     /// a follower.
     newest_accepted: Vec<Option<u64>>,
-    /// The first write that was acknowledged too early.
-    pub(super) violation: Option<Anomaly>,
+    /// Each write that fewer followers had accepted than any earlier write, with their number. The
+    /// required number is only known at the end, because the membership may change.
+    least_replicated: Vec<(usize, Operation)>,
 }
 
 impl WriteChecker {
@@ -27,7 +27,7 @@ impl WriteChecker {
         Self {
             first_sent: FxHashMap::default(),
             newest_accepted: vec![None; node_count],
-            violation: None,
+            least_replicated: Vec::new(),
         }
     }
 
@@ -44,22 +44,28 @@ impl WriteChecker {
         *newest = self.first_sent.get(&last).copied().max(*newest);
     }
 
-    /// Checks that enough followers accepted a new entry before a write was acknowledged.
+    /// Counts the followers that accepted a new entry before a write was acknowledged.
     pub(super) fn on_complete(&mut self, op: &Operation) {
-        let (f, node) = (&op.invocation.f, &op.invocation.node);
-        if !op.is_ok() || f == "read" || self.violation.is_some() {
+        if !op.is_ok() || op.invocation.f == "read" {
             return;
         }
         let accepted = self.newest_accepted.iter();
         let followers = accepted.filter(|id| **id > op.invocation.message).count();
-        let needed = majority(self.newest_accepted.len()) - 1;
-        if followers < needed {
-            let summary = format!(
-                "Uncommitted write: {node} acknowledged a {f} before enough followers had accepted \
-                 the entry (got {followers}, expected at least {needed}). Respond only after the \
-                 entry is committed."
-            );
-            self.violation = Some(Anomaly::new(AnomalyKind::AckBeforeCommit, summary).with_op(op));
+        let least = self.least_replicated.last();
+        if least.is_none_or(|(least, _)| followers < *least) {
+            self.least_replicated.push((followers, op.clone()));
         }
+    }
+
+    /// Returns the first write that was acknowledged before `needed` followers had accepted it.
+    pub(super) fn violation(&self, needed: usize) -> Option<Anomaly> {
+        let (followers, op) = self.least_replicated.iter().find(|one| one.0 < needed)?;
+        let (f, node) = (&op.invocation.f, &op.invocation.node);
+        let summary = format!(
+            "Uncommitted write: {node} acknowledged a {f} before enough followers had accepted \
+             the entry (got {followers}, expected at least {needed}). Respond only after the \
+             entry is committed."
+        );
+        Some(Anomaly::new(AnomalyKind::AckBeforeCommit, summary).with_op(op))
     }
 }

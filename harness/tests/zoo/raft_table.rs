@@ -1,0 +1,133 @@
+//! Checks the `[raft]` table on the Raft model, with messages translated to the style of etcd's
+//! library: numeric types, nested fields, no IDs, and no zero values.
+
+use checker::Verdict;
+use checker::report::CheckResult;
+use serde_json::{Value, json};
+use workloads::{Event, load_workload};
+
+use super::raft_model::{RaftBug, generate_events};
+use super::raft_rules::check_workload;
+
+const FILE: &str = r#"
+[workload]
+extends = "raft"
+
+[raft]
+request_vote = { type = 5, t = "{term}", log = { i = "{last_log_index}", t = "{last_log_term}" } }
+request_vote_res = { type = 6, t = "{term}", no = "{rejected}" }
+append_entries_res = { type = 4, t = "{term}", no = "{rejected}", end = "{index}" }
+entry = { term = "{term}", op = "{op}" }
+
+[raft.append_entries]
+type = 3
+t = "{term}"
+log = { i = "{prev_log_index}", t = "{prev_log_term}" }
+new = "{entries}"
+commit = "{leader_commit}"
+"#;
+
+fn without_zeros(mut object: Value) -> Value {
+    let zeros = [json!(0), json!(false), json!([]), json!({}), Value::Null];
+    let fields = object.as_object_mut().expect("an object");
+    fields.retain(|_, value| !zeros.contains(value));
+    object
+}
+
+fn translate(body: &Value) -> Value {
+    let log = |prefix: &str| {
+        let field = |name| &body[format!("{prefix}_log_{name}")];
+        without_zeros(json!({"i": field("index"), "t": field("term")}))
+    };
+    let mut translated = match body["type"].as_str().expect("a type") {
+        "request_vote" => json!({"type": 5, "log": log("last")}),
+        "request_vote_res" => json!({"type": 6, "no": body["vote_granted"] == false}),
+        "append_entries" => json!({"type": 3, "log": log("prev"), "new": body["entries"],
+            "commit": body["leader_commit"]}),
+        _ => json!({"type": 4, "no": body["success"] == false, "end": body["end"]}),
+    };
+    translated["t"] = body["term"].clone();
+    without_zeros(translated)
+}
+
+/// Checks run number `run` of the model against the workload `file`.
+fn check(file: &str, run: u64, node_count: usize, bug: Option<RaftBug>) -> CheckResult {
+    // These seeds put the sentinel entry at index 0.
+    let mut events = generate_events(run * 12 + 4, node_count, bug);
+    for event in &mut events {
+        if let Event::Message(message) = event {
+            let body = translate(&serde_json::from_str(message.body.get()).expect("JSON"));
+            message.body = serde_json::value::to_raw_value(&body).expect("JSON").into();
+        }
+    }
+    let workload = load_workload("mine.toml", file).expect("a valid file");
+    check_workload(workload, node_count, &events)
+}
+
+/// Runs with `$SEEDS` seeds (default 24).
+#[test]
+fn correct_raft_passes_without_ids() {
+    let runs = std::env::var("SEEDS").map_or(24, |seeds| seeds.parse().expect("a number"));
+    let without_index = FILE.replace(r#", end = "{index}""#, "");
+    let mut valid = 0;
+    for run in 0..runs {
+        let file = [FILE, FILE, &without_index][run as usize % 3];
+        let result = check(file, run, 2 + run as usize % 4, None);
+        assert_ne!(result.verdict, Verdict::Invalid, "{run}: {result:?}");
+        valid += u64::from(result.verdict == Verdict::Valid);
+    }
+    assert!(valid > runs / 2, "only {valid} runs passed");
+}
+
+#[test]
+fn bugs_are_detected_without_ids() {
+    for (bug, node_count, kind) in [
+        (RaftBug::CountsVotesTwice, 5, "unelected-leader"),
+        (RaftBug::ChangesOps, 3, "log-mismatch"),
+        (RaftBug::IgnoresLogs, 3, "outdated-candidate"),
+    ] {
+        let mut anomalies =
+            (0..200).flat_map(|run| check(FILE, run, node_count, Some(bug)).anomalies);
+        assert!(anomalies.any(|one| one.kind.as_str() == kind), "{bug:?}");
+    }
+}
+
+#[test]
+fn wrong_names_give_unknown_verdict() {
+    assert_eq!(check(FILE, 0, 3, None).verdict, Verdict::Valid);
+    for (file, expected) in [
+        ("[workload]\nextends = \"raft\"".to_owned(), "3, 4, 5, 6"),
+        (FILE.replace("type = 4", "type = 9"), "append_entries_res"),
+        (FILE.replace("i = \"{prev", "j = \"{prev"), "`log.j`"),
+    ] {
+        let result = check(&file, 0, 3, None);
+        assert_eq!(result.verdict, Verdict::Unknown, "{expected}");
+        assert!(result.summary.contains(expected), "{}", result.summary);
+    }
+}
+
+#[test]
+fn table_replaces_the_leader_rule() {
+    let workload = load_workload("mine.toml", FILE).expect("a valid file");
+    assert!(workload.checks.iter().all(|check| check.name != "leader"));
+    assert!(
+        workload
+            .requirements
+            .iter()
+            .all(|one| one.check != "leader")
+    );
+}
+
+#[test]
+fn invalid_tables_are_reported_at_their_line() {
+    for (old, new, line) in [
+        ("extends = \"raft\"", "extends = \"lin-kv\"", 5),
+        ("{last_log_term}", "{last_term}", 6),
+        ("type = 6, ", "", 7),
+        ("no = \"{rejected}\", end", "end", 8),
+    ] {
+        let errors = load_workload("mine.toml", &FILE.replace(old, new)).expect_err(old);
+        let lines: Vec<_> = errors.errors.iter().map(|error| error.line).collect();
+        assert_eq!(lines, [line], "{errors}");
+    }
+}

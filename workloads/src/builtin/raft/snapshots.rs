@@ -1,0 +1,77 @@
+//! Detects a follower that installs snapshots over and over without catching up.
+//!
+//! Repeated snapshots alone prove nothing, because a leader resends a snapshot whose reply is lost
+//! or late. A round only counts if the follower acknowledges a snapshot, has no later entries, and
+//! then rejects a request from the same term that continues exactly where the snapshot ends.
+
+use checker::report::AnomalyKind;
+
+use super::message::{LogPosition, Request};
+use super::table::Kind;
+use super::{Action, SafetyResult, SafetyViolation, Witness};
+
+/// The number of consecutive rounds that is a violation. One is not enough, because a follower may
+/// acknowledge a snapshot while it is still installing it.
+const MAX_ROUNDS: u32 = 5;
+
+#[derive(Debug, Clone, Default)]
+struct NodeState {
+    /// The most up-to-date entry that the node may have had.
+    newest: Option<LogPosition>,
+    /// The term and the last entry of the snapshot that the node acknowledged in this round.
+    installed: Option<(i64, LogPosition, Witness)>,
+    rounds: u32,
+}
+
+/// Counts the rounds of each follower.
+pub(super) struct SnapshotChecker(Vec<NodeState>);
+
+impl SnapshotChecker {
+    pub(super) fn new(node_count: usize) -> Self {
+        Self(vec![NodeState::default(); node_count])
+    }
+
+    /// Records that `node` was killed.
+    pub(super) fn on_kill(&mut self, node: usize) {
+        (self.0[node].installed, self.0[node].rounds) = (None, 0);
+    }
+
+    /// Records that the node of `action` has sent `request` or may have accepted it.
+    pub(super) fn record_log(&mut self, action: &Action<'_>, request: &Request) {
+        let node = &mut self.0[action.node];
+        node.newest = node.newest.max(Some(request.last()));
+        if !request.entries.is_empty() {
+            (node.installed, node.rounds) = (None, 0);
+        }
+    }
+
+    /// Records that the node of `action` has definitely accepted `request`.
+    pub(super) fn on_accept(&mut self, action: &Action<'_>, request: &Request) {
+        if request.kind == Kind::Snapshot {
+            self.0[action.node].installed = Some((action.term, request.base, action.witness));
+        }
+    }
+
+    /// Checks a definite rejection of `request` by a node that is in the request's term.
+    pub(super) fn check_reject(&mut self, action: &Action<'_>, request: &Request) -> SafetyResult {
+        let (node, base) = (&mut self.0[action.node], request.base);
+        let is_round = request.kind == Kind::Append && node.newest <= Some(base);
+        // Message IDs increase, so the leader sent the request after the acknowledgment was sent.
+        let installed = node.installed.take_if(|(term, last, [_, reply])| {
+            is_round && (*term, *last) == (action.term, base) && *reply < action.witness[0]
+        });
+        let Some((.., witness)) = installed else {
+            return Ok(());
+        };
+        node.rounds += 1;
+        if node.rounds < MAX_ROUNDS {
+            return Ok(());
+        }
+        let text = format!(
+            "{} acknowledged a snapshot and then rejected the entries after it {MAX_ROUNDS} times \
+             in a row. The last snapshot ended at {base}",
+            action.node_name()
+        );
+        Err(SafetyViolation::new(AnomalyKind::SnapshotLoop, text).with_witnesses([witness]))
+    }
+}
