@@ -11,7 +11,8 @@ use invariants::Violation;
 fn correct_variants_are_safe_and_live() {
     let seeds = std::env::var("SEEDS").map_or(10, |seeds| seeds.parse().expect("a number"));
     let mut log = String::new();
-    for seed in 0..seeds {
+    // Seed 2471 ends in a livelock if candidates do not send `request_vote` to learners.
+    for seed in (0..seeds).chain([2471]) {
         let node = ["raft-full", "raft-full-slow", "raft-full"][seed as usize % 3];
         let node_count = [3, 4, 5, 1, 3, 4, 5][seed as usize % 7];
         let Run { result, stderr, .. } = simulate(node, None, node_count, seed);

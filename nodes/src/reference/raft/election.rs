@@ -42,8 +42,8 @@ impl Raft {
         ctx.set_timer(ELECTION_TIMER, self.variant.scale(timeout_ns * backoff));
     }
 
-    /// Becomes a candidate for the next term and requests votes from the other voters. A learner
-    /// does nothing.
+    /// Becomes a candidate for the next term and requests votes from all peers. A learner does
+    /// nothing.
     pub(super) fn start_election(&mut self, ctx: &mut Context) {
         if !self.log.voters().contains(ctx.node_id()) {
             if !self.bugs.has(Bug::NonvoterCanLead) {
@@ -63,8 +63,9 @@ impl Raft {
         self.election_attempts += 1;
         self.reset_election_timer(ctx);
         let retry_ns = self.variant.scale(2 * HEARTBEAT_INTERVAL_NS);
-        let voters = ctx.peers().filter(|id| self.log.voters().contains(*id));
-        for peer in voters.map(str::to_owned).collect::<Vec<_>>() {
+        // Learners are asked too, although their votes do not count. This configuration may be
+        // outdated, and the only node that can win would otherwise stay a term behind forever.
+        for peer in ctx.peers().map(str::to_owned).collect::<Vec<_>>() {
             let call = ctx.call(&peer, "request_vote", &request, retry_ns);
             self.pending_calls.insert(call);
         }
@@ -106,6 +107,7 @@ impl Raft {
 
     pub(super) fn on_request_vote_response(&mut self, ctx: &mut Context, reply: &Message) {
         if let Role::Candidate(voters) = &mut self.role
+            && self.log.voters().contains(&*reply.src)
             && reply
                 .parse_body()
                 .is_ok_and(|vote: RequestVoteResponse| vote.vote_granted)
