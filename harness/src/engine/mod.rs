@@ -20,6 +20,7 @@
 //! - `nemesis`: starts and ends the planned faults.
 //! - `power`: power loss, and faults that wait for a sync.
 //! - `triggers`: faults that wait for a rare message.
+//! - `fork`: the switch to another seed in the middle of a run.
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
 //! - `lines`: parses and routes the lines that nodes write.
@@ -32,6 +33,7 @@ mod admin;
 mod clients;
 mod connections;
 mod diagnose;
+mod fork;
 mod lines;
 mod logging;
 mod nemesis;
@@ -51,6 +53,7 @@ mod triggers;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use vtime::{LostChange, SocketCommand, SocketEvent};
 use workloads::checks::{RunChecks, RunReport};
 use workloads::suite::transcript::Case;
@@ -172,14 +175,22 @@ pub struct HostLimits {
     pub max_lines_per_second: Option<u64>,
 }
 
+/// The times of the key moments of a run.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub struct Milestones {
+    /// The start of the main phase, from which the times of planned faults count.
+    pub main_phase_ns: Option<TimeNs>,
+    /// The violation that stopped the run, if `stop_on_violation` is set and one occurred.
+    pub violation_ns: Option<TimeNs>,
+}
+
 /// The check results of a finished run.
 #[derive(Debug)]
 pub struct EngineOutcome {
     /// The results of all checks, and statistics.
     pub report: RunReport,
-    /// The time of the violation that stopped the run, if `stop_on_violation` is set and one
-    /// occurred.
-    pub violation_time_ns: Option<TimeNs>,
+    /// The times of the key moments of the run.
+    pub milestones: Milestones,
     /// A description of the engine's resource limit that stopped the run early, if any.
     pub exceeded_limit: Option<String>,
     /// The totals of a cluster's traffic.
@@ -196,8 +207,7 @@ pub struct Engine<'a> {
     limits: HostLimits,
     generator: Box<dyn Generator>,
     checks: RunChecks,
-    /// The time of the violation that stopped the run, if `stop_on_violation` is set.
-    violation_time_ns: Option<TimeNs>,
+    milestones: Milestones,
     nodes: Vec<Node>,
     clients: Vec<Client>,
     admin: admin::AdminClient,
@@ -242,7 +252,7 @@ impl<'a> Engine<'a> {
             plan,
             limits,
             checks: RunChecks::new(workload, &setup),
-            violation_time_ns: None,
+            milestones: Milestones::default(),
             nodes: (0..)
                 .zip(&plan.node_ids)
                 .map(|(index, id)| Node::new(id, plan.role(index)))
@@ -415,12 +425,14 @@ impl<'a> Engine<'a> {
         debug_assert_eq!(event.time_ns(), self.now_ns, "the event has the wrong time");
         logging::log_event(&event);
         self.checks.on_event(&event);
-        let ends_run = self.plan.options.stop_on_violation && self.violation_time_ns.is_none();
+        let ends_run =
+            self.plan.options.stop_on_violation && self.milestones.violation_ns.is_none();
         if ends_run && self.checks.is_violated() {
-            self.violation_time_ns = Some(event.time_ns());
+            self.milestones.violation_ns = Some(event.time_ns());
             self.checks.on_interrupt();
             self.abort_reason = Some("the run was stopped at its first violation");
         }
+        self.apply_fork(&event);
         self.outputs.push(Output::Event(event));
     }
 
@@ -433,7 +445,7 @@ impl<'a> Engine<'a> {
         );
         EngineOutcome {
             report: self.checks.finish(),
-            violation_time_ns: self.violation_time_ns,
+            milestones: self.milestones,
             exceeded_limit: self.services.memory.limit_error(),
             traffic: self.connections.counts,
             syncs: self.plan.can_lose_power().then_some(self.syncs.total),

@@ -187,6 +187,7 @@ impl Engine<'_> {
                 self.start_tracking_leader();
             }
             Phase::Main { end_ns } => {
+                self.milestones.main_phase_ns = Some(self.now_ns);
                 self.timers.schedule(end_ns, Timer::Phase);
                 self.schedule_faults();
                 self.start_clients();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use nodes::{ErrorReply, ServiceReply, Services};
 use protocol::{RawValue, Service};
 use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem};
-use workloads::random::RandomStream;
+use workloads::random::{RandomStream, Seed};
 
 use super::Engine;
 use super::lines::Address;
@@ -50,6 +50,12 @@ impl ServiceHost {
             fault_rng: plan.seed.stream("services/failures"),
             used: Default::default(),
         }
+    }
+
+    /// Derives all further random choices from `seed`.
+    pub(super) fn reseed(&mut self, seed: Seed) {
+        self.services.reseed(seed.stream("services").next_u64());
+        self.fault_rng = seed.stream("services/failures");
     }
 
     /// Executes a request without latency or faults.

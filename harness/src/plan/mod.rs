@@ -2,6 +2,7 @@
 
 mod deployment;
 mod liveness;
+mod fork;
 mod names;
 mod nemesis;
 mod omitted_ops;
@@ -21,6 +22,7 @@ use workloads::options::{Fault, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 use workloads::{RunOptions, Workload, resolve_workload};
 
+pub use fork::Fork;
 pub use nemesis::{FaultAction, LinkEffect, PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
 pub use processes::{ClientSpec, PROBE_NAME, ProcessSpec, Role, ipv4_address, ipv6_address};
@@ -59,6 +61,9 @@ pub struct Plan {
     /// Operations that clients do not issue.
     #[serde(default, skip_serializing_if = "OmittedOps::is_empty")]
     pub left_out: OmittedOps,
+    /// The point at which the run switches to another seed, in a continuation of `blame`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fork: Option<Fork>,
 }
 
 /// An error from generating or validating a plan.
@@ -141,6 +146,7 @@ impl Plan {
             clients: Vec::new(),
             faults: Vec::new(),
             left_out: OmittedOps::default(),
+            fork: None,
         };
         if let Some(scenario) = scenario {
             plan.set_processes(scenario)?;

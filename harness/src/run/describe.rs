@@ -53,7 +53,8 @@ pub(crate) fn format_seconds(time_ns: u64) -> String {
     )
 }
 
-fn describe_event(line: &JournalLine<'_>) -> String {
+/// Describes the event of a journal line, without its time.
+pub(crate) fn describe_event(line: &JournalLine<'_>) -> String {
     let src = line.src.as_deref().unwrap_or_default();
     let dest = line.dest.as_deref().unwrap_or_default();
     let reason = display_text(line.why.as_deref().unwrap_or_default());

@@ -39,7 +39,7 @@ pub(super) fn write_verdict(
 ) -> VerdictDocument {
     let EngineOutcome {
         report,
-        violation_time_ns,
+        milestones,
         exceeded_limit: limit,
         traffic,
         syncs,
@@ -52,7 +52,7 @@ pub(super) fn write_verdict(
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
     let has_network = plan.is_cluster() && run.reproducibility.mode == TimeMode::Real;
     let mut document = VerdictDocument {
-        summary: base.summary.clone() + &early_stop_suffix(plan, violation_time_ns),
+        summary: base.summary.clone() + &early_stop_suffix(plan, milestones.violation_ns),
         workload: workload
             .scenario
             .map_or(&plan.options.workload, |it| &it.name)

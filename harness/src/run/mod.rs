@@ -47,6 +47,7 @@ use workloads::{Event, RunOptions, Workload, resolve_workload};
 
 use crate::driver::cancellation::Cancellation;
 use crate::driver::{RunSpec, StopHandle, in_process};
+use crate::engine::Milestones;
 use crate::plan::{Plan, PlanError};
 use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
@@ -158,10 +159,6 @@ pub async fn run(
 /// # Errors
 ///
 /// See [`run`].
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the verdict contains the wall time"
-)]
 pub async fn run_plan(
     plan: &Plan,
     program: &Program,
@@ -170,6 +167,23 @@ pub async fn run_plan(
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
+    let run = run_with_milestones(plan, program, location, clock, watcher, stop);
+    Ok(run.await?.0)
+}
+
+/// Executes a plan like [`run_plan`], and also returns the times of its key moments.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the verdict contains the wall time"
+)]
+pub(crate) async fn run_with_milestones(
+    plan: &Plan,
+    program: &Program,
+    location: &RunLocation,
+    clock: ClockMode,
+    watcher: EventCallback<'_>,
+    stop: &mut Cancellation,
+) -> Result<(VerdictDocument, Milestones), RunError> {
     let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
     let length_s = match plan.is_cluster() {
         true => plan.options.time_limit.max(cluster::NOMINAL_DURATION_S),
@@ -186,12 +200,11 @@ pub async fn run_plan(
     let selected_clock = select_clock(clock, plan)?;
     let directory = create_run_dir(plan, workload, location)?;
     let nodes_dir = directory.path().join(NODES_DIR);
-    directory.write_environment(&capture_environment(
-        &selected_clock,
-        workload,
-        program,
-        &nodes_dir,
-    ))?;
+    // A continuation is never replayed, and hashing the programs can take longer than running it.
+    if plan.fork.is_none() {
+        let environment = capture_environment(&selected_clock, workload, program, &nodes_dir);
+        directory.write_environment(&environment)?;
+    }
     let mut recorder = RunRecorder::create(&directory)?;
     let mut host = Host::open(selected_clock, plan, workload, &nodes_dir).await?;
     let mut spec = RunSpec {
@@ -222,6 +235,7 @@ pub async fn run_plan(
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
         cause = StopReason::detect_full_disk(host.work_dir().unwrap_or(&nodes_dir));
     }
+    let milestones = outcome.milestones;
     let result = document::FinishedRun {
         nodes,
         outcome,
@@ -237,7 +251,7 @@ pub async fn run_plan(
         verdict.remarks.push(warning);
         document::save_verdict(&mut verdict, &directory);
     }
-    Ok(verdict)
+    Ok((verdict, milestones))
 }
 
 fn capture_environment(

@@ -25,7 +25,7 @@ const VERSION_OVERHEAD_BYTES: usize = 100;
 /// backwards.
 #[derive(Debug)]
 pub(super) struct SequentialKv {
-    rng: ChaCha8Rng,
+    pub(super) rng: ChaCha8Rng,
     /// The versions of each key, oldest first, as `(first state that contains it, value)`. State i
     /// is the store after i writes.
     versions: BTreeMap<String, VecDeque<(u64, Value)>>,

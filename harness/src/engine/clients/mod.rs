@@ -39,8 +39,8 @@ pub(super) struct Client {
     timeout_armed: bool,
     /// Number of main-phase operations generated for this client, including skipped ones.
     generated_ops: u64,
-    pace_rng: RandomStream,
-    op_rng: RandomStream,
+    pub(super) pace_rng: RandomStream,
+    pub(super) op_rng: RandomStream,
 }
 
 struct PendingOp {

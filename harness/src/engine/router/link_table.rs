@@ -17,6 +17,11 @@ pub(in crate::engine) struct LinkTable<T> {
     faults: BTreeMap<usize, (LinkEffect, Vec<bool>)>,
 }
 
+fn link_stream(seed: Seed, names: &[String], link: usize) -> RandomStream {
+    let (from, to) = (&names[link / names.len()], &names[link % names.len()]);
+    seed.stream(&format!("link/{from}>{to}"))
+}
+
 impl<T: Default> LinkTable<T> {
     pub(super) fn new(seed: Seed, names: Vec<String>) -> Self {
         Self {
@@ -29,11 +34,18 @@ impl<T: Default> LinkTable<T> {
 
     /// Returns a link's state and random stream, creating them on first use.
     pub(super) fn get_or_init(&mut self, link: usize) -> &mut (T, RandomStream) {
-        self.links[link].get_or_insert_with(|| {
-            let endpoints = self.names.len();
-            let (from, to) = (&self.names[link / endpoints], &self.names[link % endpoints]);
-            Box::new((T::default(), self.seed.stream(&format!("link/{from}>{to}"))))
-        })
+        let create = || Box::new((T::default(), link_stream(self.seed, &self.names, link)));
+        self.links[link].get_or_insert_with(create)
+    }
+
+    /// Derives the random streams of all links from `seed` from now on.
+    pub(in crate::engine) fn reseed(&mut self, seed: Seed) {
+        self.seed = seed;
+        for (index, link) in self.links.iter_mut().enumerate() {
+            if let Some(link) = link {
+                link.1 = link_stream(seed, &self.names, index);
+            }
+        }
     }
 
     /// Iterates over the links that have been used, in index order.
