@@ -1,0 +1,170 @@
+//! The failed run under analysis, from which continuations are planned and judged.
+
+use checker::report::CheckResult;
+use serde::{Deserialize, Serialize};
+use workloads::random::Seed;
+
+use crate::engine::Milestones;
+use crate::explore::shrink::FailureSignature;
+use crate::plan::{Fork, Plan, PlanError, PlannedFault};
+
+/// The shortest default horizon.
+const MIN_HORIZON_NS: u64 = 1_000_000_000;
+
+/// The result of executing a plan.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Trial {
+    /// The result of each check.
+    pub checks: Vec<CheckResult>,
+    /// Whether the run was free of signals, resource limits and errors of the harness.
+    pub is_complete: bool,
+    /// The hash of the journal.
+    pub journal_hash: String,
+    /// The times at which the main phase started and a violation stopped the run.
+    pub milestones: Milestones,
+    /// The time at which each message was sent, by message ID.
+    pub send_times_ns: Vec<u64>,
+    /// The time of the last event.
+    pub end_ns: u64,
+}
+
+/// The outcome of a continuation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outcome {
+    /// The continuation failed like the baseline.
+    SameFailure,
+    /// The continuation failed in another way.
+    OtherFailure,
+    /// No check failed.
+    NoFailure,
+    /// The continuation hit a limit, or diverged from the baseline before its fork.
+    Discarded,
+}
+
+/// A failed run, stopped at its first violation.
+#[derive(Debug)]
+pub struct Baseline {
+    plan: Plan,
+    trial: Trial,
+    /// The failure that continuations are tested for.
+    pub failure: FailureSignature,
+    /// The time at which continuations stop. `None` if the failure shows only at the end of a run.
+    pub deadline_ns: Option<u64>,
+}
+
+impl Baseline {
+    /// Creates the baseline from the result of `plan`. Returns `None` if no check failed.
+    ///
+    /// Continuations stop `horizon_ns` after the time of the violation, so that they measure this
+    /// failure and not every later chance to hit the same bug. The default is the mean duration of
+    /// a fault, which lets the current faults heal, but at least a second.
+    #[must_use]
+    pub fn new(plan: Plan, trial: Trial, horizon_ns: Option<u64>) -> Option<Self> {
+        let total_ms: u64 = plan.faults.iter().map(PlannedFault::duration_ms).sum();
+        let mean_ns = total_ms / plan.faults.len().max(1) as u64 * 1_000_000;
+        let horizon_ns = horizon_ns.unwrap_or(mean_ns.max(MIN_HORIZON_NS));
+        let violation_ns = trial.milestones.violation_ns;
+        Some(Self {
+            failure: FailureSignature::from_checks(&trial.checks)?,
+            deadline_ns: violation_ns.map(|ns| ns.saturating_add(horizon_ns)),
+            plan,
+            trial,
+        })
+    }
+
+    /// Returns the number of messages, which as a point stands for the end of the run.
+    #[must_use]
+    pub fn end(&self) -> u64 {
+        self.trial.send_times_ns.len() as u64
+    }
+
+    /// Returns the time of the violation, unless it showed only at the end of the run.
+    #[must_use]
+    pub fn violation_ns(&self) -> Option<u64> {
+        self.trial.milestones.violation_ns
+    }
+
+    /// Returns the first point at or after the time of the violation.
+    #[must_use]
+    pub fn violation_point(&self) -> u64 {
+        let violation_ns = self.violation_ns().unwrap_or(u64::MAX);
+        let times_ns = &self.trial.send_times_ns;
+        times_ns.partition_point(|ns| *ns < violation_ns) as u64
+    }
+
+    /// Returns the time of a point since the start of the run.
+    #[must_use]
+    pub fn time_ns(&self, point: u64) -> u64 {
+        let sent_ns = self.trial.send_times_ns.get(point as usize);
+        sent_ns.copied().unwrap_or(self.trial.end_ns)
+    }
+
+    /// Returns the plan of a continuation from `point`. Each `number` gives another seed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the options of the plan are invalid.
+    pub fn continuation(&self, point: u64, number: u32) -> Result<Plan, PlanError> {
+        let mut random = self.plan.seed.stream(&format!("continuation/{number}"));
+        let fork = Fork {
+            message: point,
+            seed: Seed(random.next_u64()),
+            stop_ns: self.deadline_ns,
+        };
+        let start_ns = self.trial.milestones.main_phase_ns.unwrap_or(u64::MAX);
+        let at_ns = self.time_ns(point).saturating_sub(start_ns);
+        self.plan.continuation(fork, at_ns)
+    }
+
+    /// Classifies the result of a continuation from `point`.
+    #[must_use]
+    pub fn outcome(&self, point: u64, trial: &Trial) -> Outcome {
+        let shared = self.end().min(point + 1) as usize;
+        let prefix = &self.trial.send_times_ns[..shared];
+        if !trial.is_complete || !trial.send_times_ns.starts_with(prefix) {
+            Outcome::Discarded
+        } else if self.failure.matches(&trial.checks) {
+            Outcome::SameFailure
+        } else if FailureSignature::from_checks(&trial.checks).is_some() {
+            Outcome::OtherFailure
+        } else {
+            Outcome::NoFailure
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::report::{Anomaly, AnomalyKind};
+    use workloads::RunOptions;
+
+    use super::*;
+
+    fn trial(send_times_ns: &[u64], anomaly: Option<AnomalyKind>) -> Trial {
+        let check = |kind| CheckResult::invalid("counter", "", vec![Anomaly::new(kind, "")]);
+        Trial {
+            checks: anomaly.map(check).into_iter().collect(),
+            is_complete: true,
+            send_times_ns: send_times_ns.to_vec(),
+            ..Trial::default()
+        }
+    }
+
+    #[test]
+    fn counts_only_the_same_failure_after_the_same_prefix() {
+        let plan = Plan::generate(Vec::new(), Seed(1), RunOptions::default()).expect("a plan");
+        let (lost, phantom) = (Some(AnomalyKind::LostAdd), Some(AnomalyKind::PhantomAdd));
+        let baseline = Baseline::new(plan, trial(&[1, 2, 3], lost), None).expect("a failure");
+        let mut stopped = trial(&[1, 2, 3], None);
+        stopped.is_complete = false;
+        for (trial, expected) in [
+            (trial(&[1, 2, 9], lost), Outcome::SameFailure),
+            (trial(&[1, 2, 9], phantom), Outcome::OtherFailure),
+            (trial(&[1, 2], None), Outcome::NoFailure),
+            (trial(&[1, 9, 9], lost), Outcome::Discarded),
+            (stopped, Outcome::Discarded),
+        ] {
+            assert_eq!(baseline.outcome(1, &trial), expected);
+        }
+    }
+}

@@ -1,0 +1,18 @@
+//! Finds the turning point of a failed run: the message at which failure becomes likely.
+//!
+//! A continuation repeats the run up to a message and resamples everything after it. The method
+//! follows the causality analysis of Antithesis.
+//!
+//! - `baseline`: the failed run, from which continuations are planned and judged.
+//! - `search`: chooses the messages at which continuations branch off.
+
+mod baseline;
+mod search;
+#[cfg(test)]
+mod tests;
+
+pub use baseline::{Baseline, Outcome, Trial};
+pub use search::{Finding, Tally, TurningPointSearch};
+
+/// The default limit on the number of continuations.
+pub const DEFAULT_MAX_RUNS: u32 = 240;

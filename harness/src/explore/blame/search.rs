@@ -1,0 +1,234 @@
+//! A noisy binary search for the point at which failure becomes likely.
+//!
+//! A point is the ID of the message at which continuations branch off. The failure probability
+//! need not be monotone, because early continuations have more time to hit the bug in some other
+//! way. The search therefore looks for the last crossing of a level:
+//!
+//! 1. Step back from the end of the run in growing strides until the rate is below the level
+//!    (exponential search: Bentley and Yao, 1976), and bisect from there. Each point is classified
+//!    by a truncated sequential probability ratio test (Wald, 1945).
+//! 2. Take the two closest points around the crossing whose failure rates differ clearly. If they
+//!    are far apart, or the later one is the violation itself, repeat with the next level.
+//! 3. Confirm both points with more samples, and sample a few earlier points for the plot.
+//!
+//! Each step is derived from all samples so far, so the search backtracks if a confirmation
+//! overturns a classification. The batches do not depend on timing or on the number of CPUs.
+
+use std::collections::BTreeMap;
+
+/// The factor by which the distance from the end grows in the exponential search.
+const STRIDE_FACTOR: u64 = 4;
+/// The failure rates whose crossings are searched, in order. The first finds a rise to near
+/// certainty even if the bug is common. The second finds a rise from rare to frequent.
+const LEVELS: [f64; 2] = [0.65, 0.3];
+/// A point is classified once its failures differ by this much from the count at the level.
+const DECISIVE_EXCESS: f64 = 1.5;
+/// Number of samples for a new point.
+const INITIAL_SAMPLES: u32 = 4;
+/// A point is classified after this many samples in any case.
+const MAX_CLASSIFICATION_SAMPLES: u32 = 10;
+/// Number of samples on each side of a reported rise.
+const CONFIRMATION_SAMPLES: u32 = 24;
+/// The smallest rise that is reported, in standard errors. It is high because many pairs of points
+/// are compared. A rise from 0% to 40% or from 25% to 75% just qualifies.
+const MIN_Z_SCORE: f64 = 3.4;
+/// A rise is gradual if it takes more than a tenth of the run and more than this many messages.
+const MAX_SUDDEN_MESSAGES: u64 = 8;
+/// Number of evenly spaced points that are sampled for the plot.
+const PLOT_POINTS: u64 = 5;
+/// Number of samples for each of the `PLOT_POINTS`.
+const PLOT_SAMPLES: u32 = 6;
+
+/// The outcomes of the continuations from one point.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Tally {
+    /// Number of continuations.
+    pub runs: u32,
+    /// Number of continuations that failed like the original run.
+    pub failures: u32,
+}
+
+impl Tally {
+    fn rate(self) -> f64 {
+        f64::from(self.failures) / f64::from(self.runs)
+    }
+
+    fn is_classified(self, level: f64) -> bool {
+        let excess = f64::from(self.failures) - f64::from(self.runs) * level;
+        excess.abs() >= DECISIVE_EXCESS || self.runs >= MAX_CLASSIFICATION_SAMPLES
+    }
+
+    /// Returns whether the rate of `later` is clearly higher, by a two-proportion z-test that
+    /// assumes that both rates hold up in `CONFIRMATION_SAMPLES` samples.
+    fn rises_to(self, later: Self) -> bool {
+        let pooled = self.rate().midpoint(later.rate());
+        let variance = 2.0 * pooled * (1.0 - pooled) / f64::from(CONFIRMATION_SAMPLES);
+        later.rate() - self.rate() > MIN_Z_SCORE * variance.sqrt()
+    }
+}
+
+/// The result of a search. The fields are points.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Finding {
+    /// Failure becomes likely between two points that are close together.
+    TurningPoint(u64, u64),
+    /// Failure becomes likely between two points that are far apart.
+    Gradual(u64, u64),
+    /// Failure is likely at every sampled point, including the first message.
+    LikelyFromStart,
+    /// The samples support none of the other findings.
+    Inconclusive,
+}
+
+/// The state of a search over the points `0..=end`.
+#[derive(Debug)]
+pub struct TurningPointSearch {
+    violation: u64,
+    end: u64,
+    tallies: BTreeMap<u64, Tally>,
+}
+
+impl TurningPointSearch {
+    /// Creates a search in a run whose violation is detected at the point `violation`.
+    #[must_use]
+    pub fn new(violation: u64, end: u64) -> Self {
+        let tallies = BTreeMap::new();
+        Self {
+            violation,
+            end,
+            tallies,
+        }
+    }
+
+    /// Records the outcome of one continuation from `point`.
+    pub fn record(&mut self, point: u64, has_failed: bool) {
+        let tally = self.tallies.entry(point).or_default();
+        tally.runs += 1;
+        tally.failures += u32::from(has_failed);
+    }
+
+    /// Returns the outcomes at each sampled point.
+    #[must_use]
+    pub fn tallies(&self) -> &BTreeMap<u64, Tally> {
+        &self.tallies
+    }
+
+    /// Returns the starting point of each continuation to run next. Their outcomes must be recorded
+    /// before the next call. An empty batch ends the search.
+    #[must_use]
+    pub fn next_batch(&self) -> Vec<u64> {
+        for level in LEVELS {
+            if let Some(batch) = self.locate_crossing(level) {
+                return batch;
+            }
+            if self.early_turning_point(level, 1).is_some() {
+                break;
+            }
+        }
+        let (first, last) = self.best_rise(1).unwrap_or((0, 0));
+        // Small batches, so that no samples are wasted on a rise that turns out to be noise.
+        let confirm = |point| self.top_up(point, CONFIRMATION_SAMPLES).take(2);
+        let batch: Vec<u64> = confirm(first).chain(confirm(last)).collect();
+        if !batch.is_empty() {
+            return batch;
+        }
+        let earlier = (0..PLOT_POINTS).map(|n| self.end * n / PLOT_POINTS);
+        let mut earlier: Vec<u64> = earlier.filter(|point| *point < first).collect();
+        earlier.dedup();
+        let sample = |point| self.top_up(point, PLOT_SAMPLES);
+        earlier.into_iter().flat_map(sample).collect()
+    }
+
+    /// Returns the finding that the samples so far support.
+    #[must_use]
+    pub fn finding(&self) -> Finding {
+        match self.best_rise(CONFIRMATION_SAMPLES) {
+            Some(rise) if !self.is_sudden(rise) => Finding::Gradual(rise.0, rise.1),
+            // The violation itself is the answer only after an earlier rise has been ruled out.
+            Some((_, last)) if last >= self.violation && !self.next_batch().is_empty() => {
+                Finding::Inconclusive
+            }
+            Some((first, last)) => Finding::TurningPoint(first, last),
+            None if self.is_always_likely() && self.tally(0).runs >= CONFIRMATION_SAMPLES => {
+                Finding::LikelyFromStart
+            }
+            None => Finding::Inconclusive,
+        }
+    }
+
+    fn tally(&self, point: u64) -> Tally {
+        self.tallies.get(&point).copied().unwrap_or_default()
+    }
+
+    /// Repeats `point` once for each sample that it lacks to have `runs` of them.
+    fn top_up(&self, point: u64, runs: u32) -> impl Iterator<Item = u64> + use<> {
+        std::iter::repeat_n(point, runs.saturating_sub(self.tally(point).runs) as usize)
+    }
+
+    fn last_below(&self, level: f64) -> Option<u64> {
+        let mut points = self.tallies.iter();
+        Some(*points.rfind(|(_, tally)| tally.rate() <= level)?.0)
+    }
+
+    fn is_always_likely(&self) -> bool {
+        LEVELS.iter().any(|level| self.last_below(*level).is_none())
+    }
+
+    fn is_sudden(&self, (first, last): (u64, u64)) -> bool {
+        last - first <= MAX_SUDDEN_MESSAGES.max(self.end / 10)
+    }
+
+    /// Returns the next batch of the exponential search or of the bisection, unless both are done.
+    fn locate_crossing(&self, level: f64) -> Option<Vec<u64>> {
+        let low = self.last_below(level);
+        let mut bracket = self.tallies.range(low.unwrap_or(0)..).take(2);
+        if let Some((point, _)) = bracket.find(|(_, tally)| !tally.is_classified(level)) {
+            return Some(vec![*point; 2]);
+        }
+        let point = match (low, self.tallies.keys().next()) {
+            (Some(low), _) => {
+                let (high, _) = self.tallies.range(low + 1..).next()?;
+                (high - low > 1).then(|| low.midpoint(*high))?
+            }
+            (None, Some(0)) => return None,
+            (None, Some(first)) => {
+                let distance = (self.end - first).max(1) * STRIDE_FACTOR;
+                self.end.saturating_sub(distance)
+            }
+            (None, None) => self.end,
+        };
+        Some(vec![point; INITIAL_SAMPLES as usize])
+    }
+
+    /// Returns the rise to report, among the points that have at least `min_runs` samples.
+    fn best_rise(&self, min_runs: u32) -> Option<(u64, u64)> {
+        let early = |level| self.early_turning_point(level, min_runs);
+        LEVELS.into_iter().find_map(early).or_else(|| {
+            let mut levels = LEVELS
+                .into_iter()
+                .rev()
+                .filter(|_| !self.is_always_likely());
+            levels.find_map(|level| self.narrowest_rise(level, min_runs))
+        })
+    }
+
+    /// Returns the rise through `level` if it is sudden and precedes the violation.
+    fn early_turning_point(&self, level: f64, min_runs: u32) -> Option<(u64, u64)> {
+        let rise = self.narrowest_rise(level, min_runs)?;
+        (self.is_sudden(rise) && rise.1 < self.violation).then_some(rise)
+    }
+
+    /// Returns the closest pair of points around the last crossing of `level` that have at least
+    /// `min_runs` samples each and whose failure rate rises clearly.
+    fn narrowest_rise(&self, level: f64, min_runs: u32) -> Option<(u64, u64)> {
+        let low = self.last_below(level)?;
+        let is_sampled = |(_, tally): &(&u64, &Tally)| tally.runs >= min_runs;
+        let earlier = self.tallies.range(..=low).filter(is_sampled);
+        let rises = earlier.filter_map(|(first, before)| {
+            let mut later = self.tallies.range(low + 1..).filter(is_sampled);
+            let (last, _) = later.find(|(_, after)| before.rises_to(**after))?;
+            Some((*first, *last))
+        });
+        rises.min_by_key(|(first, last)| last - first)
+    }
+}

@@ -1,0 +1,89 @@
+//! Tests of the search against synthetic probability curves.
+
+use workloads::random::Seed;
+
+use super::{DEFAULT_MAX_RUNS, Finding, TurningPointSearch};
+
+const END: u64 = 10_000;
+
+/// Searches a curve with at most `max_runs` samples. Failure is certain at `END`.
+fn search(seed: u64, max_runs: u32, curve: impl Fn(u64) -> f64) -> Finding {
+    let (mut search, mut random) = (
+        TurningPointSearch::new(END, END),
+        Seed(seed).stream("outcomes"),
+    );
+    let mut runs = 0;
+    loop {
+        let batch = search.next_batch();
+        runs += batch.len();
+        if batch.is_empty() || runs > max_runs as usize {
+            return search.finding();
+        }
+        for point in batch {
+            search.record(point, point == END || random.random_bool(curve(point)));
+        }
+    }
+}
+
+/// Asserts that at least `min` of 200 searches with the default budget end as expected.
+#[track_caller]
+fn assert_finds(min: usize, curve: impl Fn(u64) -> f64, is_expected: impl Fn(Finding) -> bool) {
+    let findings = (0..200).map(|seed| search(seed, DEFAULT_MAX_RUNS, &curve));
+    let (expected, others): (Vec<_>, Vec<_>) = findings.partition(|it| is_expected(*it));
+    assert!(expected.len() >= min, "{}: {others:?}", expected.len());
+}
+
+fn step(at: u64, before: f64, after: f64) -> impl Fn(u64) -> f64 {
+    move |point| if point < at { before } else { after }
+}
+
+fn is_exactly(at: u64) -> impl Fn(Finding) -> bool {
+    move |finding| finding == Finding::TurningPoint(at - 1, at)
+}
+
+fn contains(at: u64) -> impl Fn(Finding) -> bool {
+    move |finding| matches!(finding, Finding::TurningPoint(first, last) if first < at && at <= last)
+}
+
+#[test]
+fn finds_a_clean_step_anywhere() {
+    for at in [1, 1233, END - 1, END] {
+        assert_finds(200, step(at, 0.0, 1.0), is_exactly(at));
+    }
+}
+
+#[test]
+fn finds_a_noisy_step() {
+    assert_finds(196, step(1233, 0.03, 0.95), is_exactly(1233));
+    assert_finds(165, step(9233, 0.2, 0.8), contains(9233));
+    assert_finds(190, step(9700, 0.35, 1.0), contains(9700));
+}
+
+#[test]
+fn prefers_the_cause_to_the_violation() {
+    assert_finds(175, step(9700, 0.02, 0.6), contains(9700));
+}
+
+#[test]
+fn finds_the_last_rise_if_early_continuations_also_fail() {
+    let falling = |point| 1.0 - (-((9900.0 - point as f64) / 2000.0)).exp();
+    let curve = |point| if point < 9800 { falling(point) } else { 1.0 };
+    assert_finds(196, curve, is_exactly(9800));
+}
+
+#[test]
+fn reports_a_failure_that_is_always_likely() {
+    assert_finds(196, |_| 0.9, |finding| finding == Finding::LikelyFromStart);
+}
+
+#[test]
+fn finds_no_turning_point_on_a_slope() {
+    let slope = |point| point as f64 / END as f64;
+    assert_finds(188, slope, |it| !matches!(it, Finding::TurningPoint(..)));
+}
+
+#[test]
+fn claims_nothing_without_confirmation() {
+    assert_eq!(search(0, 40, step(1233, 0.0, 1.0)), Finding::Inconclusive);
+    assert_eq!(search(0, 40, |_| 1.0), Finding::Inconclusive);
+}
