@@ -2,6 +2,7 @@
 //!
 //! Field names are stable. `schemas/` holds the JSON Schemas generated from these types.
 
+mod blame;
 pub mod check;
 mod class;
 mod environment;
@@ -13,6 +14,7 @@ mod stats;
 mod suite_check;
 mod verdict;
 
+pub use blame::{BlameDocument, BlameFinding, BlamePoint, BlameRise};
 pub use check::{CheckDocument, WitnessOp};
 pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, FailureGroup, Submission};

@@ -42,7 +42,7 @@ pub use remove::{make_writable, remove_tree};
 pub use tail::read_tail;
 pub use usage::{disk_usage, exceeds_size, trim_to_size};
 
-use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
+use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
 
 /// File name of the plan, which holds everything that is decided before the run starts.
 pub const PLAN_FILE: &str = "plan.json";
@@ -58,6 +58,8 @@ pub const VERDICT_FILE: &str = "verdict.json";
 pub const REPORT_FILE: &str = "report.html";
 /// File name of the shrink log, which records how a larger run was reduced to this one.
 pub const SHRINK_FILE: &str = "shrink.json";
+/// File name of the result of `splitbrain blame`.
+pub const BLAME_FILE: &str = "blame.json";
 /// Name of the directory that holds the nodes' working directories and stderr logs.
 pub const NODES_DIR: &str = "nodes";
 /// File name of the copy of the scenario, in a cluster run.
@@ -256,6 +258,11 @@ impl RunDir {
     /// Writes the verdict atomically. Call this after the history and the journal are complete.
     pub fn write_verdict(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
         write_json(&self.path.join(VERDICT_FILE), verdict)
+    }
+
+    /// Writes the result of `splitbrain blame`.
+    pub fn write_blame(&self, document: &BlameDocument) -> Result<(), RunDirError> {
+        write_json(&self.path.join(BLAME_FILE), document)
     }
 
     /// Writes the shrink log, which records how a larger run was reduced to this one.

@@ -6,6 +6,7 @@ use checker::EventKind;
 use checker::report::Anomaly;
 use serde::Serialize;
 
+use crate::document::BlameDocument;
 use crate::run_dir::JournalEvent;
 
 /// The events of a run, loaded for display. A trace built from a standalone history has operations
@@ -30,6 +31,8 @@ pub struct Trace {
     pub(crate) logs: Vec<Vec<(u64, String)>>,
     /// Number of messages that were not loaded because the run is too long.
     pub(crate) omitted_messages: u64,
+    /// The result of `splitbrain blame`, if it has analyzed the run.
+    pub(crate) blame: Option<BlameDocument>,
     /// The timing of every operation, including those that `ops` omits.
     pub timings: Timings,
     /// The operations, in order of invocation.

@@ -11,8 +11,8 @@ use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
-    FaultRecord, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
-    read_timestamped_log,
+    BLAME_FILE, FaultRecord, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
+    read_json, read_timestamped_log,
 };
 
 /// Size budget shared by the bodies of all messages.
@@ -112,6 +112,7 @@ impl Trace {
             )
         };
         let mut trace = Self {
+            blame: read_json(&dir.path().join(BLAME_FILE)).ok(),
             logs: names.iter().map(log).collect(),
             node_count: names.len(),
             names,

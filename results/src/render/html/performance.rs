@@ -111,7 +111,8 @@ fn latency_axis(points: &[Point]) -> Range<f64> {
     0.9 * 10_f64.powf(low)..1.1 * 10_f64.powf(high)
 }
 
-fn fault_spans(trace: &Trace, seconds: impl Fn(u64) -> f64, last_ns: u64) -> Vec<Spans> {
+/// Returns the intervals of each kind of fault up to `last_ns`.
+pub(super) fn fault_spans(trace: &Trace, seconds: impl Fn(u64) -> f64, last_ns: u64) -> Vec<Spans> {
     let mut by_kind: BTreeMap<&str, Vec<Range<f64>>> = BTreeMap::new();
     for fault in &trace.faults {
         let [start, end] = [fault.begin_us, fault.end_us.unwrap_or(u64::MAX)]

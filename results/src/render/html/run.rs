@@ -7,6 +7,7 @@ use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use maud::{Markup, html};
 
+use super::blame::render_blame;
 use super::cycle::{is_cycle, render_cycle};
 use super::layout::{badge, command_block, headline, page, render_code_spans};
 use super::performance::render_performance;
@@ -38,6 +39,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
                     @if has_viewer { a href="#viewer" { "Messages" } }
+                    @if trace.blame.is_some() { a href="#blame" { "Turning point" } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
                     @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
                     a href="#checks" { "Checks" }
@@ -46,7 +48,11 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
         }
     };
     let details = html! {
-        div.text { @if let Some(cycle) = &cycle { (cycle) } (plots) (render_checks(run)) }
+        div.text {
+            @if let Some(blame) = &trace.blame { (render_blame(blame, trace)) }
+            @if let Some(cycle) = &cycle { (cycle) }
+            (plots) (render_checks(run))
+        }
     };
     let body = html! {
         @if !has_viewer {
