@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
 use super::commands::{
-    campaign, check, check_suite, grade, list, replay, report, schema, serve, shrink, test,
+    blame, campaign, check, check_suite, grade, list, replay, report, schema, serve, shrink, test,
 };
 use super::flags::color_when::ColorWhen;
 use super::store;
@@ -62,6 +62,8 @@ pub(crate) enum Command {
     Replay(replay::ReplayArgs),
     /// Reduce a failed run to a smaller one that fails the same way.
     Shrink(shrink::ShrinkArgs),
+    /// Find the point at which the failure of a run became likely.
+    Blame(blame::BlameArgs),
     /// Generate reports from saved results, or compare two results.
     Report(report::ReportArgs),
     /// Start a local web server for browsing saved results.

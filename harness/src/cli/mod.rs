@@ -93,6 +93,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
         Command::CheckSuite(args) => (&args.limits, &None),
         Command::Replay(args) => (&args.limits, &args.out),
         Command::Shrink(args) => (&args.limits, &args.out),
+        Command::Blame(args) => (&args.limits, &None),
         Command::Campaign(args) => (&args.limits, &args.out),
         _ => return Ok(()),
     };
@@ -130,6 +131,7 @@ fn run(cli: &Cli) -> Result<Exit, CliError> {
         Command::Check(args) => commands::check::run(args, &output),
         Command::Replay(args) => commands::replay::run(args, &output),
         Command::Shrink(args) => commands::shrink::run(args, &output),
+        Command::Blame(args) => commands::blame::run(args, &output),
         Command::Campaign(args) => commands::campaign::run(args, &output),
         Command::Merge(args) => commands::campaign::merge(args, &output),
         Command::Report(args) => commands::report::run(args, &output),

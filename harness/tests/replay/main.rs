@@ -1,7 +1,8 @@
-//! End-to-end tests of `replay`, `shrink` and `--verify`.
+//! End-to-end tests of `replay`, `shrink`, `blame` and `--verify`.
 //!
 //! Tests that need deterministic virtual time are skipped on machines that lack it.
 
+mod blame;
 mod stop;
 #[path = "../support/mod.rs"]
 mod support;

@@ -1,5 +1,4 @@
-//! `splitbrain worker`: an internal command that executes one campaign run or grades one
-//! submission.
+//! `splitbrain worker`: an internal command that executes one run or grades one submission.
 
 use std::path::{Path, PathBuf};
 
@@ -15,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::random::Seed;
 
+use super::blame::trials::TrialTask;
 use super::grade::submission::GradeTask;
 use crate::batch::init_worker;
 use crate::cli::CliError;
@@ -51,6 +51,8 @@ pub(crate) enum Task {
     Calibrate(Box<RunTask>),
     /// The grading of a submission. The result is a `GradeDocument`.
     Grade(Box<GradeTask>),
+    /// A plan that `blame` tries. The result is a `Trial`.
+    Trial(Box<TrialTask>),
 }
 
 /// The parameters of one campaign run.
@@ -94,6 +96,9 @@ pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, 
                 job.clock,
                 stop,
             )))?
+        }
+        Task::Trial(task) => {
+            serde_json::to_string(&runtime.block_on(task.run(&job, &mut interrupts.cancellation))?)?
         }
         Task::Run(task) => {
             let record = runtime.block_on(job.run(task, &mut interrupts.cancellation))?;

@@ -1,4 +1,4 @@
-//! The flags that choose the program of a recorded run, shared by `replay` and `shrink`.
+//! The flags that choose the program of a recorded run, shared by `replay`, `shrink` and `blame`.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};

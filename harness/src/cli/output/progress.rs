@@ -88,6 +88,16 @@ impl Progress {
         }
     }
 
+    /// Replaces the text after the label.
+    pub(crate) fn set_status(&self, status: &str) {
+        self.bar.set_message(format!("{}: {status}", self.label));
+    }
+
+    /// Returns the real time since the line was created.
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.bar.elapsed()
+    }
+
     /// Prints a message to stderr above the progress line.
     pub(crate) fn println(&self, text: &str) {
         self.bar
@@ -175,7 +185,7 @@ impl BatchProgress {
 
     /// Returns the real time since the batch started.
     pub(crate) fn elapsed(&self) -> Duration {
-        self.line.bar.elapsed()
+        self.line.elapsed()
     }
 
     /// Prints a message to stderr above the progress line.

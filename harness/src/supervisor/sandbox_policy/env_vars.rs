@@ -51,6 +51,11 @@ pub(crate) fn restore_environment(recorded: &BTreeMap<String, String>) {
     RESTORED.get_or_init(|| recorded.clone());
 }
 
+/// Returns the variables that [`restore_environment`] has set, if any.
+pub(crate) fn restored_environment() -> Option<&'static BTreeMap<String, String>> {
+    RESTORED.get()
+}
+
 /// Returns a variable from the restored environment if there is one, or else from this process.
 pub(crate) fn env_var(name: &str) -> Option<OsString> {
     match RESTORED.get().map(|all| all.get(name)) {

@@ -21,6 +21,7 @@ use crate::supervisor::Program;
 
 pub(crate) use env_vars::{
     STABLE_CWD_PATH, env_var, program_environment, recorded_environment, restore_environment,
+    restored_environment,
 };
 pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,

@@ -207,9 +207,22 @@ pub(super) fn render_footer(run: &VerdictDocument, style: Style) -> String {
         ("Explain:", &explain),
         ("Replay:", &run.replay),
         ("Shrink:", &shrink_command(run).unwrap_or_default()),
+        ("Blame:", &blame_command(run).unwrap_or_default()),
     ];
     rows.map(|(label, value)| footer_line(label, value, style))
         .concat()
+}
+
+/// Returns the command that finds the turning point of a run. Returns `None` if the run did not
+/// fail or does not replay exactly.
+fn blame_command(run: &VerdictDocument) -> Option<String> {
+    let is_blamable = run.verdict == Verdict::Invalid && run.replayable && !run.run_dir.is_empty();
+    is_blamable.then(|| {
+        format!(
+            "splitbrain blame {}",
+            crate::quote::shell_quote(&run.run_dir)
+        )
+    })
 }
 
 /// Returns the command that shrinks a failed run. Returns `None` if the run did not fail, is a

@@ -250,6 +250,21 @@ pub(super) const PAGES: &[HelpPage] = &[
         groups: &[LIMITS, OUTPUT],
     },
     HelpPage {
+        command: "blame",
+        examples: &[
+            (
+                "Find the turning point of the latest run",
+                "splitbrain blame",
+            ),
+            (
+                "Count only failures that occur about as early as the original one",
+                "splitbrain blame failed-run/ --horizon 0.2",
+            ),
+        ],
+        essential: "bin horizon max-runs max-seconds",
+        groups: &[EXECUTION, LIMITS, OUTPUT],
+    },
+    HelpPage {
         command: "report",
         examples: &[
             (

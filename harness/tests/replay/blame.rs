@@ -1,0 +1,53 @@
+//! Tests `splitbrain blame` on a node whose failure has a known cause.
+
+use std::fs;
+
+use super::{BINARY, read_json, record_run, splitbrain};
+
+/// The payload of the fourth request with seed 7, and the ID of its message.
+const TRIGGER: (&str, u64) = ("Please echo 93", 8);
+
+#[test]
+fn blames_the_request_that_causes_a_later_crash() {
+    let Some(dir) = record_run("broadcast", &[]) else {
+        return;
+    };
+    let dir = dir.path();
+    let output = splitbrain(dir, &["blame", "run"]);
+    assert_eq!(output.exit_code, Some(65), "a passing run: {output}");
+
+    // The node exits three requests after the trigger.
+    let (payload, message) = TRIGGER;
+    let script = format!(
+        "#!/bin/sh\nleft=-1\nwhile read -r line && [ $((left -= 1)) != 0 ]; do\n\
+         case $line in *'\"{payload}\"'*) left=3;; esac\necho \"$line\"\n\
+         done | {BINARY} node echo\n"
+    );
+    fs::write(dir.join("node.sh"), script).expect("write failed");
+    let test = "test -q -w echo --bin ./node.sh --out run --node-count 1 --concurrency 1 --rate 5 \
+                --time-limit 3 --seed 7";
+    let output = splitbrain(dir, &Vec::from_iter(test.split_whitespace()));
+    assert!(output.stdout.contains("splitbrain blame run"), "{output}");
+
+    let output = splitbrain(
+        dir,
+        &["blame", "run", "--max-runs", "6", "--format", "json"],
+    );
+    assert_eq!(output.exit_code, Some(3), "{output}");
+    assert_eq!(output.json()["finding"], "inconclusive");
+
+    let output = splitbrain(dir, &["blame", "run"]);
+    assert_eq!(output.exit_code, Some(0), "{output}");
+    let is_marked = |line: &str| line.starts_with('>') && line.contains(payload);
+    assert!(output.stdout.lines().any(is_marked), "{output}");
+    let blame = read_json(&dir.join("run/blame.json"));
+    assert_eq!(blame["rise"]["before"]["message"], message - 1);
+    assert_eq!(blame["rise"]["after"]["message"], message);
+    assert_eq!(blame["discarded"], 0);
+    let page = fs::read_to_string(dir.join("run/report.html")).expect("a report");
+    assert!(page.contains("id=\"blame\""));
+
+    super::write_node(dir, "echo");
+    let output = splitbrain(dir, &["blame", "run"]);
+    assert_eq!(output.exit_code, Some(65), "a changed program: {output}");
+}
