@@ -37,6 +37,7 @@ nav:
       - how-to/write-a-node.md
       - how-to/read-a-failure-report.md
       - how-to/replay-and-shrink.md
+      - how-to/find-the-turning-point.md
       - how-to/grade-a-class.md
       - how-to/run-campaigns.md
       - how-to/check-a-history.md
