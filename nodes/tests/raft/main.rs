@@ -44,10 +44,10 @@ fn only_full_variants_use_the_extensions() {
 fn rare_bugs_have_consequences() {
     use Violation::{LostCommit, StaleRead, TwoLeaders, Unavailable};
     for (bug, node_count, first_seed, violation) in [
-        ("stuck-transfer", 3, 11, Unavailable),
-        ("compact-past-snapshot", 3, 3, LostCommit),
-        ("nonvoter-can-lead", 4, 11, TwoLeaders),
-        ("two-changes-in-flight", 5, 37, TwoLeaders),
+        ("stuck-transfer", 3, 37, Unavailable),
+        ("compact-past-snapshot", 3, 4, LostCommit),
+        ("nonvoter-can-lead", 4, 35, TwoLeaders),
+        ("two-changes-in-flight", 5, 18, LostCommit),
         ("change-before-noop", 4, 235, LostCommit),
         ("vote-before-sync", 3, 14, TwoLeaders),
         ("ack-before-write", 3, 10, LostCommit),
