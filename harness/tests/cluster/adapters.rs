@@ -107,83 +107,54 @@ fn campaign_finds_a_server_that_forgets() {
     assert!(text.contains("stale-read: 2 runs"), "{text}");
 }
 
+/// Asserts that the starter, with one edit to `file`, gives `unknown` and mentions `expected`.
+fn assert_unknown(file: &str, (old, new, expected): (&str, &str, &str)) {
+    let Some(starter) = Starter::new() else {
+        return;
+    };
+    let verdict = starter.edit(file, old, new).run("--init-timeout 1000");
+    assert_eq!(check_summaries(&verdict), ["setup unknown"], "{new}");
+    assert_eq!(verdict["verdict"], "unknown", "{new}");
+    let summary = verdict["summary"].as_str().expect("a summary");
+    assert!(summary.contains(expected), "{new}: {summary}");
+}
+
 #[test]
-fn broken_tests_are_unknown_and_show_the_error() {
+fn broken_adapters_are_unknown_and_show_the_error() {
     let write = "db.put(key, request[\"value\"])";
+    let (read, refusal) = ("{\"value\": value}", "\"code\": 10}");
+    let unsupported = "return {'type': 'error', 'code': 10}";
+    for edit in [
+        (write, "request.value", "AttributeError"),
+        (write, "raise OSError('typo')", "OSError('typo')"),
+        (write, unsupported, "no write request"),
+        (write, "pass", "no response from a server"),
+        (write, "print('debug', flush=True)", "debug"),
+        (read, "{'value': str(value)}", "returned the string"),
+        (read, "{'val': value}", "`value`"),
+        (refusal, "'code': 11, 'text': 'KeyError'}", "no cas request"),
+        ("import json, sys", "import nonesuch", "nonesuch"),
+        (", flush=True", "", "flush"),
+        (":7000", ":7001", "ConnectionRefusedError"),
+    ] {
+        assert_unknown("adapter.py", edit);
+    }
+}
+
+#[test]
+fn broken_scenarios_are_unknown_and_show_the_error() {
     let command = "[\"python3\", \"server.py\", \"{address}\"]";
     let prepare = "[[prepare]]\ncommand = ['sh', '-c', 'echo no space >&2; false']\n[adapter]";
     let leader = "[[fault]]\nkind = 'kill'\nnode = 'leader'\nat_s = 1\n[adapter]";
-    for (file, old, new, expected) in [
-        ("adapter.py", write, "request.value", "AttributeError"),
-        (
-            "adapter.py",
-            write,
-            "raise OSError('typo')",
-            "OSError('typo')",
-        ),
-        (
-            "adapter.py",
-            write,
-            "return {'type': 'error', 'code': 10}",
-            "no write request",
-        ),
-        ("adapter.py", write, "pass", "no response from a server"),
-        (
-            "adapter.py",
-            "{\"value\": value}",
-            "{'value': str(value)}",
-            "returned the string",
-        ),
-        (
-            "adapter.py",
-            "\"code\": 10}",
-            "'code': 11, 'text': 'KeyError'}",
-            "no cas request",
-        ),
-        (
-            "scenario.toml",
-            "node_count = 1\nconcurrency = 3",
-            "node_count = 2\nconcurrency = 1",
-            "n1 never",
-        ),
-        ("adapter.py", write, "print('debug', flush=True)", "debug"),
-        (
-            "adapter.py",
-            "{\"value\": value}",
-            "{'val': value}",
-            "`value`",
-        ),
-        (
-            "adapter.py",
-            "import json, sys",
-            "import nonesuch",
-            "nonesuch",
-        ),
-        ("adapter.py", ", flush=True", "", "flush"),
-        ("adapter.py", ":7000", ":7001", "ConnectionRefusedError"),
-        (
-            "scenario.toml",
-            command,
-            "['sh', '-c', 'echo bad flag; exit 2']",
-            "bad flag",
-        ),
-        ("scenario.toml", command, "['nonesuch']", "nonesuch"),
-        ("scenario.toml", "[adapter]", prepare, "no space"),
-        (
-            "scenario.toml",
-            "[adapter]",
-            leader,
-            "did not name a leader",
-        ),
+    let sizes = "node_count = 1\nconcurrency = 3";
+    for edit in [
+        (sizes, "node_count = 2\nconcurrency = 1", "n1 never"),
+        (command, "['sh', '-c', 'echo bad flag; exit 2']", "bad flag"),
+        (command, "['nonesuch']", "nonesuch"),
+        ("[adapter]", prepare, "no space"),
+        ("[adapter]", leader, "did not name a leader"),
     ] {
-        let Some(starter) = Starter::new() else {
-            return;
-        };
-        let verdict = starter.edit(file, old, new).run("--init-timeout 1000");
-        assert_eq!(check_summaries(&verdict), ["setup unknown"], "{new}");
-        assert_eq!(verdict["verdict"], "unknown", "{new}");
-        let summary = verdict["summary"].as_str().expect("a summary");
-        assert!(summary.contains(expected), "{new}: {summary}");
+        assert_unknown("scenario.toml", edit);
     }
 }
 
