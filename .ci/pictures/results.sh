@@ -13,4 +13,4 @@ run = [{ workload = "broadcast", time_limit = 5, nemesis = ["partition", "loss"]
 END
     splitbrain campaign nightly.toml
 done
-cp "$ROOT"/examples/* . && splitbrain campaign campaign.toml
+cp -r "$ROOT"/examples/* . && splitbrain campaign campaign.toml
