@@ -49,6 +49,7 @@ nav:
       - how-to/power-loss.md
       - how-to/maelstrom.md
       - how-to/labrpc.md
+      - how-to/find-a-raft-bug.md
       - how-to/troubleshooting.md
   - Concepts:
       - concepts/how-it-works.md
@@ -66,6 +67,7 @@ nav:
       - reference/programs.md
       - reference/formats.md
       - reference/workload-files.md
+      - reference/raft-table.md
       - reference/server-scenarios.md
       - reference/patterns.md
       - reference/suites.md
