@@ -137,7 +137,7 @@ fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute ea
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
 
 # The matrix in .github/workflows/nightly.yml lists the same targets.
-nightly: help rustdoc deny dist slurm docs pictures zoo servers exhaustive suite-mutation exact arm macos portable fuzz mutants bench ## Run everything that the gate leaves out (takes hours)
+nightly: help rustdoc deny dist slurm docs pictures zoo servers exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)
 
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.
@@ -161,7 +161,7 @@ suite-mutation: build ## Run mutation tests on the built-in suites (SUITES="coun
 	@status=0; .ci/suite-mutation $(SPLITBRAIN) $(SUITES) || status=$$?; \
 		$(MAKE) --no-print-directory docs; exit $$status
 
-raft-benchmark: build ## Measure how soon campaigns find the 17 Raft bugs (SEEDS=10, takes hours)
+raft-benchmark: build ## Measure how soon campaigns find the 17 Raft bugs (SEEDS=10; BASELINE=1 takes hours)
 	@.ci/raft-benchmark $(SPLITBRAIN)
 
 bench: build ## Time whole commands of the release binary, then run the microbenchmarks

@@ -9,6 +9,12 @@ use crate::event::Event;
 /// A function that creates a monitor for a run.
 pub(crate) type MonitorFactory = fn(&RunSetup<'_>) -> Box<dyn Monitor>;
 
+/// The settings of a monitor that a workload file configures.
+pub(crate) trait MonitorSettings: std::fmt::Debug + Sync {
+    /// Creates the monitor for a run.
+    fn create(&'static self, setup: &RunSetup<'_>) -> Box<dyn Monitor>;
+}
+
 /// A check that consumes the events of a run one at a time.
 ///
 /// Monitors see information that the history lacks, such as messages, faults, crashes and resource

@@ -1,8 +1,8 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
 mod deployment;
-mod liveness;
 mod fork;
+mod liveness;
 mod names;
 mod nemesis;
 mod omitted_ops;

@@ -61,8 +61,8 @@ pub enum Trigger {
         /// The time after `begin_ns` at which the fault starts even without that sync.
         timeout_ns: Option<u64>,
     },
-    /// The first rare message after `begin_ns` of the main phase. The fault lasts for the length of its
-    /// time window.
+    /// The first rare message after `begin_ns` of the main phase. The fault lasts for the length of
+    /// its time window.
     Message(RareMessage),
     /// The end of the main phase. The final phase does not expect responses from the node.
     Recovery {
@@ -110,8 +110,8 @@ pub enum FaultAction {
         /// Effect on their connections.
         effect: LinkFault,
     },
-    /// Holds back the messages that resemble the fault's trigger, until another rare message has been
-    /// sent to the same node. The link (from, to) is replaced by that of the trigger.
+    /// Holds back the messages that resemble the fault's trigger, until another rare message has
+    /// been sent to the same node. The link (from, to) is replaced by that of the trigger.
     #[serde(rename = "hold")]
     Hold((usize, usize)),
     /// Kills these nodes, and restarts them at the end.
@@ -198,8 +198,9 @@ const NANOS_PER_SEC: f64 = 1e9;
 /// Generates the fault windows of all requested kinds, ordered by start time.
 ///
 /// Windows and the gaps between them have a mean length of the nemesis interval, capped at a
-/// quarter of the run, unless `nemesis_duration` sets the length of the windows. The cap ensures that every kind is injected at least once, and has time to
-/// take effect and to be healed. All windows end by the end of the main phase.
+/// quarter of the run, unless `nemesis_duration` sets the length of the windows. The cap ensures
+/// that every kind is injected at least once, and has time to take effect and to be healed. All
+/// windows end by the end of the main phase.
 pub(super) fn generate_schedule(
     seed: Seed,
     options: &RunOptions,

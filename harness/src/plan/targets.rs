@@ -88,8 +88,8 @@ impl Plan {
         Ok(())
     }
 
-    /// Makes a fault wait for a rare message. All faults of one kind select the same shapes, because
-    /// many bugs need the same step of a protocol to fail several times in a row.
+    /// Makes a fault wait for a rare message. All faults of one kind select the same shapes,
+    /// because many bugs need the same step of a protocol to fail several times in a row.
     fn await_rare_message(&self, fault: &mut PlannedFault, random: &mut RandomStream) {
         let mut shared = self.seed.stream(&format!("faults/shapes/{}", fault.fault));
         let interval_ns = (self.options.nemesis_interval * 1e9) as u64;

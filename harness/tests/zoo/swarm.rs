@@ -8,6 +8,7 @@ use workloads::checks::RunReport;
 use workloads::event::MessageEventKind;
 use workloads::options::{Fault, Liveness, NemesisTarget};
 use workloads::random::Seed;
+use workloads::suite::{self, ItemKind};
 use workloads::{Event, RunOptions, workload_by_name};
 
 use crate::unexpected_verdicts;
@@ -256,6 +257,35 @@ fn swarm_finds_every_benchmark_bug() {
             failing.len()
         );
         missed.extend(failing.is_empty().then_some(bug));
+    }
+    assert_eq!(missed, [""; 0]);
+}
+
+/// `grade raft` must catch each of these on nine of ten seeds, at both time scales.
+#[test]
+#[ignore = "slow"]
+fn raft_suite_catches_the_original_bugs() {
+    let suite = suite::built_in("raft").expect("built in").parse();
+    let (suite, mut missed) = (suite.expect("a suite"), Vec::new());
+    for node in ["raft", "raft-slow"] {
+        let timing = calibrate(node, "raft").expect("a timing");
+        for bug in nodes::bug_names("raft").take(9) {
+            let catches = |seed: u64, item: &suite::Item| {
+                let ItemKind::Run(item) = &item.kind else {
+                    return false;
+                };
+                item.seeds.expand(Seed(seed)).into_iter().any(|seed| {
+                    let options = timing.apply(&item.options, |_| false);
+                    has_failed(
+                        &simulate(node, Some(bug), seed, options, &mut |_| {}).expect("a run"),
+                    )
+                })
+            };
+            let is_caught = |n: &u64| suite.items.iter().any(|item| catches(n * 100 + 1, item));
+            let caught = (0..10).filter(is_caught).count();
+            println!("{node:10} {bug:24} {caught} of 10");
+            missed.extend((caught < 9).then(|| format!("{node} {bug}")));
+        }
     }
     assert_eq!(missed, [""; 0]);
 }

@@ -58,8 +58,8 @@ impl Timing {
         round_scale(self.election_ms / NOMINAL.election_ms)
     }
 
-    /// Returns the factor for latencies. A program may expect responses within a heartbeat interval,
-    /// however long its elections take.
+    /// Returns the factor for latencies. A program may expect responses within a heartbeat
+    /// interval, however long its elections take.
     fn latency_scale(self) -> f64 {
         round_scale(self.heartbeat_ms / NOMINAL.heartbeat_ms).min(self.time_scale())
     }

@@ -38,6 +38,19 @@ pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'sta
         .filter(|bug| workload_by_name(bug.node).is_ok_and(|own| own.bugs.contains(bug)))
 }
 
+impl MatrixCell {
+    /// Returns the options on which the controls of this cell are based. A cell that draws its
+    /// options has none of its own, so its controls are short and leave the time to the search.
+    pub(super) fn control_options(&self) -> RunOptions {
+        let mut options = self.options.clone();
+        if self.fixed_options.is_some() {
+            options.time_limit = options.time_limit.min(3.0);
+            options.nemesis.clear();
+        }
+        options
+    }
+}
+
 /// Returns the default control for runs with the `given` options. A control is a built-in program
 /// that must reach the `expected` verdict.
 ///

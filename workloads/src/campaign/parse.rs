@@ -67,8 +67,9 @@ struct CampaignSection {
     /// Whether each run enables a random subset of the faults in `nemesis` (swarm testing).
     /// Defaults to true. If false, every run uses all of them.
     swarm: Option<bool>,
-    /// Whether each run also draws the options that its `[[run]]` omits, including the faults, on the
-    /// time scale of the program. Defaults to true for linearizable workloads if `minutes` is set.
+    /// Whether each run also draws the options that its `[[run]]` omits, including the faults, on
+    /// the time scale of the program. Defaults to true for linearizable workloads if `minutes` is
+    /// set.
     vary: Option<bool>,
     /// Whether to also test every buggy node from the zoo.
     #[serde(default)]
@@ -405,7 +406,7 @@ fn add_controls(cells: &mut Vec<MatrixCell>) {
         .collect();
     for index in 0..cells.len() {
         for expected in [Verdict::Invalid, Verdict::Valid] {
-            let given = &cells[index].options;
+            let given = &cells[index].control_options();
             let mut is_new =
                 |options: &RunOptions| existing.insert((options.workload.clone(), Some(expected)));
             let control = is_new(given)

@@ -22,8 +22,8 @@ pub(super) const DEFAULT_FAULTS: [Fault; 9] = [
     Fault::Power,
 ];
 
-/// Returns a random subset of `faults`, in which every size is equally likely. Some bugs appear only
-/// with no fault or with one.
+/// Returns a random subset of `faults`, in which every size is equally likely. Some bugs appear
+/// only with no fault or with one.
 pub(super) fn draw_subset(seed: Seed, faults: &[Fault]) -> Vec<Fault> {
     let density = seed.stream("swarm").next_f64();
     let is_on = |fault: &Fault| seed.stream(&format!("swarm/{fault}")).random_bool(density);
@@ -62,7 +62,8 @@ pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
         liveness: Some(Liveness::All),
         recovery: 30.0,
         stop_on_violation: true,
-        // Elections under heavy faults and latency delay requests for longer than this check allows.
+        // Elections under heavy faults and latency delay requests for longer than this check
+        // allows.
         without: vec!["availability".to_owned()],
         ..options.clone()
     };

@@ -10,7 +10,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use checker::Verdict;
 use checker::report::CheckResult;
 
-use crate::builtin::raft::RaftMonitor;
 use crate::client::generator::RunSetup;
 use crate::event::{Event, ProblemCategory};
 use crate::monitor::Monitor;
@@ -100,9 +99,7 @@ impl RunChecks {
         {
             match &check.kind {
                 workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
-                workload::CheckKind::Raft(table) => {
-                    checks.push(Box::new(RaftMonitor::new(table, setup.node_ids)));
-                }
+                workload::CheckKind::ConfiguredMonitor(it) => checks.push(it.create(setup)),
                 workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
                 workload::CheckKind::CustomModel(spec) => {
                     checks.push(Box::new(GuaranteeMonitor::for_custom_model(

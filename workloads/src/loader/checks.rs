@@ -124,7 +124,7 @@ pub(super) fn apply_raft_table(
     let table = Box::leak(Box::new(table.parse(at)));
     let checks = &mut workload.checks;
     match checks.iter_mut().find(|check| check.name == raft::NAME) {
-        Some(check) => check.kind = CheckKind::Raft(table),
+        Some(check) => check.kind = CheckKind::ConfiguredMonitor(table),
         None => {
             at.error_if_first("[raft] has no effect here: set extends = \"raft\" in [workload]");
         }

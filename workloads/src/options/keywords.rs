@@ -136,7 +136,8 @@ fn unknown_liveness(text: &str) -> String {
 pub enum NemesisTarget {
     /// Random nodes.
     Node,
-    /// The node that the adapters report as the leader, or else the one that receives most messages.
+    /// The node that the adapters report as the leader, or else the one that receives most
+    /// messages.
     Leader,
     /// A node that has just sent a rare kind of message. `delay` holds that message back.
     Sender,

@@ -56,7 +56,8 @@ pub struct RunOptions {
     /// Longest delay that a fault adds to a message, in milliseconds. Defaults to 500.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nemesis_delay: Option<f64>,
-    /// The nodes that must accept a write in the final phase. With `majority`, the others stay broken.
+    /// The nodes that must accept a write in the final phase. With `majority`, the others stay
+    /// broken.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub liveness: Option<Liveness>,
     /// The targets from which each fault draws its own. Defaults to `node`.
@@ -178,8 +179,8 @@ impl RunOptions {
         !self.nemesis.is_empty() || self.power_at_sync.is_some()
     }
 
-    /// Like [`Self::with_defaults`], but keeps the workload file, and also keeps an option that is set
-    /// to its default.
+    /// Like [`Self::with_defaults`], but keeps the workload file, and also keeps an option that is
+    /// set to its default.
     pub(crate) fn overriding(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
         let workload_text = self.workload_text.clone();
         let unset = defaults.clone().with_defaults(&self, |key| !is_set(key));

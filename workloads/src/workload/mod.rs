@@ -11,10 +11,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::builtin::raft::RaftTable;
 use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
 use crate::client::operations::{OpDef, Operations, RequiredOp, RpcExample, TemplateGenerator};
-use crate::monitor::MonitorFactory;
+use crate::monitor::{MonitorFactory, MonitorSettings};
 use crate::options::{Fault, RunOptions, unknown_name_message};
 use crate::rules::{RawRule, Rule};
 use crate::syntax::toml_file::{TomlFile, leak_single_line, number};
@@ -304,8 +303,8 @@ pub(crate) enum CheckKind {
     CustomModel(CustomModelSpec),
     /// Runs a monitor, written in Rust, over all events.
     Monitor(MonitorFactory),
-    /// Runs the Raft monitor on the messages that a `[raft]` table describes.
-    Raft(&'static RaftTable),
+    /// Runs a monitor with settings from the workload file, such as a `[raft]` table.
+    ConfiguredMonitor(&'static dyn MonitorSettings),
     /// Evaluates a message rule from the workload file.
     Rule(&'static Rule),
 }

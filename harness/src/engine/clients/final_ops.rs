@@ -8,11 +8,11 @@ use crate::engine::Engine;
 const MAX_DRAWS: usize = 100;
 
 impl Engine<'_> {
-    /// Returns a client's next final-phase operation. Returns `None` if its node is left broken, and
-    /// after the first pass also if that node is dead.
+    /// Returns a client's next final-phase operation. Returns `None` if its node is left broken,
+    /// and after the first pass also if that node is dead.
     ///
-    /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to serve
-    /// reads and still never commit again.
+    /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to
+    /// serve reads and still never commit again.
     pub(in crate::engine) fn next_final_op(
         &mut self,
         pass: u32,

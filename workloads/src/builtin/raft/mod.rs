@@ -30,8 +30,9 @@ mod writes;
 
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
 
+use crate::client::generator::RunSetup;
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
-use crate::monitor::{Monitor, MonitorFactory};
+use crate::monitor::{Monitor, MonitorFactory, MonitorSettings};
 use crate::rules::RawFields;
 use coverage::Coverage;
 use message::Message;
@@ -40,9 +41,14 @@ use table::Kind;
 pub(crate) use table::{RaftTable, RawRaftTable};
 
 /// The monitors of this module, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[(NAME, |setup| {
-    Box::new(RaftMonitor::new(RaftTable::built_in(), setup.node_ids))
-})];
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
+    &[(NAME, |setup| RaftTable::built_in().create(setup))];
+
+impl MonitorSettings for RaftTable {
+    fn create(&'static self, setup: &RunSetup<'_>) -> Box<dyn Monitor> {
+        Box::new(RaftMonitor::new(self, setup.node_ids))
+    }
+}
 
 /// The name of the check.
 pub(crate) const NAME: &str = "raft";
