@@ -119,13 +119,15 @@ impl Program {
                 ..self.clone()
             };
         }
+        // The subcommand of a reference node is not a path, even next to a file named `node`.
+        let is_reference = self.bin.ends_with("splitbrain");
+        let resolve = |(index, arg): (usize, &String)| match (index, arg.as_str()) {
+            (0, "node") if is_reference => arg.clone(),
+            _ => absolute_arg(arg, base),
+        };
         Self {
             bin: self.resolve_bin(base),
-            args: self
-                .args
-                .iter()
-                .map(|arg| absolute_arg(arg, base))
-                .collect(),
+            args: self.args.iter().enumerate().map(resolve).collect(),
             folder,
             cluster_dir: (self.cluster_dir.as_ref()).map(|dir| normalize(base.join(dir))),
             ..self.clone()
@@ -223,6 +225,14 @@ mod tests {
         assert_eq!(resolved.bin, dir.path().join("node.py"));
         let file = format!("{here}/node.py");
         assert_eq!(resolved.args, [&file, &file, &here, "--node.py", "five"]);
+    }
+
+    #[test]
+    fn reference_node_ignores_a_file_named_node() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("node"), "").unwrap();
+        let reference = program("/bin/splitbrain", &["node", "raft"]);
+        assert_eq!(reference.to_absolute(dir.path()), reference);
     }
 
     #[test]
