@@ -2,7 +2,7 @@
 //!
 //! Features of a test can mask each other's bugs, so a run has few of them (Groce et al., *Swarm
 //! Testing*, 2012). Times and rates are drawn on logarithmic scales, because a bug needs the right
-//! order of magnitude. `docs/benchmarks.md` has the measurements behind the ranges.
+//! order of magnitude. `docs/benchmarks.md` has the results on a benchmark.
 
 use super::calibration::round;
 use crate::options::{Concurrency, Fault, LatencyDist, Liveness, NemesisTarget, RunOptions};
