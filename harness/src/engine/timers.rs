@@ -39,7 +39,7 @@ pub(super) enum Timer {
     LeaderTimeout(usize),
     /// The time in which the adapters must name the first leader expires.
     ElectionTimeout,
-    /// A server that exited by itself is started again.
+    /// A server restarts after an unexpected exit.
     Restart(usize),
     /// The checks of a scenario are evaluated again.
     CheckRound,

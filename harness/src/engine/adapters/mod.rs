@@ -221,7 +221,7 @@ impl Engine<'_> {
         self.report_test_failure(process, Problem::NeverReady, description, hint);
     }
 
-    /// Reports an adapter that exited by itself.
+    /// Reports an adapter that exited unexpectedly.
     pub(super) fn on_adapter_exited(&mut self, slot: usize, exit: &ExitInfo) {
         let process = self.adapter_process(slot);
         if self.give_up_on_leader(slot) {

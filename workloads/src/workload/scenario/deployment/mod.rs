@@ -74,12 +74,12 @@ pub struct ServerProcess {
     /// The nodes that run this process, such as `["n0"]`. Defaults to all nodes.
     #[serde(default)]
     pub on: NodeFilter,
-    /// The consequence if the process exits by itself after the cluster has formed.
+    /// What to do if the process exits unexpectedly after the cluster has formed.
     #[serde(default)]
     pub on_exit: ExitPolicy,
 }
 
-/// The consequence if a server process exits by itself.
+/// What to do when a server process exits unexpectedly.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ExitPolicy {
