@@ -164,20 +164,58 @@ const BUGS: &[(&str, &str, Bug)] = &[
 
 /// The Raft bugs that need a rare schedule or a check that the zoo does not run. The `raft` node
 /// and its variants accept them, but the workload file does not list them.
-const RARE_RAFT_BUGS: &[(&str, &str, Bug)] = &[
-    ("raft", "stuck-transfer", Bug::StuckTransfer),
-    ("raft", "compact-past-snapshot", Bug::CompactsPastSnapshot),
-    ("raft", "nonvoter-can-lead", Bug::NonvoterCanLead),
-    ("raft", "two-changes-in-flight", Bug::TwoChangesInFlight),
-    ("raft", "change-before-noop", Bug::ChangesBeforeNoop),
-    ("raft", "vote-before-sync", Bug::VotesBeforeSync),
-    ("raft", "ack-before-write", Bug::AcksBeforeWrite),
-    ("raft", "read-before-own-commit", Bug::ReadsBeforeOwnCommit),
+const RARE_RAFT_BUGS: &[(&str, Bug, &str)] = &[
+    (
+        "stuck-transfer",
+        Bug::StuckTransfer,
+        "Never aborts a leadership transfer, and then refuses all updates.",
+    ),
+    (
+        "compact-past-snapshot",
+        Bug::CompactsPastSnapshot,
+        "Deletes the stored entries after a snapshot along with those that it covers.",
+    ),
+    (
+        "nonvoter-can-lead",
+        Bug::NonvoterCanLead,
+        "Starts elections as a learner, and counts its own vote.",
+    ),
+    (
+        "two-changes-in-flight",
+        Bug::TwoChangesInFlight,
+        "Changes the membership before the previous change is committed.",
+    ),
+    (
+        "change-before-noop",
+        Bug::ChangesBeforeNoop,
+        "Changes the membership before it has committed an entry of its term.",
+    ),
+    (
+        "vote-before-sync",
+        Bug::VotesBeforeSync,
+        "Sends a vote before it syncs it.",
+    ),
+    (
+        "ack-before-write",
+        Bug::AcksBeforeWrite,
+        "Acknowledges entries while they are still in a write buffer.",
+    ),
+    (
+        "read-before-own-commit",
+        Bug::ReadsBeforeOwnCommit,
+        "Serves reads before it has committed an entry of its term.",
+    ),
 ];
 
-/// Returns the rows of [`BUGS`] and [`RARE_RAFT_BUGS`].
-pub(crate) fn all_bugs() -> impl Iterator<Item = &'static (&'static str, &'static str, Bug)> {
-    BUGS.iter().chain(RARE_RAFT_BUGS)
+/// Returns the name and the description of each Raft bug that only the benchmark uses.
+pub fn rare_raft_bugs() -> impl Iterator<Item = (&'static str, &'static str)> {
+    RARE_RAFT_BUGS.iter().map(|bug| (bug.0, bug.2))
+}
+
+/// Returns the node, the name and the value of each bug in [`BUGS`] and [`RARE_RAFT_BUGS`].
+pub(crate) fn all_bugs() -> impl Iterator<Item = (&'static str, &'static str, Bug)> {
+    let rare = RARE_RAFT_BUGS.iter().map(|bug| ("raft", bug.0, bug.1));
+    BUGS.iter().copied().chain(rare)
 }
 
 impl InjectedBug {
