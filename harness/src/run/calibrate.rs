@@ -1,38 +1,74 @@
-//! Runs a program once to measure its heartbeat interval and election timeout.
+//! Runs a program to measure its heartbeat interval and election timeout.
 
 use workloads::RunOptions;
 use workloads::campaign::{Calibrator, Timing};
 use workloads::random::Seed;
 
-use super::{ClockMode, RunLocation, RunRequest, run};
+use super::{ClockMode, RunError, RunLocation, RunRequest, run};
 use crate::driver::cancellation::Cancellation;
 use crate::supervisor::Program;
+
+/// The cluster sizes that are tried, in order. A measurement needs a leader with two followers,
+/// which a cluster of three lacks while it has removed a member.
+const NODE_COUNTS: [usize; 2] = [3, 5];
+
+/// A failure of the harness or the machine during a calibration run.
+#[derive(Debug, thiserror::Error)]
+pub enum CalibrationError {
+    /// The run could not start.
+    #[error("cannot start the calibration run: {0}")]
+    Start(#[from] RunError),
+    /// The run started, but the harness could not complete it.
+    #[error("cannot complete the calibration run: {0}")]
+    Incomplete(String),
+}
 
 /// Returns the timing of `program` under the workload of `options`. The result does not depend on
 /// the user's seed.
 ///
-/// Returns `None` if the nodes show no leader, or the run fails to start. That includes real time,
-/// in which the run would take a minute.
+/// Returns `None` if the nodes show no leader, and in real time, in which the run would take a
+/// minute.
+///
+/// # Errors
+///
+/// Fails if the harness cannot execute the run. A program that fails its checks is not an error.
 pub async fn calibrate(
     program: &Program,
     options: &RunOptions,
     clock: ClockMode,
     stop: &mut Cancellation,
-) -> Option<Timing> {
-    let scratch = tempfile::tempdir()
-        .ok()
-        .filter(|_| clock != ClockMode::Real)?;
-    let request = RunRequest {
-        program: program.clone(),
-        seed: Seed(0),
-        options: Calibrator::run_options(options),
-        clock: ClockMode::Virtual,
-        location: RunLocation::Exact(scratch.path().join("run")),
-        verify: false,
-    };
-    let mut calibrator = Calibrator::default();
-    run(&request, &mut |event| calibrator.on_event(event), stop)
-        .await
-        .ok()?;
-    calibrator.finish()
+) -> Result<Option<Timing>, CalibrationError> {
+    if clock == ClockMode::Real {
+        return Ok(None);
+    }
+    let scratch = tempfile::tempdir().map_err(RunError::Nodes)?;
+    for node_count in NODE_COUNTS {
+        let request = RunRequest {
+            program: program.clone(),
+            seed: Seed(0),
+            options: RunOptions {
+                node_count,
+                ..Calibrator::run_options(options)
+            },
+            clock: ClockMode::Virtual,
+            location: RunLocation::Exact(scratch.path().join(node_count.to_string())),
+            verify: false,
+        };
+        let mut calibrator = Calibrator::default();
+        let verdict = match run(&request, &mut |event| calibrator.on_event(event), stop).await {
+            Err(RunError::Clock(_)) if clock == ClockMode::Auto => break,
+            // The workload does not support these options.
+            Err(RunError::Plan(_)) => break,
+            result => result?,
+        };
+        let is_complete = verdict.is_complete();
+        if let Some(error) = verdict.error {
+            return Err(CalibrationError::Incomplete(error));
+        }
+        let timing = calibrator.finish();
+        if timing.is_some() || !is_complete {
+            return Ok(timing);
+        }
+    }
+    Ok(None)
 }

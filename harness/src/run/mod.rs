@@ -51,7 +51,7 @@ use crate::engine::Milestones;
 use crate::plan::{Plan, PlanError};
 use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
-pub use calibrate::calibrate;
+pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;
 use clock::{SelectedClock, select_clock};
 use cluster::Preparation;
@@ -235,7 +235,7 @@ pub(crate) async fn run_with_milestones(
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
         cause = StopReason::detect_full_disk(host.work_dir().unwrap_or(&nodes_dir));
     }
-    let milestones = outcome.milestones;
+    let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {
         nodes,
         outcome,

@@ -195,13 +195,24 @@ fn campaign_is_compared_with_the_previous_one() {
 }
 
 #[test]
+fn failed_calibration_stops_the_campaign() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
+        "c.toml",
+        "campaign = { name = 'c', minutes = 1 }\nrun = [{ workload = 'raft' }]\n\
+         program = [{ name = 'slow', bin = 'splitbrain', args = ['node', 'raft-slow'] }]",
+    );
+    let output = env.run_shell("TMPDIR=$PWD/missing splitbrain campaign c.toml --out c");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(70), "{stderr}");
+    assert!(stderr.contains("calibration run"), "{stderr}");
+}
+
+#[test]
 fn time_budget_omits_runs_without_changing_them() {
     let Some(env) = TestEnv::new() else { return };
     env.write("timed.toml", &counter_campaign("minutes = 0.01"));
-    env.assert_prints(
-        "splitbrain campaign timed.toml --out timed",
-        "missing runs:",
-    );
+    env.assert_prints("splitbrain campaign timed.toml --out timed", "runs failed");
     let timed = env.run_json("report timed");
     let max_runs = [0, 1]
         .map(|cell| timed["cells"][cell]["runs"].as_u64().expect("runs"))

@@ -1,7 +1,7 @@
 //! Measures the time scale of a program from its messages, without knowledge of its protocol.
 //!
-//! The calibration run has three idle nodes, and repeatedly isolates the busiest one. The interval
-//! of that node's messages is the heartbeat interval. The other two have nothing to say to each
+//! The calibration run has a few idle nodes, and repeatedly isolates the busiest one. The interval
+//! of that node's messages is the heartbeat interval. The others have nothing to say to each
 //! other until one of them starts an election, so the time until then is the election timeout.
 
 use std::collections::BTreeMap;
@@ -161,8 +161,8 @@ impl Calibrator {
         }
     }
 
-    /// Returns the outage that `fault` starts, if one node has been sending heartbeats to both
-    /// others, while those were silent toward each other.
+    /// Returns the outage that `fault` starts, if one node has been sending heartbeats to at least
+    /// two others, while those were silent toward each other.
     fn find_leader(&self, fault: &FaultEvent) -> Option<(String, u64, u64)> {
         let active = self.links.iter().filter_map(|(link, (last_ns, gaps))| {
             let interval_ns = median(gaps.iter().copied()).filter(|_| gaps.len() == RECENT_GAPS)?;
@@ -173,7 +173,7 @@ impl Calibrator {
             active
                 .iter()
                 .all(|((from, to), ..)| from == node || to == node)
-                && active.iter().filter(|((from, _), ..)| from == node).count() == 2
+                && active.iter().filter(|((from, _), ..)| from == node).count() >= 2
         };
         let ((leader, _), last_ns, interval_ns) =
             active.iter().find(|((from, _), ..)| is_hub(from))?;

@@ -72,6 +72,11 @@ pub trait GradeObserver {
         let _ = event;
     }
 
+    /// Called with the timing to which the suite's runs are adapted, if the suite calibrates.
+    fn on_calibration(&mut self, timing: Timing) {
+        let _ = timing;
+    }
+
     /// Called with the result when an item finishes.
     fn on_item_finish(&mut self, result: &ItemResult) {
         let _ = result;
@@ -281,7 +286,12 @@ impl<'a> Grader<'a> {
             let program = program.for_item(&item.id, &run_item.options.workload);
             let timing =
                 calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
-            self.timing = Some(timing.unwrap_or_default());
+            let timing = match timing {
+                Ok(timing) => timing.unwrap_or_default(),
+                Err(error) => return points::machine_failure(item, error.to_string()),
+            };
+            self.observer.on_calibration(timing);
+            self.timing = Some(timing);
         }
         let options = self
             .timing

@@ -23,7 +23,7 @@ use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::driver::cancellation::Cancellation;
 use crate::run::report::save_html;
-use crate::run::{self, ClockMode, RunLocation, RunRequest, test_command};
+use crate::run::{self, CalibrationError, ClockMode, RunLocation, RunRequest, test_command};
 use crate::supervisor::Program;
 use crate::supervisor::sandbox_policy::start_grading_submissions;
 
@@ -90,12 +90,10 @@ pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, 
         }
         Task::Calibrate(task) => {
             let (options, stop) = (task.options(), &mut interrupts.cancellation);
-            serde_json::to_string(&runtime.block_on(run::calibrate(
-                &task.program,
-                &options,
-                job.clock,
-                stop,
-            )))?
+            let timing = runtime.block_on(run::calibrate(&task.program, &options, job.clock, stop));
+            let to_cli_error =
+                |error: CalibrationError| CliError::new(Exit::Internal, error.to_string());
+            serde_json::to_string(&timing.map_err(to_cli_error)?)?
         }
         Task::Trial(task) => {
             serde_json::to_string(&runtime.block_on(task.run(&job, &mut interrupts.cancellation))?)?

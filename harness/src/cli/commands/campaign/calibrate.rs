@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use results::Exit;
+use results::campaign::CampaignDir;
 use workloads::campaign::Timing;
 
 use super::plan::CampaignPlan;
@@ -11,7 +13,6 @@ use crate::cli::CliError;
 use crate::cli::commands::worker::Task;
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
-use results::campaign::CampaignDir;
 
 /// Sets the timing of each cell that needs one. The runs use worker processes, because virtual time
 /// ties a process and its children to one CPU. `dir` is the directory of the campaign's runs.
@@ -47,11 +48,19 @@ pub(super) async fn calibrate(
         let Some(((name, cells), result)) = interrupts.wait_for_job(&mut pool).await else {
             return Ok(());
         };
-        let timing = result.ok().flatten();
+        let timing = match result {
+            Ok(timing) => timing,
+            Err(_) if interrupts.exit_code().is_some() => continue,
+            // With the default timing, the campaign could test a slow program too weakly and pass.
+            Err(error) => return Err(CliError::new(Exit::Internal, format!("{name}: {error}"))),
+        };
         output.info(&match timing {
             Some(timing) => format!("{name}: {timing}."),
             None => {
-                format!("{name}: no election was observed, so faults come about once a second.")
+                format!(
+                    "{name}: no election was measured, so the runs assume {}.",
+                    Timing::default()
+                )
             }
         });
         for cell in cells {

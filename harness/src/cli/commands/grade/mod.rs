@@ -15,6 +15,7 @@ use results::run_dir::DirLock;
 use results::{Exit, RunDir};
 use serde_json::json;
 use workloads::Event;
+use workloads::campaign::Timing;
 use workloads::random::Seed;
 use workloads::suite::{Item, Suite};
 
@@ -210,6 +211,15 @@ impl GradeObserver for ProgressReporter<'_> {
     fn on_event(&mut self, event: &Event) {
         if let Some(progress) = &mut self.progress {
             progress.on_event(event);
+        }
+    }
+
+    fn on_calibration(&mut self, timing: Timing) {
+        let scale = timing.time_scale();
+        if scale != 1.0 {
+            self.output.info(&format!(
+                "Measured {timing}. Runs and faults last {scale} times as long."
+            ));
         }
     }
 
