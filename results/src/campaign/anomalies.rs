@@ -70,13 +70,16 @@ pub struct CellFailure {
     pub id: String,
     /// A short description of the anomaly in the first run.
     pub summary: String,
+    /// The faults that were enabled in all of these runs, but not in all runs of the cell.
+    #[serde(default)]
+    pub common_faults: Vec<String>,
 }
 
 impl CellFailure {
     /// Groups the runs of a cell by kind of anomaly. A run counts once for each of its kinds.
-    pub(super) fn from_runs<'a>(runs: impl Iterator<Item = &'a RunRecord>) -> Vec<Self> {
+    pub(super) fn from_runs<'a>(runs: impl Iterator<Item = &'a RunRecord> + Clone) -> Vec<Self> {
         let mut by_kind = BTreeMap::new();
-        for run in runs {
+        for run in runs.clone() {
             for (kind, summary) in run.findings() {
                 let category = Category::new(run.verdict, kind);
                 let first = || Self {
@@ -87,11 +90,18 @@ impl CellFailure {
                     seed: run.seed.clone(),
                     id: run.id.clone(),
                     summary: summary.clone(),
+                    common_faults: run.faults.clone(),
                 };
-                by_kind.entry((category, kind)).or_insert_with(first).runs += 1;
+                let failure = by_kind.entry((category, kind)).or_insert_with(first);
+                failure.runs += 1;
+                failure.common_faults.retain(|it| run.faults.contains(it));
             }
         }
         let mut all: Vec<Self> = by_kind.into_values().collect();
+        for failure in &mut all {
+            let is_optional = |fault: &String| runs.clone().any(|run| !run.faults.contains(fault));
+            failure.common_faults.retain(is_optional);
+        }
         all.sort_by_key(|it| (it.category, Reverse(it.runs)));
         all
     }
@@ -106,6 +116,9 @@ pub struct AnomalyCount {
     pub category: Category,
     /// The number of runs that had this anomaly.
     pub runs: usize,
+    /// The faults that were enabled in all of these runs, but not in all other runs.
+    #[serde(default)]
+    pub common_faults: Vec<String>,
     /// One run that had it.
     pub example: ExampleRun,
 }
@@ -126,6 +139,19 @@ pub struct ExampleRun {
 }
 
 impl AnomalyCount {
+    /// The smallest number of runs for which a common fault is worth reporting. Fewer runs often
+    /// share a fault by chance.
+    const MIN_RUNS_FOR_COMMON_FAULTS: usize = 3;
+
+    /// Returns a sentence that names the faults that all runs with this anomaly had, if any.
+    #[must_use]
+    pub fn common_faults_note(&self) -> Option<String> {
+        let faults = self.common_faults.join(" and ");
+        let faults = crate::quote::escape_control(&faults);
+        (self.runs >= Self::MIN_RUNS_FOR_COMMON_FAULTS && !faults.is_empty())
+            .then(|| format!("All {} runs had {faults} faults.", self.runs))
+    }
+
     /// Sums the failures of all cells. Sorts them by category, then by frequency.
     pub(super) fn from_cells(cells: &[CellResult]) -> Vec<Self> {
         let mut by_kind = BTreeMap::new();
@@ -135,6 +161,7 @@ impl AnomalyCount {
                     kind: failure.cause.clone(),
                     category: failure.category,
                     runs: 0,
+                    common_faults: failure.common_faults.clone(),
                     example: ExampleRun {
                         program: cell.program.clone(),
                         workload: cell.label(),
@@ -144,7 +171,11 @@ impl AnomalyCount {
                     },
                 };
                 let key = (failure.category, &failure.cause);
-                by_kind.entry(key).or_insert_with(first).runs += failure.runs;
+                let count = by_kind.entry(key).or_insert_with(first);
+                count.runs += failure.runs;
+                count
+                    .common_faults
+                    .retain(|it| failure.common_faults.contains(it));
             }
         }
         let mut all: Vec<Self> = by_kind.into_values().collect();

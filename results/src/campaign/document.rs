@@ -52,6 +52,7 @@ pub struct CellResult {
     /// The number of failed runs that did not fail again when retried.
     pub flaky: usize,
     /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
+    /// With a time budget, it is empty unless the cell has no runs at all.
     pub not_done: Vec<[u32; 2]>,
     /// The first run for each kind of anomaly, with safety violations first and inconclusive runs
     /// last.
@@ -152,8 +153,7 @@ fn incomplete_reason(
     let (manifest, missing) = (&records.manifest, records.manifest.missing_shards());
     let has_undecided_control =
         manifest.shard == Shard::WHOLE && controls.iter().any(|control| control.behaves.is_none());
-    let lacks_runs =
-        |result: &CellResult| result.runs == 0 || !manifest.is_timed && !result.not_done.is_empty();
+    let lacks_runs = |result: &CellResult| result.runs == 0 || !result.not_done.is_empty();
     if missing == [manifest.shard] {
         Some("The campaign is incomplete. Run the same command to resume it.".to_owned())
     } else if !missing.is_empty() {
@@ -223,7 +223,9 @@ impl CellResult {
         let gaps = starts
             .zip(ends)
             .filter_map(|(a, b)| manifest.shard.select(cell_index, a..b));
+        // A time budget decides the number of runs, so none are missing once a cell has started.
         let not_done: Vec<_> = gaps
+            .filter(|_| !manifest.is_timed || runs == 0)
             .map(|(range, _)| range.map(|number| number + 1))
             .collect();
         let failures = CellFailure::from_runs(all.clone());
@@ -235,7 +237,7 @@ impl CellResult {
             cell.planned as usize
         };
         let allowed = (cell.max_failure_rate * total as f64 + 1e-9) as usize;
-        let is_partial = runs == unknown || !manifest.is_timed && !not_done.is_empty();
+        let is_partial = runs == unknown || !not_done.is_empty();
         let verdict = match (invalid > allowed, invalid + unknown > allowed || is_partial) {
             (true, _) => Verdict::Invalid,
             (false, true) => Verdict::Unknown,

@@ -94,6 +94,31 @@ fn verdict_respects_failure_rate_and_time_budget() {
     }
     let note = CampaignDocument::from_records(&sample_records(["-i--", "", ""])).cells[0].note();
     insta::assert_snapshot!(note, @"1 lost-add; missing runs: 1, 3 to 4");
+    let mut timed = sample_records(["-i--", "", ""]);
+    timed.manifest.is_timed = true;
+    insta::assert_snapshot!(CampaignDocument::from_records(&timed).cells[0].note(), @"1 lost-add");
+}
+
+#[test]
+fn anomaly_names_the_faults_that_only_its_runs_share() {
+    let note = |runs: &str| {
+        let mut all = sample_records([runs, "", ""]);
+        for run in all.runs.values_mut() {
+            let own = [
+                (run.verdict == Invalid, "power"),
+                (run.number == 0, "loss"),
+                (true, "kill"),
+            ];
+            run.faults = own
+                .iter()
+                .filter(|it| it.0)
+                .map(|it| it.1.to_owned())
+                .collect();
+        }
+        CampaignDocument::from_records(&all).anomalies[0].common_faults_note()
+    };
+    insta::assert_snapshot!(note("iivi").expect("a note"), @"All 3 runs had power faults.");
+    assert_eq!((note("ivvi"), note("iiii")), (None, None));
 }
 
 #[test]

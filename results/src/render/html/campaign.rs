@@ -103,6 +103,7 @@ fn anomaly_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
                 (example.program) ", " (example.workload) ", seed " (crate::seed::display(&example.seed))
             }
             div.soft { (render_code_spans(&example.summary)) }
+            @if let Some(note) = anomaly.common_faults_note() { div.soft { (note) } }
         };
         vec![
             Cell::number(&anomaly.kind, 0),

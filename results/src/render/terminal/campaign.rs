@@ -67,11 +67,13 @@ fn render_anomaly(anomaly: &AnomalyCount, dir: CampaignDir<'_>, style: Style) ->
         crate::seed::display(&example.seed),
         escape_and_truncate_end(&example.summary, 300)
     );
+    let faults = anomaly.common_faults_note();
     let path = dir.run_path(&example.id);
     let replay = format!("splitbrain replay {}", shell_quote(&path.to_string_lossy()));
     style.paint(Tone::Strong, &title)
         + "\n"
         + &wrap_to_terminal(&description, style)
+        + &faults.map_or_else(String::new, |note| wrap_to_terminal(&note, style))
         + &footer_line("Replay:", &replay, style)
 }
 
