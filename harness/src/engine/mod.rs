@@ -50,6 +50,7 @@ mod services;
 mod timers;
 mod triggers;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -176,12 +177,14 @@ pub struct HostLimits {
 }
 
 /// The times of the key moments of a run.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Milestones {
     /// The start of the main phase, from which the times of planned faults count.
     pub main_phase_ns: Option<TimeNs>,
     /// The violation that stopped the run, if `stop_on_violation` is set and one occurred.
     pub violation_ns: Option<TimeNs>,
+    /// The time at which each fault stopped waiting for its trigger, by index in the plan.
+    pub triggered_ns: BTreeMap<usize, TimeNs>,
 }
 
 /// The check results of a finished run.

@@ -7,7 +7,7 @@ use workloads::event::{DropReason, NodeEventKind};
 use workloads::scenario::{ExpectedText, ResponseCount};
 
 use super::phases::Phase;
-use super::{Engine, Output, Timer};
+use super::{Engine, Output, TimeNs, Timer};
 use crate::plan::{ClockSkew, FaultAction, PlannedFault, Trigger, Until};
 
 /// The state of the planned faults, which are identified by their indices in the plan.
@@ -125,6 +125,7 @@ impl<'a> Engine<'a> {
     /// Injects a planned fault and schedules its end. Only a scenario's own faults can start
     /// outside the main phase.
     pub(super) fn start_fault(&mut self, index: usize) {
+        self.record_trigger(index);
         // A fault that waits for a sync has a second timer, for its timeout.
         if self.nemesis.started.contains(&index) {
             return;
@@ -133,6 +134,19 @@ impl<'a> Engine<'a> {
             self.schedule_end(index);
             self.inject_fault(index);
         }
+    }
+
+    /// Schedules the start of a fault whose trigger has occurred.
+    pub(super) fn trigger_fault(&mut self, index: usize, at_ns: TimeNs) {
+        self.record_trigger(index);
+        self.timers.schedule(at_ns, Timer::FaultStart(index));
+    }
+
+    fn record_trigger(&mut self, index: usize) {
+        self.milestones
+            .triggered_ns
+            .entry(index)
+            .or_insert(self.now_ns);
     }
 
     fn schedule_end(&mut self, index: usize) {

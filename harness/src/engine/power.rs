@@ -68,15 +68,19 @@ impl Engine<'_> {
             .filter(|it| !self.nemesis.started.contains(it) && is_target(*it))
             .collect();
         self.syncs.total += 1;
+        let mut triggered = Vec::new();
         for (&index, countdown) in &mut self.syncs.waiting {
             if countdown.from_ns <= self.now_ns && targets.contains(&index) {
                 countdown.seen += 1;
                 if let Trigger::Sync { number, .. } = faults[index].trigger
                     && number == countdown.seen
                 {
-                    self.timers.schedule(at_ns, Timer::FaultStart(index));
+                    triggered.push(index);
                 }
             }
+        }
+        for index in triggered {
+            self.trigger_fault(index, at_ns);
         }
     }
 

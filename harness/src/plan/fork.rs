@@ -28,22 +28,35 @@ impl Plan {
     /// Returns a plan that is identical up to `fork.message`, which is sent `at_ns` after the start
     /// of the main phase, and is resampled from there on.
     ///
-    /// Scripted faults and faults that have started or been armed are kept. For each kind of fault,
-    /// the rest of the schedule comes from a newly generated plan. Of several such plans, the one
-    /// whose state at `at_ns` is the most similar is used, which approximates sampling the future
-    /// conditional on the past (approximate Bayesian computation).
+    /// Scripted faults and faults that have started are kept. A fault that is still waiting for a
+    /// message or a sync has had no effect yet, so it is only kept if `was_triggered` returns true
+    /// for its index.
+    ///
+    /// For each kind of fault, the rest of the schedule comes from a newly generated plan. Of
+    /// several such plans, the one whose state at `at_ns` is the most similar is used, which
+    /// approximates sampling the future conditional on the past (approximate Bayesian computation).
     ///
     /// # Errors
     ///
     /// Fails if the options are invalid.
-    pub fn continuation(&self, fork: Fork, at_ns: u64) -> Result<Self, PlanError> {
+    pub fn continuation(
+        &self,
+        fork: Fork,
+        at_ns: u64,
+        was_triggered: impl Fn(usize) -> bool,
+    ) -> Result<Self, PlanError> {
         let generate = |n| Self::generate(Vec::new(), fork.seed.nth(n), self.options.clone());
         let candidates: Result<Vec<Self>, _> = (0..CANDIDATE_SCHEDULES).map(generate).collect();
         let candidates = candidates?;
         let mut plan = self.clone();
         plan.fork = Some(fork);
-        plan.faults
-            .retain(|fault| fault.is_scripted() || fault.begin_ns <= at_ns);
+        let is_kept = |(index, fault): &(usize, PlannedFault)| match fault.trigger {
+            _ if fault.is_scripted() || fault.is_crash_point() => true,
+            Trigger::Message(_) | Trigger::Sync { .. } => was_triggered(*index),
+            _ => fault.begin_ns <= at_ns,
+        };
+        let kept = plan.faults.into_iter().enumerate().filter(is_kept);
+        plan.faults = kept.map(|(_, fault)| fault).collect();
         let kinds: BTreeSet<Fault> = self.faults.iter().map(|fault| fault.fault).collect();
         for kind in kinds {
             let (is_active, since_ns) = self.fault_state(kind, at_ns);
@@ -131,7 +144,8 @@ mod tests {
             seed: Seed(seed << 32),
             stop_ns: None,
         };
-        plan.continuation(fork, at_ns).expect("valid options")
+        plan.continuation(fork, at_ns, |index| index < 8)
+            .expect("valid options")
     }
 
     #[test]
@@ -167,6 +181,20 @@ mod tests {
             let forked = continuation(&plan, 1, at_ns);
             assert!(forked.faults.contains(&plan.faults[8]));
         }
+    }
+
+    #[test]
+    fn keeps_a_waiting_fault_only_after_its_trigger() {
+        let mut plan = plan();
+        for fault in &mut plan.faults[7..9] {
+            fault.trigger = Trigger::Sync {
+                number: 1,
+                timeout_ns: Some(1),
+            };
+        }
+        let forked = continuation(&plan, 1, plan.faults[8].begin_ns + 1);
+        assert!(forked.faults.contains(&plan.faults[7]));
+        assert!(!forked.faults.contains(&plan.faults[8]));
     }
 
     #[test]

@@ -133,9 +133,7 @@ impl Engine<'_> {
             self.nemesis
                 .aimed
                 .insert(index, fault.at_node(link.0, &name));
-            return self
-                .timers
-                .schedule(self.now_ns + trigger.reaction_ns, Timer::FaultStart(index));
+            return self.trigger_fault(index, self.now_ns + trigger.reaction_ns);
         }
         let aimed = PlannedFault {
             what: format!("{kind} from {from} to {to} is held back, starting with message {id}"),

@@ -28,11 +28,18 @@ pub struct Trial {
     pub end_ns: u64,
 }
 
+impl Trial {
+    /// Returns the time at which a failure of this run was detected.
+    fn failure_ns(&self) -> u64 {
+        self.milestones.violation_ns.unwrap_or(self.end_ns)
+    }
+}
+
 /// The outcome of a continuation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// The continuation failed like the baseline.
-    SameFailure,
+    /// The continuation failed like the baseline, this many nanoseconds earlier or later.
+    SameFailure(u64),
     /// The continuation failed in another way.
     OtherFailure,
     /// No check failed.
@@ -48,8 +55,8 @@ pub struct Baseline {
     trial: Trial,
     /// The failure that continuations are tested for.
     pub failure: FailureSignature,
-    /// The time at which continuations stop. `None` if the failure shows only at the end of a run.
-    pub deadline_ns: Option<u64>,
+    /// The time after the violation for which continuations run.
+    pub horizon_ns: u64,
 }
 
 impl Baseline {
@@ -62,11 +69,10 @@ impl Baseline {
     pub fn new(plan: Plan, trial: Trial, horizon_ns: Option<u64>) -> Option<Self> {
         let total_ms: u64 = plan.faults.iter().map(PlannedFault::duration_ms).sum();
         let mean_ns = total_ms / plan.faults.len().max(1) as u64 * 1_000_000;
-        let horizon_ns = horizon_ns.unwrap_or(mean_ns.max(MIN_HORIZON_NS));
-        let violation_ns = trial.milestones.violation_ns;
+
         Some(Self {
             failure: FailureSignature::from_checks(&trial.checks)?,
-            deadline_ns: violation_ns.map(|ns| ns.saturating_add(horizon_ns)),
+            horizon_ns: horizon_ns.unwrap_or(mean_ns.max(MIN_HORIZON_NS)),
             plan,
             trial,
         })
@@ -84,6 +90,14 @@ impl Baseline {
         self.trial.milestones.violation_ns
     }
 
+    /// Returns the time at which continuations stop, unless the failure shows only at the end of a
+    /// run. `tolerance_ns` replaces the horizon.
+    #[must_use]
+    pub fn deadline_ns(&self, tolerance_ns: Option<u64>) -> Option<u64> {
+        let horizon_ns = tolerance_ns.unwrap_or(self.horizon_ns);
+        Some(self.violation_ns()?.saturating_add(horizon_ns))
+    }
+
     /// Returns the first point at or after the time of the violation.
     #[must_use]
     pub fn violation_point(&self) -> u64 {
@@ -99,21 +113,33 @@ impl Baseline {
         sent_ns.copied().unwrap_or(self.trial.end_ns)
     }
 
-    /// Returns the plan of a continuation from `point`. Each `number` gives another seed.
+    /// Returns the plan of a continuation from `point` that runs until `stop_ns`. Each `number`
+    /// gives another seed.
     ///
     /// # Errors
     ///
     /// Fails if the options of the plan are invalid.
-    pub fn continuation(&self, point: u64, number: u32) -> Result<Plan, PlanError> {
+    pub fn continuation(
+        &self,
+        point: u64,
+        number: u32,
+        stop_ns: Option<u64>,
+    ) -> Result<Plan, PlanError> {
         let mut random = self.plan.seed.stream(&format!("continuation/{number}"));
         let fork = Fork {
             message: point,
             seed: Seed(random.next_u64()),
-            stop_ns: self.deadline_ns,
+            stop_ns,
         };
         let start_ns = self.trial.milestones.main_phase_ns.unwrap_or(u64::MAX);
         let at_ns = self.time_ns(point).saturating_sub(start_ns);
-        self.plan.continuation(fork, at_ns)
+        let triggered_ns = &self.trial.milestones.triggered_ns;
+        let was_triggered = |index| {
+            triggered_ns
+                .get(&index)
+                .is_some_and(|ns| *ns <= self.time_ns(point))
+        };
+        self.plan.continuation(fork, at_ns, was_triggered)
     }
 
     /// Classifies the result of a continuation from `point`.
@@ -124,7 +150,7 @@ impl Baseline {
         if !trial.is_complete || !trial.send_times_ns.starts_with(prefix) {
             Outcome::Discarded
         } else if self.failure.matches(&trial.checks) {
-            Outcome::SameFailure
+            Outcome::SameFailure(trial.failure_ns().abs_diff(self.trial.failure_ns()))
         } else if FailureSignature::from_checks(&trial.checks).is_some() {
             Outcome::OtherFailure
         } else {
@@ -158,7 +184,7 @@ mod tests {
         let mut stopped = trial(&[1, 2, 3], None);
         stopped.is_complete = false;
         for (trial, expected) in [
-            (trial(&[1, 2, 9], lost), Outcome::SameFailure),
+            (trial(&[1, 2, 9], lost), Outcome::SameFailure(0)),
             (trial(&[1, 2, 9], phantom), Outcome::OtherFailure),
             (trial(&[1, 2], None), Outcome::NoFailure),
             (trial(&[1, 9, 9], lost), Outcome::Discarded),

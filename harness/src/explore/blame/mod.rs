@@ -5,13 +5,16 @@
 //!
 //! - `baseline`: the failed run, from which continuations are planned and judged.
 //! - `search`: chooses the messages at which continuations branch off.
+//! - `narrowing`: repeats the search for a bug that most continuations hit sooner or later.
 
 mod baseline;
+mod narrowing;
 mod search;
 #[cfg(test)]
 mod tests;
 
 pub use baseline::{Baseline, Outcome, Trial};
+pub use narrowing::NarrowingSearch;
 pub use search::{Finding, Tally, TurningPointSearch};
 
 /// The default limit on the number of continuations.

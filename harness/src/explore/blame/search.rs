@@ -5,8 +5,9 @@
 //! way. The search therefore looks for the last crossing of a level:
 //!
 //! 1. Step back from the end of the run in growing strides until the rate is below the level
-//!    (exponential search: Bentley and Yao, 1976), and bisect from there. Each point is classified
-//!    by a truncated sequential probability ratio test (Wald, 1945).
+//!    (exponential search: Bentley and Yao, 1976), and bisect from there. Two equal outcomes are
+//!    enough to move on. Other points, and the last two, are classified by a truncated sequential
+//!    probability ratio test (Wald, 1945).
 //! 2. Take the two closest points around the crossing whose failure rates differ clearly. If they
 //!    are far apart, or the later one is the violation itself, repeat with the next level.
 //! 3. Confirm both points with more samples, and sample a few earlier points for the plot.
@@ -18,16 +19,22 @@ use std::collections::BTreeMap;
 
 /// The factor by which the distance from the end grows in the exponential search.
 const STRIDE_FACTOR: u64 = 4;
+/// The distance from the end at which the exponential search starts, in messages.
+const MIN_STRIDE: u64 = 16;
 /// The failure rates whose crossings are searched, in order. The first finds a rise to near
 /// certainty even if the bug is common. The second finds a rise from rare to frequent.
 const LEVELS: [f64; 2] = [0.65, 0.3];
 /// A point is classified once its failures differ by this much from the count at the level.
 const DECISIVE_EXCESS: f64 = 1.5;
 /// Number of samples for a new point.
-const INITIAL_SAMPLES: u32 = 4;
+const INITIAL_SAMPLES: u32 = 2;
 /// A point is classified after this many samples in any case.
 const MAX_CLASSIFICATION_SAMPLES: u32 = 10;
-/// Number of samples on each side of a reported rise.
+/// After this many samples, the search confirms the best rise so far instead of refining it.
+const MAX_LOCATING_SAMPLES: u32 = 130;
+/// Number of samples on each side that confirm a steep rise.
+const MIN_CONFIRMATION_SAMPLES: u32 = 16;
+/// Number of samples on each side after which a rise is confirmed or rejected.
 const CONFIRMATION_SAMPLES: u32 = 24;
 /// The smallest rise that is reported, in standard errors. It is high because many pairs of points
 /// are compared. A rise from 0% to 40% or from 25% to 75% just qualifies.
@@ -35,9 +42,9 @@ const MIN_Z_SCORE: f64 = 3.4;
 /// A rise is gradual if it takes more than a tenth of the run and more than this many messages.
 const MAX_SUDDEN_MESSAGES: u64 = 8;
 /// Number of evenly spaced points that are sampled for the plot.
-const PLOT_POINTS: u64 = 5;
+const PLOT_POINTS: u64 = 4;
 /// Number of samples for each of the `PLOT_POINTS`.
-const PLOT_SAMPLES: u32 = 6;
+const PLOT_SAMPLES: u32 = 4;
 
 /// The outcomes of the continuations from one point.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -58,13 +65,32 @@ impl Tally {
         excess.abs() >= DECISIVE_EXCESS || self.runs >= MAX_CLASSIFICATION_SAMPLES
     }
 
-    /// Returns whether the rate of `later` is clearly higher, by a two-proportion z-test that
-    /// assumes that both rates hold up in `CONFIRMATION_SAMPLES` samples.
-    fn rises_to(self, later: Self) -> bool {
-        let pooled = self.rate().midpoint(later.rate());
-        let variance = 2.0 * pooled * (1.0 - pooled) / f64::from(CONFIRMATION_SAMPLES);
-        later.rate() - self.rate() > MIN_Z_SCORE * variance.sqrt()
+    /// Returns whether the outcomes so far are a good guess at the side of `level`. Passing runs
+    /// are no such guess for a low level, because they are common above it too.
+    fn is_unanimous(self, level: f64) -> bool {
+        self.failures == self.runs || self.failures == 0 && level > 0.5
     }
+
+    /// Returns whether the rate of `later` is clearly higher, by a two-proportion z-test.
+    fn rises_to(self, later: Self, evidence: Evidence) -> bool {
+        let samples = match evidence {
+            Evidence::Projected => CONFIRMATION_SAMPLES,
+            Evidence::Sampled => self.runs.min(later.runs),
+        };
+        let pooled = self.rate().midpoint(later.rate());
+        let variance = 2.0 * pooled * (1.0 - pooled) / f64::from(samples);
+        samples >= MIN_CONFIRMATION_SAMPLES
+            && later.rate() - self.rate() > MIN_Z_SCORE * variance.sqrt()
+    }
+}
+
+/// The basis on which two failure rates are compared.
+#[derive(Debug, Clone, Copy)]
+enum Evidence {
+    /// Assumes that both rates hold up in `CONFIRMATION_SAMPLES` samples.
+    Projected,
+    /// Uses only the samples that were taken.
+    Sampled,
 }
 
 /// The result of a search. The fields are points.
@@ -107,6 +133,11 @@ impl TurningPointSearch {
         tally.failures += u32::from(has_failed);
     }
 
+    /// Forgets all outcomes.
+    pub(super) fn clear(&mut self) {
+        self.tallies.clear();
+    }
+
     /// Returns the outcomes at each sampled point.
     #[must_use]
     pub fn tallies(&self) -> &BTreeMap<u64, Tally> {
@@ -117,19 +148,14 @@ impl TurningPointSearch {
     /// before the next call. An empty batch ends the search.
     #[must_use]
     pub fn next_batch(&self) -> Vec<u64> {
-        for level in LEVELS {
-            if let Some(batch) = self.locate_crossing(level) {
-                return batch;
-            }
-            if self.early_turning_point(level, 1).is_some() {
-                break;
-            }
+        if let Some(batch) = self.locate_rise() {
+            return batch;
         }
-        let (first, last) = self.best_rise(1).unwrap_or((0, 0));
+        let (first, last) = self.best_rise(Evidence::Projected).unwrap_or((0, 0));
         // Small batches, so that no samples are wasted on a rise that turns out to be noise.
         let confirm = |point| self.top_up(point, CONFIRMATION_SAMPLES).take(2);
         let batch: Vec<u64> = confirm(first).chain(confirm(last)).collect();
-        if !batch.is_empty() {
+        if !batch.is_empty() && self.best_rise(Evidence::Sampled) != Some((first, last)) {
             return batch;
         }
         let earlier = (0..PLOT_POINTS).map(|n| self.end * n / PLOT_POINTS);
@@ -139,10 +165,16 @@ impl TurningPointSearch {
         earlier.into_iter().flat_map(sample).collect()
     }
 
+    /// Returns whether the search has run out of candidates for a turning point. Further samples
+    /// would only confirm one of the other findings.
+    pub(super) fn lacks_turning_point(&self) -> bool {
+        self.locate_rise().is_none() && !self.has_sudden_rise()
+    }
+
     /// Returns the finding that the samples so far support.
     #[must_use]
     pub fn finding(&self) -> Finding {
-        match self.best_rise(CONFIRMATION_SAMPLES) {
+        match self.best_rise(Evidence::Sampled) {
             Some(rise) if !self.is_sudden(rise) => Finding::Gradual(rise.0, rise.1),
             // The violation itself is the answer only after an earlier rise has been ruled out.
             Some((_, last)) if last >= self.violation && !self.next_batch().is_empty() => {
@@ -178,11 +210,45 @@ impl TurningPointSearch {
         last - first <= MAX_SUDDEN_MESSAGES.max(self.end / 10)
     }
 
+    fn has_sudden_rise(&self) -> bool {
+        let rise = self.best_rise(Evidence::Projected);
+        rise.is_some_and(|rise| self.is_sudden(rise))
+    }
+
+    /// Returns the next batch of the search for a rise through any of the `LEVELS`.
+    fn locate_rise(&self) -> Option<Vec<u64>> {
+        let samples: u32 = self.tallies.values().map(|tally| tally.runs).sum();
+        if samples >= MAX_LOCATING_SAMPLES && self.has_sudden_rise() {
+            return None;
+        }
+        for level in LEVELS {
+            if let Some(batch) = self.locate_crossing(level) {
+                return Some(batch);
+            }
+            if (self.early_turning_point(level, Evidence::Projected)).is_some() {
+                break;
+            }
+        }
+        None
+    }
+
     /// Returns the next batch of the exponential search or of the bisection, unless both are done.
     fn locate_crossing(&self, level: f64) -> Option<Vec<u64>> {
         let low = self.last_below(level);
-        let mut bracket = self.tallies.range(low.unwrap_or(0)..).take(2);
-        if let Some((point, _)) = bracket.find(|(_, tally)| !tally.is_classified(level)) {
+        // The points on either side of the crossing, as far as they are known.
+        let bracket = self
+            .tallies
+            .range(low.unwrap_or(0)..)
+            .take(1 + usize::from(low.is_some()));
+        let bracket = Vec::from_iter(bracket);
+        let is_final = match bracket[..] {
+            [(low, _), (high, _)] => high - low == 1,
+            [(point, _)] => low.is_some() || *point == 0,
+            _ => false,
+        };
+        let is_settled =
+            |it: &Tally| it.is_classified(level) || !is_final && it.is_unanimous(level);
+        if let Some((point, _)) = bracket.into_iter().find(|(_, tally)| !is_settled(tally)) {
             return Some(vec![*point; 2]);
         }
         let point = match (low, self.tallies.keys().next()) {
@@ -192,7 +258,7 @@ impl TurningPointSearch {
             }
             (None, Some(0)) => return None,
             (None, Some(first)) => {
-                let distance = (self.end - first).max(1) * STRIDE_FACTOR;
+                let distance = ((self.end - first) * STRIDE_FACTOR).max(MIN_STRIDE);
                 self.end.saturating_sub(distance)
             }
             (None, None) => self.end,
@@ -200,33 +266,31 @@ impl TurningPointSearch {
         Some(vec![point; INITIAL_SAMPLES as usize])
     }
 
-    /// Returns the rise to report, among the points that have at least `min_runs` samples.
-    fn best_rise(&self, min_runs: u32) -> Option<(u64, u64)> {
-        let early = |level| self.early_turning_point(level, min_runs);
+    /// Returns the rise to report.
+    fn best_rise(&self, evidence: Evidence) -> Option<(u64, u64)> {
+        let early = |level| self.early_turning_point(level, evidence);
         LEVELS.into_iter().find_map(early).or_else(|| {
             let mut levels = LEVELS
                 .into_iter()
                 .rev()
                 .filter(|_| !self.is_always_likely());
-            levels.find_map(|level| self.narrowest_rise(level, min_runs))
+            levels.find_map(|level| self.narrowest_rise(level, evidence))
         })
     }
 
     /// Returns the rise through `level` if it is sudden and precedes the violation.
-    fn early_turning_point(&self, level: f64, min_runs: u32) -> Option<(u64, u64)> {
-        let rise = self.narrowest_rise(level, min_runs)?;
+    fn early_turning_point(&self, level: f64, evidence: Evidence) -> Option<(u64, u64)> {
+        let rise = self.narrowest_rise(level, evidence)?;
         (self.is_sudden(rise) && rise.1 < self.violation).then_some(rise)
     }
 
-    /// Returns the closest pair of points around the last crossing of `level` that have at least
-    /// `min_runs` samples each and whose failure rate rises clearly.
-    fn narrowest_rise(&self, level: f64, min_runs: u32) -> Option<(u64, u64)> {
+    /// Returns the closest pair of points around the last crossing of `level` whose failure rate
+    /// rises clearly.
+    fn narrowest_rise(&self, level: f64, evidence: Evidence) -> Option<(u64, u64)> {
         let low = self.last_below(level)?;
-        let is_sampled = |(_, tally): &(&u64, &Tally)| tally.runs >= min_runs;
-        let earlier = self.tallies.range(..=low).filter(is_sampled);
-        let rises = earlier.filter_map(|(first, before)| {
-            let mut later = self.tallies.range(low + 1..).filter(is_sampled);
-            let (last, _) = later.find(|(_, after)| before.rises_to(**after))?;
+        let rises = self.tallies.range(..=low).filter_map(|(first, before)| {
+            let mut later = self.tallies.range(low + 1..);
+            let (last, _) = later.find(|(_, after)| before.rises_to(**after, evidence))?;
             Some((*first, *last))
         });
         rises.min_by_key(|(first, last)| last - first)

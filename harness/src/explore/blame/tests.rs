@@ -2,7 +2,7 @@
 
 use workloads::random::Seed;
 
-use super::{DEFAULT_MAX_RUNS, Finding, TurningPointSearch};
+use super::{DEFAULT_MAX_RUNS, Finding, NarrowingSearch, TurningPointSearch};
 
 const END: u64 = 10_000;
 
@@ -85,5 +85,26 @@ fn finds_no_turning_point_on_a_slope() {
 #[test]
 fn claims_nothing_without_confirmation() {
     assert_eq!(search(0, 40, step(1233, 0.0, 1.0)), Finding::Inconclusive);
-    assert_eq!(search(0, 40, |_| 1.0), Finding::Inconclusive);
+    assert_eq!(search(0, 30, |_| 1.0), Finding::Inconclusive);
+}
+
+/// Every continuation fails. After `at`, it does so at about the time of the original failure.
+#[test]
+fn narrows_the_tolerance_for_a_common_bug() {
+    const HORIZON_NS: u64 = 1000;
+    let finding = |seed, horizon_ns, at| {
+        let mut narrowing = NarrowingSearch::new(TurningPointSearch::new(END, END), horizon_ns);
+        let mut random = Seed(seed).stream("outcomes");
+        while let batch @ [_, ..] = &narrowing.next_batch()[..] {
+            for &point in batch {
+                let spread_ns = if point < at { 2 * HORIZON_NS } else { 100 };
+                narrowing.record(point, Some(random.below(spread_ns)));
+            }
+        }
+        (narrowing.search.finding(), narrowing.tolerance_ns)
+    };
+    let expected = (Finding::TurningPoint(9232, 9233), Some(HORIZON_NS / 5));
+    let is_found = |seed: &u64| finding(*seed, Some(HORIZON_NS), 9233) == expected;
+    assert!((0..100).filter(is_found).count() >= 95);
+    assert_eq!(finding(0, None, 9233), (Finding::LikelyFromStart, None));
 }

@@ -22,7 +22,9 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{CliError, store};
-use crate::explore::blame::{Baseline, DEFAULT_MAX_RUNS, Outcome, TurningPointSearch};
+use crate::explore::blame::{
+    Baseline, DEFAULT_MAX_RUNS, NarrowingSearch, Outcome, TurningPointSearch,
+};
 use crate::run::RunError;
 use crate::run::recorded_run::RecordedRun;
 use trials::TrialPool;
@@ -40,9 +42,9 @@ pub(crate) struct BlameArgs {
 
     /// Count failures up to S seconds after the original one.
     ///
-    /// The default is the mean duration of the run's faults, but at least 1. Use a shorter horizon
-    /// for a bug that most seeds hit sooner or later, and a longer one for a bug whose effect takes
-    /// long to show.
+    /// The default is the mean duration of the run's faults, but at least 1. It is shortened
+    /// automatically for a bug that most seeds hit sooner or later. Use a longer horizon for a bug
+    /// whose effect takes long to show.
     #[arg(long, value_name = "S", value_parser = parse_seconds)]
     horizon: Option<Duration>,
 
@@ -73,7 +75,7 @@ fn parse_seconds(text: &str) -> Result<Duration, Box<dyn std::error::Error + Sen
 
 /// The outcomes of all continuations.
 struct Samples {
-    search: TurningPointSearch,
+    narrowing: NarrowingSearch,
     other_failures: u32,
     discarded: u32,
     /// Whether the search finished, without being stopped by a limit or a signal.
@@ -98,7 +100,10 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, CliError> {
     ));
     let samples = runtime.block_on(sample(args, &baseline, &mut pool, output))?;
     // Do not replace an earlier result with an empty one.
-    if let (Some(exit), 0) = (pool.interrupts.exit_code(), samples.search.tallies().len()) {
+    if let (Some(exit), 0) = (
+        pool.interrupts.exit_code(),
+        samples.narrowing.search.tallies().len(),
+    ) {
         return Ok(exit);
     }
     let dir = recorded.directory.path();
@@ -181,18 +186,21 @@ async fn sample(
     pool: &mut TrialPool,
     output: &Output,
 ) -> Result<Samples, CliError> {
+    let search = TurningPointSearch::new(baseline.violation_point(), baseline.end());
+    let can_narrow = args.horizon.is_none() && baseline.violation_ns().is_some();
     let mut samples = Samples {
-        search: TurningPointSearch::new(baseline.violation_point(), baseline.end()),
+        narrowing: NarrowingSearch::new(search, can_narrow.then_some(baseline.horizon_ns)),
         other_failures: 0,
         discarded: 0,
         is_complete: false,
     };
     let (progress, mut runs) = (Progress::new(output, "continuations"), 0);
     while progress.elapsed() < Duration::from_secs(args.max_seconds) {
-        let batch = samples.search.next_batch();
+        let batch = samples.narrowing.next_batch();
+        let stop_ns = baseline.deadline_ns(samples.narrowing.tolerance_ns);
         samples.is_complete = batch.is_empty();
         let numbered = batch.iter().zip(runs..args.max_runs);
-        let plans = numbered.map(|(point, number)| baseline.continuation(*point, number));
+        let plans = numbered.map(|(point, number)| baseline.continuation(*point, number, stop_ns));
         let plans: Vec<_> = plans.collect::<Result<_, _>>().map_err(RunError::from)?;
         let Some(trials) = pool.run_all(&plans).await?.filter(|it| !it.is_empty()) else {
             break;
@@ -203,7 +211,12 @@ async fn sample(
             samples.other_failures += u32::from(outcome == Outcome::OtherFailure);
             match outcome {
                 Outcome::Discarded => samples.discarded += 1,
-                _ => (samples.search).record(*point, outcome == Outcome::SameFailure),
+                Outcome::SameFailure(distance_ns) => {
+                    samples.narrowing.record(*point, Some(distance_ns))
+                }
+                Outcome::OtherFailure | Outcome::NoFailure => {
+                    samples.narrowing.record(*point, None)
+                }
             }
         }
         progress.set_status(&format!("{runs} done, now at message {}", batch[0]));

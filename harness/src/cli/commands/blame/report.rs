@@ -13,7 +13,7 @@ use results::run_dir::{FaultRecord, JournalEvent, JournalLine, REPORT_FILE};
 use super::Samples;
 use crate::cli::CliError;
 use crate::cli::output::Output;
-use crate::explore::blame::{Baseline, Finding};
+use crate::explore::blame::{Baseline, Finding, NarrowingSearch, Tally};
 use crate::run::describe::describe_event;
 
 /// Number of journal lines that are shown before and after a turning point.
@@ -24,14 +24,20 @@ const EDGE_LINES: usize = 6;
 const MAX_LINE_CHARS: usize = 200;
 
 pub(super) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) -> BlameDocument {
-    let tallies = samples.search.tallies();
+    let NarrowingSearch {
+        search,
+        tolerance_ns,
+        unnarrowed,
+        ..
+    } = &samples.narrowing;
+    let tallies = search.tallies();
     let point = |id: u64| BlamePoint {
         message: (id < baseline.end()).then_some(id),
         time_ns: baseline.time_ns(id),
         runs: tallies[&id].runs,
         failures: tallies[&id].failures,
     };
-    let (finding, rise) = match samples.search.finding() {
+    let (finding, rise) = match search.finding() {
         Finding::TurningPoint(first, last) => (BlameFinding::TurningPoint, Some((first, last))),
         Finding::Gradual(first, last) => (BlameFinding::Gradual, Some((first, last))),
         Finding::LikelyFromStart => (BlameFinding::LikelyFromStart, None),
@@ -43,7 +49,8 @@ pub(super) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
         summary: String::new(),
         failure: baseline.failure.to_string(),
         violation_ns: baseline.violation_ns(),
-        deadline_ns: baseline.deadline_ns,
+        deadline_ns: baseline.deadline_ns(*tolerance_ns),
+        tolerance_ns: *tolerance_ns,
         rise: rise.map(|(first, last)| BlameRise {
             before: point(first),
             after: point(last),
@@ -54,7 +61,14 @@ pub(super) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
         complete: samples.is_complete,
         run_dir: dir.to_string_lossy().into_owned(),
     };
-    document.summary = summarize(&document);
+    if let (Some(Tally { runs, failures }), Some(ns)) = (unnarrowed, tolerance_ns) {
+        document.summary = format!(
+            "Continuations from many points fail sooner or later ({failures} of {runs}), so only \
+             failures within {} of the original one are counted. ",
+            format_seconds(*ns)
+        );
+    }
+    document.summary += &summarize(&document);
     document
 }
 

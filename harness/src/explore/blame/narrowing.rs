@@ -1,0 +1,69 @@
+//! Narrows the definition of "the same failure" until a turning point appears.
+//!
+//! A common bug makes most continuations fail sooner or later, wherever they branch off. The
+//! failure at hand still has a cause. To find it, the search is repeated, and counts only the
+//! failures that occur close to the original one. Each repetition reuses all earlier samples.
+
+use super::search::{Tally, TurningPointSearch};
+
+/// The divisors of the horizon that give the tolerances, in the order in which they are tried.
+const TOLERANCE_DIVISORS: [u64; 2] = [5, 25];
+
+/// A search for the turning point, with a shrinking tolerance for the time of the failure.
+#[derive(Debug)]
+pub struct NarrowingSearch {
+    /// The search at the current tolerance.
+    pub search: TurningPointSearch,
+    /// The greatest distance from the original violation at which a failure counts. `None` as long
+    /// as every failure counts.
+    pub tolerance_ns: Option<u64>,
+    /// The outcomes of all continuations at the time when the tolerance was first narrowed.
+    pub unnarrowed: Option<Tally>,
+    /// The remaining tolerances.
+    tolerances_ns: std::vec::IntoIter<u64>,
+    /// The arguments of each call to [`Self::record`].
+    samples: Vec<(u64, Option<u64>)>,
+}
+
+impl NarrowingSearch {
+    /// Wraps a search that has no samples yet. Without `horizon_ns`, it is never narrowed.
+    #[must_use]
+    pub fn new(search: TurningPointSearch, horizon_ns: Option<u64>) -> Self {
+        debug_assert!(search.tallies().is_empty());
+        let tolerances = horizon_ns.map(|ns| TOLERANCE_DIVISORS.map(|divisor| ns / divisor));
+        Self {
+            search,
+            tolerance_ns: None,
+            unnarrowed: None,
+            tolerances_ns: tolerances.map_or_else(Vec::new, Vec::from).into_iter(),
+            samples: Vec::new(),
+        }
+    }
+
+    /// Records one continuation from `point`. If it failed like the original run, `distance_ns` is
+    /// the time between the two failures.
+    pub fn record(&mut self, point: u64, distance_ns: Option<u64>) {
+        self.samples.push((point, distance_ns));
+        let counts = distance_ns.is_some_and(|ns| self.tolerance_ns.is_none_or(|max| ns <= max));
+        self.search.record(point, counts);
+    }
+
+    /// Narrows the tolerance if necessary, and returns [`TurningPointSearch::next_batch`].
+    pub fn next_batch(&mut self) -> Vec<u64> {
+        while self.search.lacks_turning_point()
+            && let Some(tolerance_ns) = self.tolerances_ns.next()
+        {
+            let samples = std::mem::take(&mut self.samples);
+            self.unnarrowed.get_or_insert(Tally {
+                runs: samples.len() as u32,
+                failures: samples.iter().filter(|it| it.1.is_some()).count() as u32,
+            });
+            self.tolerance_ns = Some(tolerance_ns);
+            self.search.clear();
+            for (point, distance_ns) in samples {
+                self.record(point, distance_ns);
+            }
+        }
+        self.search.next_batch()
+    }
+}
