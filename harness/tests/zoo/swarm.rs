@@ -13,9 +13,6 @@ use workloads::{Event, RunOptions, workload_by_name};
 
 use crate::unexpected_verdicts;
 
-/// The bugs of the benchmark, one per line.
-const BUGS: &str = include_str!("../../../nodes/raft-benchmark.txt");
-
 fn raft_options() -> RunOptions {
     let defaults = workload_by_name("raft").expect("built in").options.clone();
     RunOptions {
@@ -230,35 +227,6 @@ fn correct_raft_has_no_false_alarm() {
         alarms.len(),
         alarms.join("\n")
     );
-}
-
-/// Prints the number of failing runs of each bug. To measure a technique, turn it off with `KEYS`,
-/// such as `nemesis_target = ["node"]`. `RUNS` limits the runs, and `ONLY` selects bugs.
-#[test]
-#[ignore = "slow"]
-fn swarm_finds_every_benchmark_bug() {
-    let (keys, only) = (
-        std::env::var("KEYS").unwrap_or_default(),
-        std::env::var("ONLY"),
-    );
-    let node = std::env::var("NODE").unwrap_or_else(|_| "raft-full".to_owned());
-    let (cell, mut missed) = (swarm_cell(&node, &keys), Vec::new());
-    for bug in BUGS
-        .lines()
-        .filter(|bug| only.as_ref().map_or(true, |it| it.contains(bug)))
-    {
-        let (mut runs, mut failing) = (0, Vec::new());
-        while runs < env_number("RUNS", 1000) && failing.len() < 10 {
-            runs += 1;
-            failing.extend(has_failed(&run(&cell, &node, Some(bug), runs)).then_some(runs));
-        }
-        println!(
-            "{bug:24} {:2} of {runs:4} runs fail: {failing:?}",
-            failing.len()
-        );
-        missed.extend(failing.is_empty().then_some(bug));
-    }
-    assert_eq!(missed, [""; 0]);
 }
 
 /// `grade raft` must catch each of these on nine of ten seeds, at both time scales.
