@@ -113,6 +113,30 @@ fn zookeeper_pair() {
     assert_passes("zookeeper-sync-reads");
 }
 
+/// Follows `docs/how-to/find-a-raft-bug.md`.
+#[test]
+#[ignore = "needs etcd's Raft library: run `make servers`"]
+fn campaign_finds_the_bug_in_the_etcd_raft_example() {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
+        return;
+    };
+    let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/etcd-raft");
+    env.assert_prints(
+        &format!(
+            "cp '{example}'/* . && sed -i 's/minutes = 1/minutes = 10/' campaign.toml && \
+             GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$PWD/cache go build -o node . && \
+             splitbrain test -w ./etcd-raft.toml --bin ./node --nemesis partition,power --seed 1"
+        ),
+        "PASS: all 7 checks passed",
+    );
+    let campaign = env.run_json("campaign campaign.toml --fail-fast --out search");
+    let anomaly = &campaign["anomalies"][0];
+    assert_eq!(anomaly["kind"], "forgotten-term", "{campaign:#}");
+    let id = anomaly["example"]["id"].as_str().expect("an ID");
+    let blame = env.run_json(&format!("blame search/runs/{id}"));
+    assert_eq!(blame["finding"], "turning-point", "{blame:#}");
+}
+
 #[test]
 fn guide_is_accurate() {
     let env = TestEnv::with_tools(&["redis-server"]);

@@ -107,6 +107,23 @@ fn wrong_names_give_unknown_verdict() {
 }
 
 #[test]
+fn initial_voters_decide_the_majority() {
+    let with_voters =
+        |list: &str| FILE.replace("[raft]\n", &format!("[raft]\ninitial_voters = {list}\n"));
+    let is_invalid = |file: &str, run| check(file, run, 5, None).verdict == Verdict::Invalid;
+    // The model counts all five nodes, so some leader lacks one of these two votes.
+    let (all, two) = (
+        with_voters("['n0', 'n1', 'n2', 'n3', 'n4']"),
+        with_voters("['n0', 'n1']"),
+    );
+    assert!(!(0..5).any(|run| is_invalid(&all, run)));
+    assert!((0..5).any(|run| is_invalid(&two, run)));
+    let result = check(&with_voters("['n0', 'n7']"), 0, 5, None);
+    assert_eq!(result.verdict, Verdict::Unknown);
+    assert!(result.summary.contains("n7"), "{}", result.summary);
+}
+
+#[test]
 fn table_replaces_the_leader_rule() {
     let workload = load_workload("mine.toml", FILE).expect("a valid file");
     assert!(workload.checks.iter().all(|check| check.name != "leader"));
