@@ -123,7 +123,7 @@ fn measure(change: &Change, bug: Option<&str>) -> Totals {
             Calibrator::default(),
         );
         simulate(node, None, Seed(0), options, &mut |it| {
-            calibrator.on_event(it)
+            calibrator.on_event(it);
         })
         .expect("a run");
         cell.timing = calibrator.finish().expect("a timing");

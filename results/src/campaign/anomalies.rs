@@ -77,7 +77,7 @@ pub struct CellFailure {
 
 impl CellFailure {
     /// Groups the runs of a cell by kind of anomaly. A run counts once for each of its kinds.
-    pub(super) fn from_runs<'a>(runs: impl Iterator<Item = &'a RunRecord> + Clone) -> Vec<Self> {
+    pub(super) fn from_runs<'a>(runs: &(impl Iterator<Item = &'a RunRecord> + Clone)) -> Vec<Self> {
         let mut by_kind = BTreeMap::new();
         for run in runs.clone() {
             for (kind, summary) in run.findings() {

@@ -228,7 +228,7 @@ impl CellResult {
             .filter(|_| !manifest.is_timed || runs == 0)
             .map(|(range, _)| range.map(|number| number + 1))
             .collect();
-        let failures = CellFailure::from_runs(all.clone());
+        let failures = CellFailure::from_runs(&all);
         // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
         // campaign must fail. With a time budget, only the completed runs count.
         let total = if manifest.is_timed {

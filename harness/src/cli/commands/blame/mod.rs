@@ -212,10 +212,10 @@ async fn sample(
             match outcome {
                 Outcome::Discarded => samples.discarded += 1,
                 Outcome::SameFailure(distance_ns) => {
-                    samples.narrowing.record(*point, Some(distance_ns))
+                    samples.narrowing.record(*point, Some(distance_ns));
                 }
                 Outcome::OtherFailure | Outcome::NoFailure => {
-                    samples.narrowing.record(*point, None)
+                    samples.narrowing.record(*point, None);
                 }
             }
         }
