@@ -63,8 +63,8 @@ pub(super) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
     };
     if let (Some(Tally { runs, failures }), Some(ns)) = (unnarrowed, tolerance_ns) {
         document.summary = format!(
-            "Continuations from many points fail sooner or later ({failures} of {runs}), so only \
-             failures within {} of the original one are counted. ",
+            "Counting every failure shows no turning point ({failures} of {runs} continuations \
+             fail), so only failures within {} of the original one are counted. ",
             format_seconds(*ns)
         );
     }
@@ -154,10 +154,11 @@ pub(super) fn format(
 
 fn format_basis(blame: &BlameDocument) -> String {
     let runs: u32 = blame.points.iter().map(|point| point.runs).sum();
-    let end = blame.deadline_ns.map_or("to the end".to_owned(), |ns| {
-        format!("until {} at most (--horizon)", format_seconds(ns))
+    let end = blame.deadline_ns.map_or("the end".to_owned(), |ns| {
+        format!("{} (--horizon)", format_seconds(ns))
     });
-    let mut text = format!("{} ran {end}.", pluralize(runs, "continuation"));
+    let runs = pluralize(runs, "continuation");
+    let mut text = format!("Ran {runs}, and counted failures until {end}.");
     if blame.other_failures > 0 {
         let count = blame.other_failures;
         text.push_str(&format!(
