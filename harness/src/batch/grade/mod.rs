@@ -89,6 +89,10 @@ impl GradeObserver for () {}
 struct NestedObserver<'a>(&'a mut dyn GradeObserver);
 
 impl GradeObserver for NestedObserver<'_> {
+    fn on_calibration(&mut self, timing: Timing) {
+        self.0.on_calibration(timing);
+    }
+
     fn on_item_start(&mut self, item: &Item) {
         self.0.on_item_start(item);
     }
