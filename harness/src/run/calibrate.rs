@@ -26,8 +26,8 @@ pub enum CalibrationError {
 /// Returns the timing of `program` under the workload of `options`. The result does not depend on
 /// the user's seed.
 ///
-/// Returns `None` if the nodes show no leader, and in real time, in which the run would take a
-/// minute.
+/// Returns `None` if the nodes show no leader or the workload rejects the calibration's options.
+/// Also returns `None` in real time, in which the run would take a minute.
 ///
 /// # Errors
 ///

@@ -69,7 +69,6 @@ impl Baseline {
     pub fn new(plan: Plan, trial: Trial, horizon_ns: Option<u64>) -> Option<Self> {
         let total_ms: u64 = plan.faults.iter().map(PlannedFault::duration_ms).sum();
         let mean_ns = total_ms / plan.faults.len().max(1) as u64 * 1_000_000;
-
         Some(Self {
             failure: FailureSignature::from_checks(&trial.checks)?,
             horizon_ns: horizon_ns.unwrap_or(mean_ns.max(MIN_HORIZON_NS)),

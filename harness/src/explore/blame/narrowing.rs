@@ -17,8 +17,8 @@ pub struct NarrowingSearch {
     /// The greatest distance from the original violation at which a failure counts. `None` as long
     /// as every failure counts.
     pub tolerance_ns: Option<u64>,
-    /// The outcomes of all continuations at the time when the tolerance was first narrowed.
-    pub unnarrowed: Option<Tally>,
+    /// The outcomes of all continuations before the tolerance was first narrowed.
+    pub initial_tally: Option<Tally>,
     /// The remaining tolerances.
     tolerances_ns: std::vec::IntoIter<u64>,
     /// The arguments of each call to [`Self::record`].
@@ -34,7 +34,7 @@ impl NarrowingSearch {
         Self {
             search,
             tolerance_ns: None,
-            unnarrowed: None,
+            initial_tally: None,
             tolerances_ns: tolerances.map_or_else(Vec::new, Vec::from).into_iter(),
             samples: Vec::new(),
         }
@@ -54,7 +54,7 @@ impl NarrowingSearch {
             && let Some(tolerance_ns) = self.tolerances_ns.next()
         {
             let samples = std::mem::take(&mut self.samples);
-            self.unnarrowed.get_or_insert(Tally {
+            self.initial_tally.get_or_insert(Tally {
                 runs: samples.len() as u32,
                 failures: samples.iter().filter(|it| it.1.is_some()).count() as u32,
             });

@@ -65,8 +65,8 @@ impl Tally {
         excess.abs() >= DECISIVE_EXCESS || self.runs >= MAX_CLASSIFICATION_SAMPLES
     }
 
-    /// Returns whether the outcomes so far are a good guess at the side of `level`. Passing runs
-    /// are no such guess for a low level, because they are common above it too.
+    /// Returns whether all outcomes agree. A few passing runs do not count for a low `level`,
+    /// because they are also common when the failure rate is above it.
     fn is_unanimous(self, level: f64) -> bool {
         self.failures == self.runs || self.failures == 0 && level > 0.5
     }

@@ -27,7 +27,7 @@ pub(super) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
     let NarrowingSearch {
         search,
         tolerance_ns,
-        unnarrowed,
+        initial_tally,
         ..
     } = &samples.narrowing;
     let tallies = search.tallies();
@@ -61,7 +61,7 @@ pub(super) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
         complete: samples.is_complete,
         run_dir: dir.to_string_lossy().into_owned(),
     };
-    if let (Some(Tally { runs, failures }), Some(ns)) = (unnarrowed, tolerance_ns) {
+    if let (Some(Tally { runs, failures }), Some(ns)) = (initial_tally, tolerance_ns) {
         document.summary = format!(
             "Counting every failure shows no turning point ({failures} of {runs} continuations \
              fail), so only failures within {} of the original one are counted. ",

@@ -74,12 +74,12 @@ pub struct ServerProcess {
     /// The nodes that run this process, such as `["n0"]`. Defaults to all nodes.
     #[serde(default)]
     pub on: NodeFilter,
-    /// What to do if the process exits unexpectedly after the cluster has formed.
+    /// The policy for an unexpected exit of the process after the cluster has formed.
     #[serde(default)]
     pub on_exit: ExitPolicy,
 }
 
-/// What to do when a server process exits unexpectedly.
+/// The policy for an unexpected exit of a server process.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ExitPolicy {
