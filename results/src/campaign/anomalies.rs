@@ -146,10 +146,10 @@ impl AnomalyCount {
     /// Returns a sentence that names the faults that all runs with this anomaly had, if any.
     #[must_use]
     pub fn common_faults_note(&self) -> Option<String> {
-        let faults = self.common_faults.join(" and ");
+        let faults = self.common_faults.join(", ");
         let faults = crate::quote::escape_control(&faults);
         (self.runs >= Self::MIN_RUNS_FOR_COMMON_FAULTS && !faults.is_empty())
-            .then(|| format!("All {} runs had {faults} faults.", self.runs))
+            .then(|| format!("Faults in all {} runs: {faults}.", self.runs))
     }
 
     /// Sums the failures of all cells. Sorts them by category, then by frequency.

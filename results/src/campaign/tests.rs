@@ -117,7 +117,7 @@ fn anomaly_names_the_faults_that_only_its_runs_share() {
         }
         CampaignDocument::from_records(&all).anomalies[0].common_faults_note()
     };
-    insta::assert_snapshot!(note("iivi").expect("a note"), @"All 3 runs had power faults.");
+    insta::assert_snapshot!(note("iivi").expect("a note"), @"Faults in all 3 runs: power.");
     assert_eq!((note("ivvi"), note("iiii")), (None, None));
 }
 
