@@ -8,6 +8,8 @@ use super::search::{Tally, TurningPointSearch};
 
 /// The divisors of the horizon that give the tolerances, in the order in which they are tried.
 const TOLERANCE_DIVISORS: [u64; 2] = [5, 25];
+/// A tolerance is skipped if the next one discounts at most this many failures after the rise.
+const MAX_DISCOUNTED_FAILURES: usize = 3;
 
 /// A search for the turning point, with a shrinking tolerance for the time of the failure.
 #[derive(Debug)]
@@ -50,7 +52,7 @@ impl NarrowingSearch {
 
     /// Narrows the tolerance if necessary, and returns [`TurningPointSearch::next_batch`].
     pub fn next_batch(&mut self) -> Vec<u64> {
-        while self.search.lacks_turning_point()
+        while (self.search.lacks_turning_point() || self.can_skip_tolerance())
             && let Some(tolerance_ns) = self.tolerances_ns.next()
         {
             let samples = std::mem::take(&mut self.samples);
@@ -65,5 +67,21 @@ impl NarrowingSearch {
             }
         }
         self.search.next_batch()
+    }
+
+    /// Returns whether the next tolerance still counts nearly all failures after the rise. It then
+    /// lowers only the rate before the rise, and a steeper rise needs fewer samples.
+    fn can_skip_tolerance(&self) -> bool {
+        let (Some(current_ns), Some(&next_ns), Some(low)) = (
+            self.tolerance_ns,
+            self.tolerances_ns.as_slice().first(),
+            self.search.last_unlikely_point(),
+        ) else {
+            return false;
+        };
+        let later = self.samples.iter().filter(|(point, _)| *point > low);
+        let distances_ns = later.filter_map(|(_, distance_ns)| *distance_ns);
+        let discounted = distances_ns.filter(|ns| next_ns < *ns && *ns <= current_ns);
+        discounted.count() <= MAX_DISCOUNTED_FAILURES
     }
 }

@@ -171,6 +171,11 @@ impl TurningPointSearch {
         self.locate_rise().is_none() && !self.has_sudden_rise()
     }
 
+    /// Returns the last point whose failure rate is not above the highest of the `LEVELS`.
+    pub(super) fn last_unlikely_point(&self) -> Option<u64> {
+        self.last_below(LEVELS[0])
+    }
+
     /// Returns the finding that the samples so far support.
     #[must_use]
     pub fn finding(&self) -> Finding {

@@ -88,23 +88,31 @@ fn claims_nothing_without_confirmation() {
     assert_eq!(search(0, 30, |_| 1.0), Finding::Inconclusive);
 }
 
-/// Every continuation fails. After `at`, it does so at about the time of the original failure.
+/// Every continuation fails. From message 9,233, it does so close to the original failure.
 #[test]
 fn narrows_the_tolerance_for_a_common_bug() {
     const HORIZON_NS: u64 = 1000;
-    let finding = |seed, horizon_ns, at| {
+    let finding = |seed, horizon_ns, final_spread_ns| {
         let mut narrowing = NarrowingSearch::new(TurningPointSearch::new(END, END), horizon_ns);
         let mut random = Seed(seed).stream("outcomes");
         while let batch @ [_, ..] = &narrowing.next_batch()[..] {
             for &point in batch {
-                let spread_ns = if point < at { 2 * HORIZON_NS } else { 100 };
+                let spread_ns = if point < 9233 {
+                    2 * HORIZON_NS
+                } else {
+                    final_spread_ns
+                };
                 narrowing.record(point, Some(random.below(spread_ns)));
             }
         }
         (narrowing.search.finding(), narrowing.tolerance_ns)
     };
-    let expected = (Finding::TurningPoint(9232, 9233), Some(HORIZON_NS / 5));
-    let is_found = |seed: &u64| finding(*seed, Some(HORIZON_NS), 9233) == expected;
-    assert!((0..100).filter(is_found).count() >= 95);
-    assert_eq!(finding(0, None, 9233), (Finding::LikelyFromStart, None));
+    // The search must use the narrowest tolerance that still counts the failures after the rise.
+    for tolerance_ns in [HORIZON_NS / 5, HORIZON_NS / 25] {
+        let expected = (Finding::TurningPoint(9232, 9233), Some(tolerance_ns));
+        let is_found = |seed: &u64| finding(*seed, Some(HORIZON_NS), tolerance_ns) == expected;
+        let found = (0..100).filter(is_found).count();
+        assert!(found >= 95, "{tolerance_ns} ns: {found} of 100");
+    }
+    assert_eq!(finding(0, None, 100), (Finding::LikelyFromStart, None));
 }
