@@ -160,11 +160,12 @@ fn summary(
 /// any other run.
 fn early_stop_suffix(plan: &Plan, stopped_ns: Option<u64>) -> String {
     stopped_ns.map_or_else(String::new, |ns| {
-        format!(
-            " (stopped at the first violation, after {:.1} of {} s)",
-            ns as f64 / 1e9,
-            plan.options.time_limit
-        )
+        let (seconds, limit) = (ns as f64 / 1e9, plan.options.time_limit);
+        // Startup and the final phase do not count towards the time limit.
+        match seconds < limit {
+            true => format!(" (stopped at the first violation, after {seconds:.1} of {limit} s)"),
+            false => format!(" (stopped at the first violation, after {seconds:.1} s)"),
+        }
     })
 }
 

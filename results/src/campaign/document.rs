@@ -275,7 +275,10 @@ impl CellResult {
         let ranges: Vec<String> = ranges
             .chain(self.not_done.get(3).map(|_| "...".to_owned()))
             .collect();
-        let not_done = (!ranges.is_empty()).then(|| format!("missing runs: {}", ranges.join(", ")));
+        let not_done = (!ranges.is_empty()).then(|| match self.runs {
+            0 => "no run was completed".to_owned(),
+            _ => format!("missing runs: {}", ranges.join(", ")),
+        });
         [first, flaky, not_done]
             .into_iter()
             .flatten()

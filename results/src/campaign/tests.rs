@@ -97,6 +97,8 @@ fn verdict_respects_failure_rate_and_time_budget() {
     let mut timed = sample_records(["-i--", "", ""]);
     timed.manifest.is_timed = true;
     insta::assert_snapshot!(CampaignDocument::from_records(&timed).cells[0].note(), @"1 lost-add");
+    let idle = CampaignDocument::from_records(&sample_records(["----", "", ""]));
+    insta::assert_snapshot!(idle.cells[0].note(), @"no run was completed");
 }
 
 #[test]
