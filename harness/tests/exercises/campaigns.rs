@@ -208,6 +208,26 @@ fn failed_calibration_stops_the_campaign() {
     assert!(stderr.contains("calibration run"), "{stderr}");
 }
 
+/// The program runs Raft only in a cluster of five, and otherwise sends nothing to its peers.
+#[test]
+fn calibration_retries_with_five_nodes() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
+        "node.sh",
+        "read -r init\ncase $init in *n4*) node=raft-slow ;; *) node=echo ;; esac\n\
+         { echo \"$init\"; cat; } | splitbrain node $node\n",
+    );
+    env.write(
+        "c.toml",
+        "campaign = { name = 'c', minutes = 0.001 }\nrun = [{ workload = 'raft' }]\n\
+         program = [{ name = 'five', bin = 'sh', args = ['node.sh'] }]",
+    );
+    env.assert_prints(
+        "splitbrain campaign c.toml --out c 2>&1",
+        "five: heartbeats every 50... ms",
+    );
+}
+
 #[test]
 fn time_budget_omits_runs_without_changing_them() {
     let Some(env) = TestEnv::new() else { return };
