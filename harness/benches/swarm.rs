@@ -10,19 +10,22 @@ use checker::Verdict;
 use harness::plan::{FaultAction, Plan, PlannedFault};
 use harness::run::{simulate, simulate_plan};
 use workloads::campaign::{Calibrator, Campaign, MatrixCell};
-use workloads::options::{Concurrency, Liveness, NemesisTarget};
+use workloads::options::{Concurrency, Fault, Liveness, NemesisTarget};
 use workloads::random::Seed;
-use workloads::{RunOptions, workload_by_name};
+use workloads::{Event, RunOptions, workload_by_name};
 
 const BUGS: &str = include_str!("../../nodes/raft-benchmark.txt");
 const CAMPAIGN: &str = "campaign = { name = 'c', minutes = 1 }
 program = [{ name = 'p', bin = 'p' }]
 run = [{ workload = 'raft' }]";
-/// The measurement of a bug ends after this many runs or this many failures.
-const MAX_RUNS: u64 = 400;
-const MAX_FAILURES: u64 = 20;
+/// The measurement of a bug ends after this many failures, unless `FAILURES` sets another number.
+const DEFAULT_FAILURES: u64 = 20;
+/// It also ends after this many runs for each of those failures.
+const MAX_RUNS_PER_FAILURE: u64 = 20;
 /// Starting and stopping real processes costs about as much as this many messages.
 const STARTUP_MESSAGES: u64 = 2000;
+/// The same for restarting one process.
+const RESTART_MESSAGES: u64 = 200;
 
 /// A change to the default campaign.
 enum Change {
@@ -54,13 +57,6 @@ const VARIANTS: &[(&str, Change)] = &[
     (
         "without-monitor",
         Options(|it| it.without.push("raft".to_owned())),
-    ),
-    (
-        "without-monitor-and-targets",
-        Options(|it| {
-            it.without.push("raft".to_owned());
-            it.nemesis_target = vec![NemesisTarget::Node];
-        }),
     ),
     ("without-liveness", Options(|it| it.liveness = None)),
     (
@@ -128,7 +124,9 @@ fn measure(change: &Change, bug: Option<&str>) -> Totals {
         .expect("a run");
         cell.timing = calibrator.finish().expect("a timing");
     }
-    while totals.runs < MAX_RUNS && totals.failures < MAX_FAILURES {
+    let failures = std::env::var("FAILURES").map(|it| it.parse().expect("a number of failures"));
+    let failures = failures.unwrap_or(DEFAULT_FAILURES);
+    while totals.runs < failures * MAX_RUNS_PER_FAILURE && totals.failures < failures {
         totals.runs += 1;
         let seed = Seed(totals.runs);
         let mut options = cell.draw_options(seed);
@@ -139,7 +137,15 @@ fn measure(change: &Change, bug: Option<&str>) -> Totals {
         if let Without(is_removed) = change {
             plan.faults.retain(|fault| !is_removed(fault));
         }
-        let report = simulate_plan(&plan, node, bug, &mut |_| {}).expect("a run");
+        let mut count_restarts = |event: &Event| {
+            if let Event::Fault(it) = event
+                && !it.is_start
+                && matches!(it.fault, Fault::Kill | Fault::Power)
+            {
+                totals.messages += RESTART_MESSAGES * it.nodes.len() as u64;
+            }
+        };
+        let report = simulate_plan(&plan, node, bug, &mut count_restarts).expect("a run");
         let mut verdicts = report.checks.iter().map(|check| check.verdict);
         totals.failures += u64::from(verdicts.any(|it| it == Verdict::Invalid));
         totals.messages += STARTUP_MESSAGES + report.stats.messages.all;
