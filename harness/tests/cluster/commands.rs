@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::support::is_nightly;
 use crate::support::test_env::TestEnv;
 
 const COUNTER_WORKLOAD: &str = r#"
@@ -161,7 +162,7 @@ fn repeats_of_one_seed_have_one_journal_hash() {
     let Some(env) = TestEnv::with_tools(&["go"]) else {
         return;
     };
-    let count = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(5, |_| 100);
+    let count = if is_nightly() { 100 } else { 5 };
     let test = "test quorum-kv-http --dir $ROOT/nodes/programs/quorum-go --seed 1 --time-limit 0.3";
     let first = env.run_json(test);
     assert_eq!(first["verdict"], "valid", "{first:#}");

@@ -8,7 +8,7 @@ use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
 use workloads::suite::{ItemKind, built_in};
 
-use crate::support::{BINARY, CommandExt, skip, splitbrain};
+use crate::support::{BINARY, CommandExt, is_nightly, skip, splitbrain};
 
 /// Writes a copy of the suite that has only these items, and returns its path.
 fn write_suite(dir: &Path, items: &[&str]) -> std::path::PathBuf {
@@ -54,7 +54,8 @@ fn anomaly_kinds(row: &Value) -> Vec<String> {
 
 #[test]
 fn reference_gets_full_points() {
-    for seed in 1..=2 {
+    let seeds = if is_nightly() { 2 } else { 1 };
+    for seed in 1..=seeds {
         for row in grade(Path::new("quorum-kv-http"), seed, None) {
             assert_eq!(row["verdict"], "valid", "{seed}: {row:#}");
             assert_eq!(row["points"], row["max_points"]);

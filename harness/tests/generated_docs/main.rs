@@ -20,7 +20,7 @@ fn docs_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")
 }
 
-/// Returns every fully generated page as (path relative to `docs/`, contents).
+/// Returns every fully generated page except the zoo as (path relative to `docs/`, contents).
 fn generated_pages() -> Vec<(String, String)> {
     let mut pages = vec![
         (
@@ -37,7 +37,6 @@ fn generated_pages() -> Vec<(String, String)> {
             "reference/workloads.md".to_owned(),
             workload::render_index(),
         ),
-        ("reference/zoo.md".to_owned(), zoo::render_page()),
     ];
     for workload in workloads::built_in_workloads() {
         let name = format!("reference/workloads/{}.md", workload.name);
@@ -116,6 +115,16 @@ fn generated_documents_are_up_to_date() {
         failures.extend(check_or_update(path, &text));
     }
     assert!(failures.is_empty(), "\n{}\n", failures.join("\n"));
+}
+
+/// The page counts how many simulated runs detect each bug.
+#[test]
+#[ignore = "slow"]
+fn zoo_page_is_up_to_date() {
+    assert_eq!(
+        check_or_update("reference/zoo.md", &zoo::render_page()),
+        None
+    );
 }
 
 #[test]

@@ -31,6 +31,11 @@ pub(crate) fn splitbrain_via(launcher: &[impl AsRef<str>]) -> Command {
     command
 }
 
+/// Returns whether `SPLITBRAIN_NIGHTLY` is set, which asks tests for more seeds and cases.
+pub(crate) fn is_nightly() -> bool {
+    std::env::var_os("SPLITBRAIN_NIGHTLY").is_some()
+}
+
 /// Adds [`capture`](Self::capture) to [`Command`].
 pub(crate) trait CommandExt {
     /// Runs the command to completion and returns its output.

@@ -9,6 +9,7 @@ use workloads::scenario;
 use workloads::suite::{ItemKind, Suite, built_in};
 
 use super::PROGRAMS_DIR;
+use crate::support::is_nightly;
 use crate::support::test_env::TestEnv;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
@@ -83,7 +84,7 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let count = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(1, |_| SUITES.len());
+    let count = if is_nightly() { SUITES.len() } else { 1 };
     let (bugs, mut escaped) = (load_bugs(), Vec::new());
     for suite in SUITES.into_iter().take(count).map(load_suite) {
         for item in &suite.items {

@@ -40,7 +40,7 @@ fn thread_may_spin_while_another_reads() {
     // The idle time between requests, during which the thread spins, exceeds the CPU limit.
     let command = "test -w echo --node-count 1 --time-limit 3 --rate 1 --timeout 500 --seed 1";
     assert_valid(&env, command, "spin.py");
-    if std::env::var_os("SPLITBRAIN_NIGHTLY").is_some() {
+    if crate::support::is_nightly() {
         assert_valid(&env, "grade gossip-glomers --item 1 --seed 1", "spin.py");
     }
 }

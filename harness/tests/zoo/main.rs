@@ -58,7 +58,7 @@ fn assert_reference_passes(node: &str) {
         "lin-kv" => &[1, 4],
         _ => &[1, 2, 3, 5],
     };
-    let seeds = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(2, |_| 8);
+    let seeds = if support::is_nightly() { 8 } else { 1 };
     for &node_count in node_counts {
         for faults in fault_sets(node_count) {
             for seed in 0..seeds {

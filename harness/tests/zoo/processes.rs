@@ -8,10 +8,8 @@ use workloads::options::{Fault, Topology};
 use workloads::{Bug, RunOptions};
 
 use super::trial::trial_options;
-use crate::support::{BINARY, CommandExt, skip, splitbrain};
+use crate::support::{BINARY, CommandExt, is_nightly, skip, splitbrain};
 
-/// The number of seeds that each correct node must pass.
-const CORRECT_NODE_SEEDS: u64 = 3;
 /// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
 /// machine, and the rarest Raft bugs appear in only one run in five.
 const MAX_SEEDS: u64 = 60;
@@ -80,8 +78,9 @@ fn correct_nodes_pass_as_processes() {
     if !require_virtual_time(&run(None, 0, &trial_options("echo", 1, &[]))) {
         return;
     }
+    let seeds = if is_nightly() { 3 } else { 1 };
     for node in NODES {
-        for seed in 0..CORRECT_NODE_SEEDS {
+        for seed in 0..seeds {
             let document = run(None, seed, &trial_options(node.name, 5, Fault::ALL));
             let mut checks = document["checks"].as_array().expect("checks").iter();
             assert!(
