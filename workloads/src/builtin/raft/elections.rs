@@ -138,7 +138,7 @@ impl ElectionChecker {
             let violation = match earlier.kills < node.kills {
                 true => SafetyViolation::new(
                     AnomalyKind::ForgottenTerm,
-                    format!("{text} before it was killed"),
+                    format!("{text} before it restarted"),
                 ),
                 false => SafetyViolation::new(
                     AnomalyKind::StaleTerm,
@@ -207,7 +207,7 @@ impl ElectionChecker {
             false => &action.names[node],
         };
         let when = match first.kills < vote.kills {
-            true => " before it was killed",
+            true => " before it restarted",
             false => "",
         };
         let text = format!(

@@ -219,7 +219,7 @@ impl LogChecker {
         }
         let (name, other, term) = (action.node_name(), &action.names[candidate], action.term);
         let when = match node.was_killed {
-            true => " before it was killed",
+            true => " before it restarted",
             false => "",
         };
         let end = format!("ended at {last}, although {name} had {own}{when}");
