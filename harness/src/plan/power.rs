@@ -78,6 +78,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use workloads::RunOptions;
+    use workloads::options::NemesisTarget::{self, Leader, Node, Sender};
     use workloads::random::Seed;
 
     use super::*;
@@ -99,6 +100,29 @@ mod tests {
         let shapes: BTreeSet<_> = plan.faults.iter().map(shape).collect();
         assert_eq!(Vec::from_iter(shapes), expected);
         assert_eq!(plan.validate(), Ok(()));
+    }
+
+    #[test]
+    fn faults_that_wait_for_a_sync_are_aimed_only_if_every_fault_must_be() {
+        let syncs = |nemesis_target: &[NemesisTarget]| {
+            let mut faults = generate(RunOptions {
+                nemesis: vec![Fault::Power],
+                nemesis_interval: 0.5,
+                nemesis_target: nemesis_target.to_vec(),
+                ..RunOptions::default()
+            })
+            .faults;
+            faults.retain(|it| matches!(it.trigger, Trigger::Sync { .. }));
+            faults
+        };
+        let unaimed = syncs(&[Node]);
+        assert_eq!(syncs(&[Node, Leader, Sender]), unaimed);
+        let aimed = syncs(&[Leader]);
+        assert_eq!(
+            aimed.iter().filter(|it| it.aim.is_at_leader).count(),
+            unaimed.len()
+        );
+        assert!(!unaimed.is_empty() && syncs(&[Sender]).is_empty());
     }
 
     #[test]

@@ -59,6 +59,12 @@ impl Plan {
         }
         let mut random = self.seed.stream("faults/targets");
         for fault in faults {
+            // A power loss that waits for a sync is already aimed at a critical step. Moving it to
+            // the leader or to a message would miss the syncs of followers, such as their votes.
+            let awaits_sync = matches!(fault.trigger, Trigger::Sync { .. });
+            if awaits_sync && targets.contains(&NemesisTarget::Node) {
+                continue;
+            }
             let applies = |target: &&NemesisTarget| match target {
                 NemesisTarget::Node => true,
                 NemesisTarget::Leader => fault.fault.has_target(),

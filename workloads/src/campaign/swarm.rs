@@ -1,8 +1,8 @@
 //! Swarm testing: each run of a campaign gets its own faults and options.
 //!
-//! Features of a test can mask each other's bugs, so a run has few of them (Groce et al., *Swarm
-//! Testing*, 2012). Times and rates are drawn on logarithmic scales, because a bug needs the right
-//! order of magnitude. `docs/benchmarks.md` has the results on a benchmark.
+//! Features of a test can mask each other's bugs, so most runs omit some (Groce et al., *Swarm
+//! Testing*, 2012). Times, rates and the number of faults are drawn on logarithmic scales, because
+//! a bug needs the right order of magnitude. `docs/benchmarks.md` has the results on a benchmark.
 
 use super::calibration::round;
 use crate::options::{Concurrency, Fault, LatencyDist, Liveness, NemesisTarget, RunOptions};
@@ -36,7 +36,7 @@ pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
     let random = &mut seed.stream("swarm/options");
     let mut nemesis = options.nemesis.clone();
     random.shuffle(&mut nemesis);
-    nemesis.truncate([1, 2, 2, 3, 3, 4][random.below(6) as usize]);
+    nemesis.truncate([1, 2, 3, 4, 6, 9][random.below(6) as usize]);
     nemesis.sort_unstable();
     let targets = [
         NemesisTarget::Node,
