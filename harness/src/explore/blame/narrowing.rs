@@ -10,6 +10,11 @@ use super::search::{Tally, TurningPointSearch};
 const TOLERANCE_DIVISORS: [u64; 2] = [5, 25];
 /// A tolerance is skipped if the next one discounts at most this many failures after the rise.
 const MAX_DISCOUNTED_FAILURES: usize = 3;
+/// The number of new samples after which the steepness of a rise is judged.
+const MIN_STEEPNESS_SAMPLES: usize = 32;
+/// A tolerance is also skipped if the failure rate rises by less than this. Confirming such a rise
+/// takes about 200 samples, and often fails.
+const MIN_RISE: f64 = 0.4;
 
 /// A search for the turning point, with a shrinking tolerance for the time of the failure.
 #[derive(Debug)]
@@ -25,6 +30,8 @@ pub struct NarrowingSearch {
     tolerances_ns: std::vec::IntoIter<u64>,
     /// The arguments of each call to [`Self::record`].
     samples: Vec<(u64, Option<u64>)>,
+    /// The number of samples when the tolerance was last narrowed.
+    narrowed_at: Option<usize>,
 }
 
 impl NarrowingSearch {
@@ -39,6 +46,7 @@ impl NarrowingSearch {
             initial_tally: None,
             tolerances_ns: tolerances.map_or_else(Vec::new, Vec::from).into_iter(),
             samples: Vec::new(),
+            narrowed_at: None,
         }
     }
 
@@ -52,7 +60,9 @@ impl NarrowingSearch {
 
     /// Narrows the tolerance if necessary, and returns [`TurningPointSearch::next_batch`].
     pub fn next_batch(&mut self) -> Vec<u64> {
-        while (self.search.lacks_turning_point() || self.can_skip_tolerance())
+        while (self.search.lacks_turning_point()
+            || self.can_skip_tolerance()
+            || self.is_rise_shallow())
             && let Some(tolerance_ns) = self.tolerances_ns.next()
         {
             let samples = std::mem::take(&mut self.samples);
@@ -61,12 +71,20 @@ impl NarrowingSearch {
                 failures: samples.iter().filter(|it| it.1.is_some()).count() as u32,
             });
             self.tolerance_ns = Some(tolerance_ns);
+            self.narrowed_at = Some(samples.len());
             self.search.clear();
             for (point, distance_ns) in samples {
                 self.record(point, distance_ns);
             }
         }
         self.search.next_batch()
+    }
+
+    /// Returns whether the failure rate at a narrowed tolerance rises only gradually.
+    fn is_rise_shallow(&self) -> bool {
+        let has_samples = |start| self.samples.len() - start >= MIN_STEEPNESS_SAMPLES;
+        self.narrowed_at.is_some_and(has_samples)
+            && self.search.local_rise().is_some_and(|rise| rise < MIN_RISE)
     }
 
     /// Returns whether the next tolerance still counts nearly all failures after the rise. It then

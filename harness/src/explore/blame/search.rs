@@ -16,6 +16,7 @@
 //! overturns a classification. The batches do not depend on timing or on the number of CPUs.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// The factor by which the distance from the end grows in the exponential search.
 const STRIDE_FACTOR: u64 = 4;
@@ -176,6 +177,21 @@ impl TurningPointSearch {
         self.last_below(LEVELS[0])
     }
 
+    /// Returns the difference between the pooled failure rates just after and just before
+    /// [`Self::last_unlikely_point`], or `None` if one side has no samples.
+    pub(super) fn local_rise(&self) -> Option<f64> {
+        let (low, width) = (self.last_unlikely_point()?, self.max_sudden_messages());
+        let pooled_rate = |points: RangeInclusive<u64>| {
+            let tallies = self.tallies.range(points).map(|(_, tally)| *tally);
+            let sum = tallies.reduce(|a, b| Tally {
+                runs: a.runs + b.runs,
+                failures: a.failures + b.failures,
+            });
+            sum.map(Tally::rate)
+        };
+        Some(pooled_rate(low + 1..=low + width)? - pooled_rate(low.saturating_sub(width)..=low)?)
+    }
+
     /// Returns the finding that the samples so far support.
     #[must_use]
     pub fn finding(&self) -> Finding {
@@ -211,8 +227,12 @@ impl TurningPointSearch {
         LEVELS.iter().any(|level| self.last_below(*level).is_none())
     }
 
+    fn max_sudden_messages(&self) -> u64 {
+        MAX_SUDDEN_MESSAGES.max(self.end / 10)
+    }
+
     fn is_sudden(&self, (first, last): (u64, u64)) -> bool {
-        last - first <= MAX_SUDDEN_MESSAGES.max(self.end / 10)
+        last - first <= self.max_sudden_messages()
     }
 
     fn has_sudden_rise(&self) -> bool {

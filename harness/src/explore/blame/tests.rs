@@ -116,3 +116,26 @@ fn narrows_the_tolerance_for_a_common_bug() {
     }
     assert_eq!(finding(0, None, 100), (Finding::LikelyFromStart, None));
 }
+
+/// The rate rises evenly at the first tolerance, and in one step at the second.
+#[test]
+fn narrows_the_tolerance_again_if_the_rise_is_gradual() {
+    let is_found = |seed: &u64| {
+        let mut narrowing = NarrowingSearch::new(TurningPointSearch::new(END, END), Some(1000));
+        let (mut random, mut runs) = (Seed(*seed).stream("outcomes"), 0);
+        while let batch @ [_, ..] = &narrowing.next_batch()[..] {
+            runs += batch.len();
+            for &point in batch {
+                let distance_ns = match point {
+                    9233.. => 0,
+                    _ if random.below(9233) < point => 100,
+                    _ => 500,
+                };
+                narrowing.record(point, Some(distance_ns));
+            }
+        }
+        runs <= 180 && narrowing.search.finding() == Finding::TurningPoint(9232, 9233)
+    };
+    let found = (0..200).filter(is_found).count();
+    assert!(found >= 160, "{found} of 200");
+}
