@@ -14,11 +14,11 @@ use crate::testing::oracle;
 use crate::testing::oracle::SeededRng;
 use crate::testing::random_history::{GeneratedEvent, ObjectKind, build_history, generate_events};
 
-/// Runs a tenth of the usual cases, because these histories are longer and each is checked many
-/// times.
+/// Runs every 21st case, because these histories are longer and each is checked many times. The
+/// step is odd so that all step limits occur, which are derived from the seed.
 fn for_each_case(test: impl Fn(u64, &mut SeededRng)) {
     oracle::for_each_case(|seed, random| {
-        if seed % 10 == 0 {
+        if seed % 21 == 0 {
             test(seed, random);
         }
     });

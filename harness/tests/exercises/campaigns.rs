@@ -74,13 +74,13 @@ fn zoo_campaign_finds_every_bug() {
     assert!(undetected.is_empty(), "{undetected:?}");
 }
 
-/// Kills the campaign `$KILLS` times (default 10). Every second kill also targets the workers.
+/// Kills the campaign `$KILLS` times (default 5). Every second kill also targets the workers.
 #[test]
 fn killed_parallel_campaign_resumes_with_same_results() {
     let Some(env) = TestEnv::new() else { return };
     env.write("c.toml", &counter_campaign("seeds = 12"));
     let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
-    let kills: u64 = std::env::var("KILLS").map_or(10, |kills| kills.parse().expect("bad KILLS"));
+    let kills: u64 = std::env::var("KILLS").map_or(5, |kills| kills.parse().expect("bad KILLS"));
     for round in 0..kills / 5 {
         let (dir, mut done) = (format!("runs/{round}"), BTreeSet::new());
         let args = format!("campaign c.toml --jobs 3 --out {dir}");

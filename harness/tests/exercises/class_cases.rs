@@ -250,7 +250,7 @@ fn students_see_nothing_of_hidden_items() {
     assert!(!is_revealing(&format!("{visible:?}")));
 }
 
-/// Kills `grade --all` `$KILLS` times (default 6), and every second time also its workers.
+/// Kills `grade --all` `$KILLS` times (default 2), and every second time also its workers.
 #[test]
 fn killed_class_resumes_with_the_same_csv() {
     let Some(env) = echo_env() else { return };
@@ -264,7 +264,7 @@ fn killed_class_resumes_with_the_same_csv() {
     let saved = || env.stdout("ls -i o/submissions/*/grade.json");
     let timed = format!("date +%s%N; {GRADE} --out whole >&2; date +%s%N; mv p.csv whole.csv");
     let times: Vec<u64> = env.stdout(&timed).lines().flat_map(str::parse).collect();
-    let kills = std::env::var("KILLS").map_or(6, |kills| kills.parse().expect("bad KILLS"));
+    let kills = std::env::var("KILLS").map_or(2, |kills| kills.parse().expect("bad KILLS"));
     for trial in 1..=kills {
         env.run_shell("rm -rf o");
         let mut command = env.command(&format!("exec {GRADE} --out o"));

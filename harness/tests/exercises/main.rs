@@ -66,6 +66,7 @@ fn is_caught(env: &TestEnv, args: &str, check: &str) -> bool {
     (0..MAX_SEEDS).any(|seed| failed_checks(&run(env, args, seed)).contains(&check))
 }
 
+/// Tries the first bug of each exercise, and all bugs at night.
 #[test]
 fn exercises_pass_correct_nodes_and_catch_bugs() {
     let Some(env) = TestEnv::new() else { return };
@@ -74,7 +75,8 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
         assert!(bugs.len() >= 3, "{name}");
-        for bug in bugs {
+        let count = if support::is_nightly() { bugs.len() } else { 1 };
+        for bug in bugs.iter().take(count) {
             let check = bug.fails.as_ref().expect("every bug names a check");
             if !is_caught(&env, &format!("{args} --bug {}", bug.name), check) {
                 failures.push(format!("{name}: {} is not caught by {check}", bug.name));

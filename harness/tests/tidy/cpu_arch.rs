@@ -1,6 +1,8 @@
 //! Checks that architecture-specific code stays in one directory, so that a port to a new CPU
 //! touches nothing else.
 
+use std::collections::HashSet;
+
 use super::assert_no_violations;
 use super::sources::{collect_files, rust_sources};
 
@@ -21,13 +23,14 @@ fn arch_specific_code_stays_in_arch_dir() {
         collect_files("harness", extension, &mut files);
     }
     files.retain(|file| !file.path.starts_with(ARCH_DIR) && file.path != file!());
+    let register_names = HashSet::<&str>::from_iter(REGISTERS.split(' '));
     let mut violations = Vec::new();
     for file in files {
         let tokens = ARCH_TOKENS
             .split(' ')
             .filter(|token| file.text.contains(token));
         let words = file.text.split(|c: char| !c.is_alphanumeric() && c != '_');
-        let registers = words.filter(|word| REGISTERS.split(' ').any(|name| name == *word));
+        let registers = words.filter(|word| register_names.contains(word));
         for token in tokens.chain(registers) {
             violations.push(format!("{}: `{token}` belongs in {ARCH_DIR}", file.path));
         }
