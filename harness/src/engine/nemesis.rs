@@ -142,7 +142,8 @@ impl<'a> Engine<'a> {
         self.timers.schedule(at_ns, Timer::FaultStart(index));
     }
 
-    fn record_trigger(&mut self, index: usize) {
+    /// Records that a fault has stopped waiting for its trigger, unless it already has.
+    pub(super) fn record_trigger(&mut self, index: usize) {
         self.milestones
             .triggered_ns
             .entry(index)

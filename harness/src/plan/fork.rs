@@ -30,7 +30,8 @@ impl Plan {
     ///
     /// Scripted faults and faults that have started are kept. A fault that is still waiting for a
     /// message or a sync has had no effect yet, so it is only kept if `was_triggered` returns true
-    /// for its index.
+    /// for its index. The exception is a plan with random thread scheduling (`explore`), in which
+    /// every timer changes the schedule, including those of a waiting fault.
     ///
     /// For each kind of fault, the rest of the schedule comes from a newly generated plan. Of
     /// several such plans, the one whose state at `at_ns` is the most similar is used, which
@@ -52,7 +53,9 @@ impl Plan {
         plan.fork = Some(fork);
         let is_kept = |(index, fault): &(usize, PlannedFault)| match fault.trigger {
             _ if fault.is_scripted() || fault.is_crash_point() => true,
-            Trigger::Message(_) | Trigger::Sync { .. } => was_triggered(*index),
+            Trigger::Message(_) | Trigger::Sync { .. } => {
+                was_triggered(*index) || self.options.explore.is_some() && fault.begin_ns <= at_ns
+            }
             _ => fault.begin_ns <= at_ns,
         };
         let kept = plan.faults.into_iter().enumerate().filter(is_kept);
@@ -184,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_a_waiting_fault_only_after_its_trigger() {
+    fn keeps_a_waiting_fault_only_after_its_trigger_or_with_random_scheduling() {
         let mut plan = plan();
         for fault in &mut plan.faults[7..9] {
             fault.trigger = Trigger::Sync {
@@ -195,6 +198,10 @@ mod tests {
         let forked = continuation(&plan, 1, plan.faults[8].begin_ns + 1);
         assert!(forked.faults.contains(&plan.faults[7]));
         assert!(!forked.faults.contains(&plan.faults[8]));
+
+        plan.options.explore = Some(4);
+        let forked = continuation(&plan, 1, plan.faults[8].begin_ns + 1);
+        assert!(forked.faults.contains(&plan.faults[8]));
     }
 
     #[test]

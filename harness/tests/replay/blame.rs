@@ -51,3 +51,22 @@ fn blames_the_request_that_causes_a_later_crash() {
     let output = splitbrain(dir, &["blame", "run"]);
     assert_eq!(output.exit_code, Some(65), "a changed program: {output}");
 }
+
+/// With random thread scheduling, even the timer of a fault that never starts affects the run.
+#[test]
+fn continuations_repeat_the_past_with_waiting_faults_and_random_scheduling() {
+    let Some(dir) = record_run("echo", &[]) else {
+        return;
+    };
+    let test = "test -q -w raft --out raft --node-count 3 --rate 30 --time-limit 2 --explore 4 \
+                --nemesis kill,delay --nemesis-target sender --nemesis-interval 0.1 \
+                --stop-on-violation --seed 1 --bin";
+    let node = [BINARY, "--", "node", "raft", "--bug", "apply-entry-twice"];
+    let args = Vec::from_iter(test.split_whitespace().chain(node));
+    let output = splitbrain(dir.path(), &args);
+    assert_eq!(output.exit_code, Some(1), "{output}");
+
+    let blame = ["blame", "raft", "--max-runs", "4", "--format", "json"];
+    let output = splitbrain(dir.path(), &blame);
+    assert_eq!(output.json()["discarded"], 0, "{output}");
+}

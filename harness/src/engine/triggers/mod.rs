@@ -70,6 +70,7 @@ impl Engine<'_> {
     /// Starts a fault whose message never came, unless it needs one to act on.
     pub(super) fn on_trigger_timeout(&mut self, index: usize) {
         let is_hold = matches!(self.plan.faults[index].action, FaultAction::Hold(_));
+        self.record_trigger(index);
         if self.triggers.armed.remove(&index).is_some() && !is_hold {
             self.start_fault(index);
         }
