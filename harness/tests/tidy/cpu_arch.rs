@@ -1,7 +1,7 @@
 //! Checks that architecture-specific code stays in one directory, so that a port to a new CPU
 //! touches nothing else.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 use super::assert_no_violations;
 use super::sources::{collect_files, rust_sources};
@@ -23,7 +23,7 @@ fn arch_specific_code_stays_in_arch_dir() {
         collect_files("harness", extension, &mut files);
     }
     files.retain(|file| !file.path.starts_with(ARCH_DIR) && file.path != file!());
-    let register_names = HashSet::<&str>::from_iter(REGISTERS.split(' '));
+    let register_names = BTreeSet::<&str>::from_iter(REGISTERS.split(' '));
     let mut violations = Vec::new();
     for file in files {
         let tokens = ARCH_TOKENS
