@@ -63,7 +63,7 @@ test: setup ## Run the tests, except the slowest ones
 	@.ci/test
 
 check: fmt lint site ## Check formatting, lints, links and project conventions
-	@$(CARGO) test --locked --quiet --profile dev --workspace --test tidy
+	@$(CARGO) test --locked --quiet --workspace --test fast tidy::
 	@echo "check: all checks passed"
 
 rustdoc: ## Build the API documentation, and check its links
@@ -85,9 +85,9 @@ target/tools/cargo-%:
 	@$(CARGO) install --quiet --debug --locked --root $@ $(@F)
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation
-	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test generated_docs -- \
+	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test fast generated_docs:: -- \
 		--include-ignored
-	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test exercises -- \
+	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test slow -- \
 		--include-ignored _true thirty_submissions
 
 site: target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs ## Build the documentation site in target/site, and check its links
@@ -112,18 +112,18 @@ demo: ## Grade a correct and a broken counter, and show both tables
 	@.ci/demo target/debug/splitbrain
 
 zoo: ## Check that every broken node fails and every correct node passes
-	@$(CARGO) test --locked --workspace --test zoo -- --include-ignored
+	@$(CARGO) test --locked --workspace --test fast zoo:: -- --include-ignored
 
 servers: ## Install etcd, Redis, PostgreSQL and ZooKeeper, and run their scenarios (SEEDS=20)
 	@.ci/setup servers
 	@rm -f target/skipped.txt
 	@SEEDS=$(or $(SEEDS),20) SPLITBRAIN_SKIPPED=$(CURDIR)/target/skipped.txt $(CARGO) test --locked \
-		--release -p splitbrain --test cluster servers:: -- --include-ignored
+		--release -p splitbrain --test slow cluster::servers:: -- --include-ignored
 	@! grep -s . target/skipped.txt
 
 exact: setup ## Check determinism in seven languages (1,000 runs) and update the results table
 	@REPEATS=$(REPEATS) UPDATE_DOCS=1 DATE=$$(date +%F) MACHINE="$$(.ci/machine)" $(CARGO) test \
-		--locked --release -p splitbrain --test exact -- --ignored --nocapture a_thousand_repeats
+		--locked --release -p splitbrain --test slow -- --ignored --nocapture a_thousand_repeats
 	@$(MAKE) --no-print-directory docs
 
 # No parser has unsafe code, so sanitizers are off and stable Rust is enough. Parsed workloads are
@@ -144,7 +144,7 @@ nightly: help rustdoc deny dist slurm docs pictures zoo servers exhaustive suite
 exhaustive: setup ## Run the slowest tests, and the property tests with many more cases
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 \
 		.ci/test --slow --release
-	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release --workspace --test exercises
+	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release --workspace --test slow exercises::
 
 macos: ## Type-check the workspace for macOS on ARM, without linking or compiling C
 	@.ci/elsewhere aarch64-apple-darwin

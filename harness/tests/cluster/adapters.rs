@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::fixture::{check_summaries, read_journal};
+use super::fixture::{check_summaries, read_journal};
 use crate::support::test_env::TestEnv;
 
 /// A copy of the starter of `splitbrain new python server`.

@@ -4,7 +4,7 @@
 use workloads::scenario::built_in as scenario;
 use workloads::suite::{ItemKind, built_in};
 
-use crate::fixture::{ClusterFixture, check_summaries};
+use super::fixture::{ClusterFixture, check_summaries};
 
 const SERVER: &str = include_str!("../../../nodes/programs/static-files/server/main.py");
 const CLIENT: &str = include_str!("../../../nodes/programs/static-files/client/main.py");

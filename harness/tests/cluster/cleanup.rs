@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::fixture::{ClusterFixture, has_procfs};
+use super::fixture::{ClusterFixture, has_procfs};
 
 /// A server that forks a child and a daemon, both of which inherit its listening socket. The daemon
 /// leaves the session and the working directory. If the environment variable `END` is `crash`, the

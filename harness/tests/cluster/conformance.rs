@@ -1,6 +1,6 @@
 //! The conformance suite for TCP: a program observes the same outcomes under both drivers.
 
-use crate::fixture::ClusterFixture;
+use super::fixture::ClusterFixture;
 
 /// A scenario in which a client exchanges data with an echo server.
 struct Case {

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use serde_json::Value;
 
-use crate::fixture::ClusterFixture;
+use super::fixture::ClusterFixture;
 use crate::support::test_env::TestEnv;
 
 /// Returns a cluster of one Python process, with more keys for its `[[process]]` table and a check.
@@ -60,7 +60,7 @@ fn concurrent_clusters_cannot_reach_each_other_or_the_host() {
          raise SystemExit(f'reached {{host}} {{port}}')\n"
     );
     let verdict = single_process(&attacker, "", "exit = 0").run();
-    crate::fixture::interrupt(&running);
+    super::fixture::interrupt(&running);
     assert_eq!(victim.wait(running)["interrupted"], true);
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(!victim.has_written("client/reached"));

@@ -3,7 +3,7 @@
 use workloads::scenario::built_in as scenario;
 use workloads::suite::{ClusterItem, ItemKind, built_in};
 
-use crate::fixture::ClusterFixture;
+use super::fixture::ClusterFixture;
 use crate::support::BINARY;
 
 /// Returns the id and definition of each item in the suite.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::fixture::{check_summaries, read_journal};
+use super::fixture::{check_summaries, read_journal};
 use crate::support::{BINARY, CommandExt, Output, splitbrain};
 
 /// The base scenario, with three replicas and a read-write workload.
@@ -220,7 +220,7 @@ fn interrupted_workload_checks_partial_history() {
     while std::fs::metadata(&history).map_or(0, |file| file.len()) < 10_000 {
         std::thread::yield_now();
     }
-    crate::fixture::interrupt(&process);
+    super::fixture::interrupt(&process);
     let verdict = Output::wait_for(process).json();
     assert_eq!(
         (&verdict["interrupted"], &verdict["verdict"]),

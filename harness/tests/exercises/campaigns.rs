@@ -179,7 +179,7 @@ fn campaign_is_compared_with_the_previous_one() {
         let echo = if is_broken { "0" } else { "b.get(\"echo\")" };
         env.write(
             "echo.py",
-            &crate::class_cases::ECHO.replace("b.get(\"echo\")", echo),
+            &super::class_cases::ECHO.replace("b.get(\"echo\")", echo),
         );
         let printed = env.stdout(&format!("splitbrain campaign c.toml --out nights/{dir}"));
         let changes = env.stdout(&format!("cat nights/{dir}/changes.json"));

@@ -23,7 +23,7 @@ fn thirty_submissions_get_expected_points() {
         "31\n",
         "builds must not modify the submissions"
     );
-    crate::html_reports::assert_links_resolve(&env.file_path("graded/report.html"));
+    super::html_reports::assert_links_resolve(&env.file_path("graded/report.html"));
 
     let gradescope =
         "mkdir source results && cp suite.toml source && cp -r handed-in/bea-py submission

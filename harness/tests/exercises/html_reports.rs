@@ -157,7 +157,7 @@ fn server_exposes_only_reports() {
 #[test]
 fn merged_and_damaged_campaigns_leave_no_dead_links() {
     let Some(env) = TestEnv::new() else { return };
-    env.write("c.toml", &crate::campaigns::counter_campaign("seeds = 2"));
+    env.write("c.toml", &super::campaigns::counter_campaign("seeds = 2"));
     env.run_shell(
         "splitbrain campaign c.toml --out shard; splitbrain merge shard --out store/merged
         cp -r shard store/pruned; rm -r store/pruned/runs; cp -r shard store/huge

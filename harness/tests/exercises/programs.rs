@@ -1,6 +1,6 @@
 //! Tests that every command accepts sources, directories and archives as programs.
 
-use crate::class_cases::ECHO;
+use super::class_cases::ECHO;
 use crate::support::test_env::TestEnv;
 
 const TEST: &str = "test -w unique-ids --node-count 2 --rate 20 --time-limit 1 --seed 1";

@@ -7,9 +7,9 @@ use results::run_dir::JournalEvent;
 use serde_json::Value;
 use workloads::options::Fault;
 
-use crate::proc::{self, find_pids_by_arg, poll_until, process_state};
-use crate::program::{Program, python_node, python_script};
-use crate::run::{JournalEntry, RunBuilder, RunOutput};
+use super::proc::{self, find_pids_by_arg, poll_until, process_state};
+use super::program::{Program, python_node, python_script};
+use super::run::{JournalEntry, RunBuilder, RunOutput};
 
 /// Returns a three-second run on five nodes, with frequent faults of the given kinds.
 fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> RunBuilder<'a> {

@@ -1,8 +1,8 @@
 //! Checks that a run always terminates, even if nodes loop forever, exchange endless messages or
 //! leave troublesome files.
 
-use crate::program::python_node;
-use crate::run::{RunBuilder, RunOutput};
+use super::program::python_node;
+use super::run::{RunBuilder, RunOutput};
 use crate::support::skip;
 
 /// A node that responds to ten requests and then loops forever.

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::program::Program;
-use crate::run::RunBuilder;
+use super::program::Program;
+use super::run::RunBuilder;
 use crate::support::BINARY;
 
 #[test]

@@ -8,9 +8,9 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::proc::{self, find_pids_by_arg, poll_until};
-use crate::program::{Program, python_node};
-use crate::run::{RunBuilder, RunHandle, RunOutput, read_journal};
+use super::proc::{self, find_pids_by_arg, poll_until};
+use super::program::{Program, python_node};
+use super::run::{RunBuilder, RunHandle, RunOutput, read_journal};
 
 /// Creates a Python node with a unique marker argument by which its processes can be found. Returns
 /// the node and the marker.

@@ -5,8 +5,8 @@ use std::fs;
 use results::run_dir::JournalEvent;
 use serde_json::Value;
 
-use crate::program::{Program, python_node};
-use crate::run::{JournalEntry, RunBuilder, RunOutput};
+use super::program::{Program, python_node};
+use super::run::{JournalEntry, RunBuilder, RunOutput};
 use crate::support::skip;
 
 /// The wall-clock time at the start of a virtual-time run (2024-01-01), in nanoseconds since the

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::support::{CommandExt, skip};
 
-const TEST_NAME: &str = "skip_list::entry_names_the_skipped_test";
+const TEST_NAME: &str = "processes::skip_list::entry_names_the_skipped_test";
 const CHILD_ENV: &str = "SPLITBRAIN_TEST_SKIP_CHILD";
 
 /// Runs this same test in a subprocess, where it reports itself as skipped. The subprocess runs

@@ -1,7 +1,7 @@
 //! Checks that each buggy program is reported with the expected anomaly and message.
 
 use super::case::{TestCase, failing_case};
-use crate::report_length::assert_concise_reports;
+use super::report_length::assert_concise_reports;
 
 fn lww_case(program: &'static str, anomaly: &'static str, summary_part: &'static str) -> TestCase {
     failing_case("lww-kv", program, anomaly, summary_part)

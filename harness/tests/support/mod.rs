@@ -3,7 +3,7 @@
 //! Tests run concurrently in separate processes. Give each test its own directory, and protect
 //! anything that tests share with a file lock.
 
-#![expect(dead_code, reason = "each test binary uses only some of the helpers")]
+#![allow(dead_code, reason = "each test binary uses only some of the helpers")]
 
 pub(crate) mod skip;
 pub(crate) mod test_env;

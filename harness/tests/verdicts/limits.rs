@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::PROGRAMS_DIR;
+use super::PROGRAMS_DIR;
+use super::virtual_time::ECHO_ARGS;
 use crate::support::test_env::TestEnv;
-use crate::virtual_time::ECHO_ARGS;
 
 /// Runs the shell command `setup` and then `splitbrain`. Returns the JSON output, if there is any.
 fn run_with_setup(env: &TestEnv, setup: &str, args: &str) -> Option<Value> {

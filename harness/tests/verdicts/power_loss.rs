@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::PROGRAMS_DIR;
+use super::PROGRAMS_DIR;
 use crate::support::test_env::TestEnv;
 
 /// Tests `durable_ids.py` with `flags`. `omitted` names the syncs that it leaves out.

@@ -3,9 +3,9 @@
 
 use serde_json::Value;
 
-use crate::PROGRAMS_DIR;
+use super::PROGRAMS_DIR;
+use super::virtual_time::ECHO_ARGS;
 use crate::support::test_env::TestEnv;
-use crate::virtual_time::ECHO_ARGS;
 
 fn read_json(env: &TestEnv, name: &str) -> Value {
     serde_json::from_slice(&std::fs::read(env.file_path(name)).expect("a file")).expect("JSON")

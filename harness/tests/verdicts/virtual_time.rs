@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::PROGRAMS_DIR;
+use super::PROGRAMS_DIR;
 use crate::support::test_env::TestEnv;
 
 /// The arguments for a short run of one echo node.

@@ -1,7 +1,7 @@
 //! Checks that message bodies are delivered between nodes unchanged.
 
-use crate::program::{Program, python_node, python_script};
-use crate::run::{RunBuilder, RunOutput};
+use crate::processes::program::{Program, python_node, python_script};
+use crate::processes::run::{RunBuilder, RunOutput};
 
 /// Creates a node that relays test bodies. `bodies` is Python code that defines `BODIES`.
 ///

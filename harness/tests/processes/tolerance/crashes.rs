@@ -1,7 +1,7 @@
 //! Tests nodes that exit or stop responding during a run.
 
-use crate::program::python_node;
-use crate::run::RunBuilder;
+use crate::processes::program::python_node;
+use crate::processes::run::RunBuilder;
 
 #[test]
 fn unexpected_exit_is_reported_and_run_continues() {

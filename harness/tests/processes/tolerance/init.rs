@@ -1,7 +1,7 @@
 //! Tests failures during node startup and the `init` handshake.
 
-use crate::program::{Program, python_node, python_script};
-use crate::run::{RunBuilder, RunOutput};
+use crate::processes::program::{Program, python_node, python_script};
+use crate::processes::run::{RunBuilder, RunOutput};
 
 /// A node that discards its input and prints nothing, which looks the same as unflushed output.
 const SILENT_NODE: &str = "#!/bin/sh\nexec cat > /dev/null\n";

@@ -1,7 +1,7 @@
 //! Tests lines on stdout that are invalid or unusually formatted messages.
 
-use crate::program::{python_node, python_script};
-use crate::run::RunBuilder;
+use crate::processes::program::{python_node, python_script};
+use crate::processes::run::RunBuilder;
 
 #[test]
 fn logging_on_stdout_is_quoted_with_a_hint() {

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use crate::program::python_node;
-use crate::run::RunBuilder;
+use crate::processes::program::python_node;
+use crate::processes::run::RunBuilder;
 
 #[test]
 fn forty_digit_ids_keep_full_precision() {

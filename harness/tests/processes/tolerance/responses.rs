@@ -1,7 +1,7 @@
 //! Tests responses that are malformed or sent to the wrong client.
 
-use crate::program::{Program, python_node};
-use crate::run::{RunBuilder, RunOutput};
+use crate::processes::program::{Program, python_node};
+use crate::processes::run::{RunBuilder, RunOutput};
 
 /// Creates a node that handles every odd-numbered request with the Python code `bad_response`, and
 /// the others correctly.

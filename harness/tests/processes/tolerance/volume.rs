@@ -5,9 +5,9 @@ use std::fs;
 
 use results::run_dir::JournalEvent;
 
-use crate::proc::{self, peak_memory_mb, poll_until};
-use crate::program::python_node;
-use crate::run::{RunBuilder, RunOutput};
+use crate::processes::proc::{self, peak_memory_mb, poll_until};
+use crate::processes::program::python_node;
+use crate::processes::run::{RunBuilder, RunOutput};
 use crate::support::skip;
 
 const MAX_MEMORY_MB: u64 = 150;

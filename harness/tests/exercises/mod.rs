@@ -12,12 +12,10 @@ mod command_line;
 mod html_reports;
 mod maelstrom;
 mod programs;
-#[path = "../support/mod.rs"]
-mod support;
 mod untrusted;
 
+use crate::support::test_env::TestEnv;
 use serde_json::Value;
-use support::test_env::TestEnv;
 use workloads::{Workload, built_in_workloads};
 
 /// The maximum number of seeds to try for each bug.
@@ -75,7 +73,11 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
         assert!(bugs.len() >= 3, "{name}");
-        let count = if support::is_nightly() { bugs.len() } else { 1 };
+        let count = if crate::support::is_nightly() {
+            bugs.len()
+        } else {
+            1
+        };
         for bug in bugs.iter().take(count) {
             let check = bug.fails.as_ref().expect("every bug names a check");
             if !is_caught(&env, &format!("{args} --bug {}", bug.name), check) {

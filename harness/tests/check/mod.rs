@@ -2,14 +2,12 @@
 
 mod custom_models;
 mod jepsen;
-#[path = "../support/mod.rs"]
-mod support;
 
 use std::io::{Read, Write};
 use std::process::Stdio;
 
+use crate::support::{Output, splitbrain};
 use serde_json::Value;
-use support::{Output, splitbrain};
 
 /// Runs `splitbrain check` with `history` on stdin, and returns its stdout, stderr and exit code.
 fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {

@@ -12,11 +12,9 @@ mod raft_model;
 mod raft_rules;
 mod raft_table;
 mod scale;
-#[path = "../support/mod.rs"]
-mod support;
 mod swarm;
 mod transactions;
-mod trial;
+pub(crate) mod trial;
 
 use checker::Verdict;
 use harness::run::simulate;
@@ -58,7 +56,7 @@ fn assert_reference_passes(node: &str) {
         "lin-kv" => &[1, 4],
         _ => &[1, 2, 3, 5],
     };
-    let seeds = if support::is_nightly() { 8 } else { 1 };
+    let seeds = if crate::support::is_nightly() { 8 } else { 1 };
     for &node_count in node_counts {
         for faults in fault_sets(node_count) {
             for seed in 0..seeds {

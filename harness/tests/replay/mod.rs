@@ -4,18 +4,16 @@
 
 mod blame;
 mod stop;
-#[path = "../support/mod.rs"]
-mod support;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use crate::support::{BINARY, CommandExt, Output, skip};
 use serde_json::Value;
-use support::{BINARY, CommandExt, Output, skip};
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
-    let mut command = support::splitbrain();
+    let mut command = crate::support::splitbrain();
     command
         .args(args)
         .current_dir(dir)

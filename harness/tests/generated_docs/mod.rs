@@ -8,8 +8,6 @@ mod languages;
 mod markdown;
 mod protocol;
 mod suite_mutation;
-#[path = "../zoo/trial.rs"]
-mod trial;
 mod workload;
 mod zoo;
 

@@ -11,8 +11,6 @@ mod mutation;
 mod power_loss;
 mod replay;
 mod requirements;
-#[path = "../support/mod.rs"]
-mod support;
 mod virtual_time;
 
 /// The directory of the test programs, for use in shell commands that define `$ROOT`.

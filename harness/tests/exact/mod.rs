@@ -11,17 +11,15 @@ mod labrpc;
 mod programs;
 mod repeat;
 mod run;
-#[path = "../support/mod.rs"]
-mod support;
 mod table;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use crate::support::skip;
 use programs::{Executable, PROGRAMS};
 use run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
-use support::skip;
 
 /// Returns a per-test directory for compiled programs and recorded runs.
 fn scratch_dir(test: &str) -> PathBuf {

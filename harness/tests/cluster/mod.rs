@@ -11,8 +11,6 @@ mod http_suite;
 mod network;
 mod servers;
 mod suite;
-#[path = "../support/mod.rs"]
-mod support;
 mod workload;
 
 use fixture::{ClusterFixture, check_summaries, read_journal};

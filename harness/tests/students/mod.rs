@@ -6,5 +6,3 @@ mod case;
 mod correct;
 mod report_length;
 mod run;
-#[path = "../support/mod.rs"]
-mod support;

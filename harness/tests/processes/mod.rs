@@ -13,6 +13,4 @@ mod run;
 mod signals;
 mod skew;
 mod skip_list;
-#[path = "../support/mod.rs"]
-mod support;
 mod tolerance;

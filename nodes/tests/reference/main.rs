@@ -1,0 +1,4 @@
+//! Tests the reference nodes without the harness.
+
+mod raft;
+mod transcripts;
