@@ -104,11 +104,11 @@ target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs:
 pictures: setup build ## Regenerate the screenshots and diagrams in docs/images
 	@node .ci/pictures/main.mjs $(SPLITBRAIN)
 
-# Building a small integration test builds the binary with the same dependencies as `make test`,
-# which can then reuse them.
+# Selecting a small test makes Cargo enable the same features of dependencies as for `make test`,
+# which can then reuse this build.
 demo: ## Grade a correct and a broken counter, and show both tables
 	@.ci/setup build
-	@$(CARGO) test --locked --profile dev --workspace --test tidy --no-run
+	@$(CARGO) build --locked --workspace --bin splitbrain --test fuzz_targets
 	@.ci/demo target/debug/splitbrain
 
 zoo: ## Check that every broken node fails and every correct node passes
