@@ -1,4 +1,4 @@
-//! Handles requests to services. Requests are subject to latency and `--service-failure`, but not
+//! Handles requests to services. Requests are subject to latency and `service_failure`, but not
 //! to other faults.
 
 use std::sync::Arc;

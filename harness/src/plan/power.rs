@@ -1,4 +1,4 @@
-//! Plans power losses: random ones for `--nemesis power`, and the one of `--power-at-sync`.
+//! Plans power losses: random ones for `--nemesis power`, and the one of `power_at_sync`.
 
 use workloads::options::Fault;
 use workloads::random::RandomStream;
@@ -6,7 +6,7 @@ use workloads::random::RandomStream;
 use super::names::format_nodes;
 use super::{FaultAction, Plan, PlannedFault, Trigger, Until};
 
-/// The time for which the nodes stay down after the power loss of `--power-at-sync`.
+/// The time for which the nodes stay down after the power loss of `power_at_sync`.
 const CRASH_POINT_DOWNTIME_NS: u64 = 100_000_000;
 
 impl Plan {
@@ -26,7 +26,7 @@ impl FaultAction {
 }
 
 impl PlannedFault {
-    /// Returns whether this is the fault of `--power-at-sync`.
+    /// Returns whether this is the fault of `power_at_sync`.
     pub(super) fn is_crash_point(&self) -> bool {
         matches!(self.trigger, Trigger::Sync { timeout_ns, .. } if timeout_ns.is_none())
     }

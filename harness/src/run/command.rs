@@ -4,7 +4,6 @@ use std::path::Path;
 
 use results::quote::shell_quote;
 use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
-use serde_json::Value;
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_workload};
 
@@ -97,7 +96,9 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
             .iter()
             .map(|dir| format!("--dir {}", quote(dir))),
     );
-    words.extend(non_default_flags(options));
+    let defaults = resolve_workload(options).map(|workload| workload.options.clone());
+    let arguments = options.to_arguments(&defaults.unwrap_or_default());
+    words.extend(arguments.iter().map(|word| shell_quote(word)));
     words.push("--seed".to_owned());
     words.push(results::seed::display(&seed) + &sandbox_policy::format_flags());
     if !program.args.is_empty() {
@@ -105,46 +106,6 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
         words.extend(program.args.iter().map(|a| shell_quote(a)));
     }
     words.join(" ")
-}
-
-/// Returns the flags for all options that differ from their defaults. Flags are derived from the
-/// serialized keys of [`RunOptions`], so new options are included automatically.
-fn non_default_flags(options: &RunOptions) -> Vec<String> {
-    let fields = |o: &RunOptions| match serde_json::to_value(o) {
-        Ok(Value::Object(fields)) => fields,
-        _ => serde_json::Map::new(),
-    };
-    let defaults = fields(
-        &resolve_workload(options)
-            .map(|workload| workload.options.clone())
-            .unwrap_or_default(),
-    );
-    let mut words = Vec::new();
-    for (key, value) in fields(options) {
-        if key == "workload" || defaults.get(&key) == Some(&value) {
-            continue;
-        }
-        if key == "lenient" && value == false {
-            words.push("--strict".to_owned());
-            continue;
-        }
-        words.push(format!("--{}", key.replace('_', "-")));
-        match value {
-            Value::Bool(_) => {}
-            Value::Array(items) => {
-                let items: Vec<&str> = items.iter().filter_map(Value::as_str).collect();
-                words.push(shell_quote(&items.join(",")));
-            }
-            Value::String(text) => words.push(shell_quote(&text)),
-            other => words.push(strip_zero_fraction(&other.to_string())),
-        }
-    }
-    words
-}
-
-/// Strips a trailing `.0`, so that `20.0` becomes `20`.
-fn strip_zero_fraction(text: &str) -> String {
-    text.strip_suffix(".0").unwrap_or(text).to_owned()
 }
 
 #[cfg(test)]

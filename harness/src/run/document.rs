@@ -73,7 +73,7 @@ pub(super) fn write_verdict(
         } else {
             test_command(program, plan.seed, &plan.options, directory.path())
         },
-        options: serde_json::to_value(&plan.options).unwrap_or_default(),
+        options: plan.options.to_fields().into(),
         stats: build_stats(
             report.stats,
             plan.is_cluster().then_some(traffic),

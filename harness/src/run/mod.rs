@@ -288,8 +288,11 @@ fn create_run_dir(
             RunDir::create(root, workload.name, &jiff::Zoned::now(), &seed)?
         }
     };
-    directory.write_plan(plan)?;
-    if let Some(text) = &plan.options.workload_text {
+    // The workload has its own file, which people read and rerun commands name.
+    let mut plan = plan.clone();
+    let text = plan.options.workload_text.take();
+    directory.write_plan(&plan)?;
+    if let Some(text) = &text {
         let name = if plan.is_cluster() {
             SCENARIO_FILE
         } else {

@@ -239,9 +239,9 @@ fn load_plan(directory: &RunDir, scenario: Option<&str>) -> Result<Plan, OpenRun
         path: path(),
         source,
     })?;
-    if let Some(text) = scenario.map(str::to_owned).or(directory.read_workload()?) {
-        workloads::load_workload(&plan.options.workload, &text)?;
-        plan.options.workload_text = Some(text.into());
+    plan.options.workload_text = scenario.map(str::to_owned).or(directory.read_workload()?);
+    if let Some(text) = &plan.options.workload_text {
+        workloads::load_workload(&plan.options.workload, text)?;
     }
     match plan.validate() {
         Ok(()) => Ok(plan),

@@ -21,7 +21,10 @@ fn maelstrom_guide_holds_true() {
 fn correct_programs_using_services_pass() {
     let Some(env) = TestEnv::new() else { return };
     for (workload, args) in [
-        ("lin-kv --service-failure 0.1 --timeout 100", "proxy lin-kv"),
+        (
+            "lin-kv --option service_failure=0.1 --timeout 100",
+            "proxy lin-kv",
+        ),
         ("seq-kv --latency 20", "proxy seq-kv"),
         (
             "lin-tso --nodes a,b --no-ssh --logging-json --rate 9",

@@ -95,7 +95,7 @@ impl MatrixCell {
         let text = self.options.workload_text.as_deref();
         let mut key = vec![
             json!(self.program.name),
-            json!(self.options),
+            json!(self.options.to_fields()),
             json!(text),
             json!(self.control),
             json!(self.swarm_testing),

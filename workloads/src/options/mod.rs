@@ -1,6 +1,7 @@
 //! Run options, which come from the flags of `test` or the keys of a suite.
 
 mod consistency_models;
+mod flags;
 mod keywords;
 mod range;
 mod topology;
@@ -31,8 +32,9 @@ pub struct RunOptions {
     /// The workload to run. See `splitbrain list workloads`.
     pub workload: String,
     /// The contents of a custom workload file. A run directory stores it next to the plan.
-    #[serde(skip)]
-    pub workload_text: Option<std::sync::Arc<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub workload_text: Option<String>,
     /// Number of nodes. Nodes are named n0, n1, and so on.
     pub node_count: usize,
     /// Number of clients, such as 10, or `2n` for two per node.
@@ -158,15 +160,21 @@ impl Default for RunOptions {
 }
 
 impl RunOptions {
+    /// Returns the options by their keys in a file. The workload file is not an option.
+    #[must_use]
+    pub fn to_fields(&self) -> Map<String, Value> {
+        let Ok(Value::Object(mut fields)) = serde_json::to_value(self) else {
+            unreachable!("the options serialize to an object");
+        };
+        fields.remove("workload_text");
+        fields
+    }
+
     /// Merges two sets of options. Keeps the options for which `is_set` returns true, and takes the
     /// rest from `defaults`.
     pub(crate) fn with_defaults(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
-        let fields = |options: &Self| match serde_json::to_value(options) {
-            Ok(Value::Object(fields)) => fields,
-            _ => Map::new(),
-        };
-        let given = fields(&self).into_iter().filter(|(key, _)| is_set(key));
-        let mut merged = fields(defaults);
+        let given = self.to_fields().into_iter().filter(|(key, _)| is_set(key));
+        let mut merged = defaults.to_fields();
         merged.extend(given);
         // JSON cannot represent infinity. In that case, return the options unmerged so that
         // `validate` rejects them.

@@ -2,6 +2,7 @@
 //! these ranges would exhaust memory or overflow clocks.
 
 use super::RunOptions;
+use super::flags::flag_name;
 
 /// The maximum duration of a run, wait or fault, in seconds (about four months).
 pub const MAX_DURATION_S: f64 = 1e7;
@@ -33,10 +34,10 @@ pub struct OutOfRangeError {
 }
 
 impl OutOfRangeError {
-    /// Returns the option's command-line flag, such as `--node-count`.
+    /// Returns the option's command-line flag, such as `--node-count` or `--option nemesis_delay`.
     #[must_use]
     pub fn flag(&self) -> String {
-        format!("--{}", self.key.replace('_', "-"))
+        flag_name(self.key).unwrap_or_else(|| format!("--option {}", self.key))
     }
 }
 

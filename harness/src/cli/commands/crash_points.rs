@@ -40,7 +40,7 @@ pub(super) async fn sweep(
     if let (Some((sync, _)), None) = (sweep.first_failure(), interrupts.exit_code()) {
         output.info(&format!(
             "Losing power at sync {sync} of {sync_count} did not pass. Running it again with \
-             --power-at-sync {sync}."
+             --option power_at_sync={sync}."
         ));
         let request = RunRequest {
             options: with_crash_point(&request.options, sync),
@@ -74,7 +74,6 @@ async fn run_points(
             let task = RunTask {
                 program: request.program.clone(),
                 options: with_crash_point(&request.options, sync),
-                workload_text: request.options.workload_text.as_deref().map(str::to_owned),
                 // The caller reruns a failure, so the worker need not.
                 must_fail: true,
                 shrinks: false,

@@ -56,12 +56,7 @@ pub(crate) struct TestArgs {
 
     /// Rerun the seed once per sync, and cut the power to all nodes during that sync (virtual time
     /// only). With N, test at most N syncs, spread evenly.
-    #[arg(
-        long,
-        value_name = "N",
-        require_equals = true,
-        conflicts_with = "power_at_sync"
-    )]
+    #[arg(long, value_name = "N", require_equals = true)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) crash_points: Option<Option<u64>>,
 
@@ -144,9 +139,10 @@ fn run_seeds(
     program: Program,
     output: &Output,
 ) -> Result<Exit, CliError> {
-    let mut options = args.run.to_options(Some(&workload.options));
-    if args.crash_points.is_some() {
-        options.power_at_sync = Some(0);
+    let mut options = args.run.to_options(&workload.options)?;
+    if args.crash_points.is_some() && options.power_at_sync.replace(0).is_some() {
+        let error = "--crash-points cannot be combined with the option `power_at_sync`";
+        return Err(CliError::usage(error));
     }
     let program = crate::cli::program::prepare(program, workload.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
@@ -202,7 +198,7 @@ fn run_seeds(
 fn ignored_flags(args: &TestArgs, verdict: &VerdictDocument) -> Vec<&'static str> {
     let given = [
         ("--verify", args.program.verify),
-        ("--explore", args.run.to_options(None).explore.is_some()),
+        ("--explore", !verdict.options["explore"].is_null()),
     ];
     let is_ignored =
         |(_, is_given): &(&str, bool)| *is_given && verdict.time_mode == TimeMode::Real;

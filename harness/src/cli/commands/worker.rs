@@ -60,7 +60,6 @@ pub(crate) enum Task {
 pub(crate) struct RunTask {
     pub(crate) program: Program,
     pub(crate) options: RunOptions,
-    pub(crate) workload_text: Option<String>,
     /// Whether the run is expected to fail. Expected failures are not rerun or shrunk.
     pub(crate) must_fail: bool,
     /// Whether to shrink the run if it fails.
@@ -89,7 +88,7 @@ pub(crate) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, 
             serde_json::to_string(&runtime.block_on(task.run(&job, &mut interrupts.cancellation))?)?
         }
         Task::Calibrate(task) => {
-            let (options, stop) = (task.options(), &mut interrupts.cancellation);
+            let (options, stop) = (task.options.clone(), &mut interrupts.cancellation);
             let timing = runtime.block_on(run::calibrate(&task.program, &options, job.clock, stop));
             let to_cli_error =
                 |error: CalibrationError| CliError::new(Exit::Internal, error.to_string());
@@ -141,7 +140,7 @@ impl Job {
         }
         let is_valid = run.verdict == Verdict::Valid;
         if is_valid {
-            run.replay = test_command(&task.program, self.seed, &task.options(), &self.dir);
+            run.replay = test_command(&task.program, self.seed, &task.options, &self.dir);
             write_json(&self.dir.join(VERDICT_FILE), &run)?;
             let files = self.dir.read_dir()?.flatten().map(|entry| entry.path());
             files
@@ -199,20 +198,11 @@ impl Job {
         let request = RunRequest {
             program: task.program.clone(),
             seed: self.seed,
-            options: task.options(),
+            options: task.options.clone(),
             clock: self.clock,
             location: RunLocation::Exact(dir.to_owned()),
             verify: false,
         };
         Ok(run::run(&request, &mut |_| {}, cancellation).await?)
-    }
-}
-
-impl RunTask {
-    fn options(&self) -> RunOptions {
-        RunOptions {
-            workload_text: self.workload_text.as_deref().map(Into::into),
-            ..self.options.clone()
-        }
     }
 }

@@ -7,6 +7,7 @@ use workloads::options::{
 };
 
 use super::strictness::Strictness;
+use crate::cli::CliError;
 
 /// Command-line overrides for the fields of [`RunOptions`]. Omitted flags keep their defaults.
 #[derive(Debug, Args)]
@@ -62,14 +63,6 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
 
-    /// Mean duration of each fault, in seconds [default: the nemesis interval]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
-    nemesis_duration: Option<f64>,
-
-    /// Longest delay that a fault adds to a message, in milliseconds [default: 500]
-    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
-    nemesis_delay: Option<f64>,
-
     /// Require a successful write on every node at the end (all), or leave a minority broken and
     /// require one on the others (majority).
     #[arg(long, value_name = "NODES")]
@@ -79,11 +72,6 @@ pub(crate) struct RunFlags {
     /// [default: node]
     #[arg(long, value_name = "TARGETS", value_delimiter = ',')]
     nemesis_target: Option<Vec<NemesisTarget>>,
-
-    /// Cut the power to all nodes during their Nth sync (virtual time only). With 0, syncs are only
-    /// counted.
-    #[arg(long, value_name = "N")]
-    power_at_sync: Option<u64>,
 
     /// Topology for the broadcast workload: grid, line, total, tree, tree2, tree3 or tree4
     /// [default: grid]
@@ -116,11 +104,6 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     duplicate: Option<f64>,
 
-    /// Probability that a request to a service such as lin-kv is rejected, lost or left with an
-    /// unknown outcome [default: 0]
-    #[arg(long, value_name = "P", allow_negative_numbers = true)]
-    service_failure: Option<f64>,
-
     /// Client request timeout in milliseconds [default: 5000]
     #[arg(long, value_name = "MS")]
     timeout: Option<u64>,
@@ -128,18 +111,6 @@ pub(crate) struct RunFlags {
     /// Timeout for a node's response to init, in milliseconds [default: 10000]
     #[arg(long, value_name = "MS")]
     init_timeout: Option<u64>,
-
-    /// Fail if nodes exchange more than X messages per operation.
-    #[arg(long, value_name = "X", allow_negative_numbers = true)]
-    max_msgs_per_op: Option<f64>,
-
-    /// Fail if the median latency exceeds MS milliseconds.
-    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
-    max_latency_median: Option<f64>,
-
-    /// Fail if the maximum latency exceeds MS milliseconds.
-    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
-    max_latency_max: Option<f64>,
 
     /// Randomize thread scheduling to expose races (virtual time only). Threads yield on one in
     /// every N system calls (N defaults to 8). Each seed produces a different schedule.
@@ -149,6 +120,11 @@ pub(crate) struct RunFlags {
     /// Stop the run at the first definite violation.
     #[arg(long)]
     stop_on_violation: bool,
+
+    /// Set a run option by its key in suite files, such as nemesis_delay=200 or max_msgs_per_op=30
+    /// (repeatable). Overrides the other flags. An empty VALUE unsets the option.
+    #[arg(long = "option", value_name = "KEY=VALUE")]
+    assignments: Vec<String>,
 
     #[command(flatten)]
     _jepsen: JepsenFlags,
@@ -189,12 +165,10 @@ impl RunFlags {
     }
 
     /// Builds the run options. Omitted flags take their values from `default`.
-    pub(crate) fn to_options(&self, default: Option<&RunOptions>) -> RunOptions {
-        let default = default.cloned().unwrap_or_default();
+    pub(crate) fn to_options(&self, default: &RunOptions) -> Result<RunOptions, CliError> {
+        let default = default.clone();
         let name_count = Some(self.nodes.len()).filter(|count| *count > 0);
         let mut options = RunOptions {
-            workload: default.workload,
-            workload_text: default.workload_text,
             node_count: self.node_count.or(name_count).unwrap_or(default.node_count),
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),
@@ -210,10 +184,7 @@ impl RunFlags {
                 .nemesis_target
                 .clone()
                 .unwrap_or(default.nemesis_target),
-            nemesis_duration: self.nemesis_duration.or(default.nemesis_duration),
-            nemesis_delay: self.nemesis_delay.or(default.nemesis_delay),
             liveness: self.liveness.or(default.liveness),
-            power_at_sync: self.power_at_sync.or(default.power_at_sync),
             topology: self.topology.unwrap_or(default.topology),
             key_count: self.key_count.or(default.key_count),
             max_writes_per_key: self
@@ -226,25 +197,116 @@ impl RunFlags {
                 .or(default.consistency_models),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),
-            services: default.services,
-            service_failure: self.service_failure.unwrap_or(default.service_failure),
             timeout: self.timeout.unwrap_or(default.timeout),
             init_timeout: self.init_timeout.unwrap_or(default.init_timeout),
-            max_msgs_per_op: self.max_msgs_per_op.or(default.max_msgs_per_op),
-            max_latency_median: self.max_latency_median.or(default.max_latency_median),
-            max_latency_max: self.max_latency_max.or(default.max_latency_max),
             explore: self.explore.or(default.explore),
             stop_on_violation: self.stop_on_violation || default.stop_on_violation,
             ..default
         };
         self.strictness.apply(&mut options);
-        options
+        for assignment in &self.assignments {
+            let invalid = |error| CliError::usage(format!("--option {assignment}: {error}"));
+            options.assign(assignment).map_err(invalid)?;
+        }
+        Ok(options)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use clap::Parser;
+    use workloads::random::Seed;
+    use workloads::{load_workload, workload_by_name};
+
     use super::*;
+    use crate::cli::args::{Cli, Command};
+    use crate::run::test_command;
+    use crate::supervisor::Program;
+
+    /// Two values for every option. The first is not the default.
+    const VALUES: [(&str, &str, &str); 33] = [
+        ("availability", "0.5", "'total'"),
+        ("concurrency", "7", "'2n'"),
+        ("consistency_models", "'read-committed'", "['serializable']"),
+        ("duplicate", "0.25", "0"),
+        ("explore", "3", "8"),
+        ("init_timeout", "300", "1"),
+        ("key_count", "2", "9"),
+        ("latency", "0", "1e-6"),
+        ("latency_dist", "'uniform'", "'constant'"),
+        ("lenient", "true", "false"),
+        ("liveness", "'majority'", "'all'"),
+        ("loss", "0.1", "0"),
+        ("max_latency_max", "600", "0.5"),
+        ("max_latency_median", "400", "0.5"),
+        ("max_msgs_per_op", "20", "0"),
+        ("max_txn_length", "2", "10"),
+        ("max_writes_per_key", "3", "100"),
+        ("nemesis", "['kill', 'partition']", "['loss']"),
+        ("nemesis_delay", "200", "0.5"),
+        ("nemesis_duration", "0.01", "10"),
+        ("nemesis_interval", "2", "0.5"),
+        ("nemesis_target", "['leader', 'node']", "['sender']"),
+        ("node_count", "3", "1"),
+        ("power_at_sync", "0", "12"),
+        ("rate", "0", "100.5"),
+        ("recovery", "0", "2.5"),
+        ("service_failure", "0.1", "0"),
+        ("services", "false", "true"),
+        ("stop_on_violation", "true", "false"),
+        ("time_limit", "20", "0.001"),
+        ("timeout", "100", "1"),
+        ("topology", "'tree4'", "'grid'"),
+        ("without", "['progress']", "['availability', 'progress']"),
+    ];
+
+    /// Asserts that the rerun command of `options` parses, and yields them again.
+    fn assert_round_trip(options: &RunOptions, defaults: &RunOptions) {
+        let program = Program::new("node", &[]);
+        let command = test_command(&program, Seed(1), options, Path::new("run"));
+        let parsed = Cli::try_parse_from(shlex::split(&command).expect("valid quoting"));
+        let Command::Test(args) = parsed.expect(&command).command else {
+            panic!("{command}");
+        };
+        let actual = args.run.to_options(defaults).expect(&command);
+        assert_eq!(&actual, options, "{command}");
+    }
+
+    #[test]
+    fn rerun_command_reproduces_every_option() {
+        let schema = workloads::campaign::schema();
+        let keys = schema["properties"]["run"]["items"]["properties"].as_object();
+        let keys = keys.expect("the keys of a run").keys();
+        let keys: Vec<&String> = keys.filter(|key| *key != "workload").collect();
+        assert_eq!(keys, VALUES.map(|(key, ..)| key));
+
+        let lin_kv = &workload_by_name("lin-kv").expect("a workload").options;
+        for (key, first, second) in VALUES {
+            let file = |line: &str| format!("[workload]\nextends = 'lin-kv'\n[options]\n{line}");
+            let load = |line: &str| &load_workload("w.toml", &file(line)).expect(line).options;
+            let variants = [
+                load(""),
+                load(&format!("{key} = {first}")),
+                load(&format!("{key} = {second}")),
+            ];
+            assert_ne!(
+                variants[1].to_fields().get(key),
+                lin_kv.to_fields().get(key)
+            );
+            // A workload file may have any value as its default, and a run may have any other.
+            for defaults in variants {
+                for options in variants {
+                    let options = RunOptions {
+                        workload_text: defaults.workload_text.clone(),
+                        ..options.clone()
+                    };
+                    assert_round_trip(&options, defaults);
+                }
+            }
+        }
+    }
 
     #[test]
     fn parses_comma_separated_faults() {

@@ -28,8 +28,6 @@ use crate::supervisor::sandbox_policy::{restore_environment, restored_environmen
 pub(crate) struct TrialTask {
     program: Program,
     plan: Plan,
-    /// The workload file, which a serialized plan does not contain.
-    workload_text: Option<String>,
     /// The environment variables of the recorded run, if the parent has restored them.
     variables: Option<BTreeMap<String, String>>,
 }
@@ -38,8 +36,7 @@ impl TrialTask {
     /// Executes the plan in this process.
     pub(crate) async fn run(&self, job: &Job, stop: &mut Cancellation) -> Result<Trial, CliError> {
         self.variables.iter().for_each(restore_environment);
-        let mut plan = self.plan.clone();
-        plan.options.workload_text = self.workload_text.as_deref().map(Into::into);
+        let plan = self.plan.clone();
         let (mut send_times_ns, mut end_ns) = (Vec::new(), 0);
         let mut on_event = |event: &Event| {
             end_ns = event.time_ns();
@@ -120,7 +117,6 @@ impl TrialPool {
         let task = TrialTask {
             program: self.program.clone(),
             plan: plan.clone(),
-            workload_text: plan.options.workload_text.as_deref().map(str::to_owned),
             variables: restored_environment().cloned(),
         };
         Job {

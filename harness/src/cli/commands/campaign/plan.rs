@@ -234,7 +234,6 @@ impl CampaignPlan {
             .collect();
         let task = RunTask {
             program: self.programs[cell].clone(),
-            workload_text: run.options.workload_text.as_deref().map(str::to_owned),
             options: run.options,
             must_fail: campaign_cell.control == Some(Verdict::Invalid),
             shrinks: self.campaign.shrink_failures,
@@ -281,7 +280,7 @@ impl CampaignPlan {
                 .map(move |number| (cell, self.campaign.plan_run(index, number)))
         });
         if format == Format::Json {
-            let runs = runs.map(|(cell, run)| json!({"id": run.id, "program": cell.program, "control": cell.control, "seed": run.seed, "options": run.options}));
+            let runs = runs.map(|(cell, run)| json!({"id": run.id, "program": cell.program, "control": cell.control, "seed": run.seed, "options": run.options.to_fields()}));
             return Ok(render::to_json(
                 &json!({"schema": "splitbrain/campaign-plan/1", "plan_hash": manifest.plan_hash, "runs": runs.collect::<Value>()}),
             )?);

@@ -21,17 +21,16 @@ pub(super) struct FlagGroup {
 const WORKLOAD: FlagGroup = FlagGroup {
     heading: "Workload",
     flags: "concurrency nodes timeout init-timeout topology key-count max-writes-per-key \
-            max-txn-length",
+            max-txn-length option",
 };
 const NETWORK: FlagGroup = FlagGroup {
     heading: "Network and faults",
-    flags: "nemesis-interval nemesis-duration nemesis-delay nemesis-target liveness crash-points \
-            power-at-sync latency latency-dist loss duplicate service-failure",
+    flags: "nemesis-interval nemesis-target liveness crash-points latency latency-dist loss \
+            duplicate",
 };
 const CHECKS: FlagGroup = FlagGroup {
     heading: "Checks",
-    flags: "consistency-models availability recovery max-msgs-per-op max-latency-median \
-            max-latency-max lenient strict without",
+    flags: "consistency-models availability recovery lenient strict without",
 };
 const SUBMISSIONS: FlagGroup = FlagGroup {
     heading: "Submissions",

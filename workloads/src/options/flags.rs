@@ -1,0 +1,115 @@
+//! The command-line form of run options.
+//!
+//! `--option KEY=VALUE` sets any option to any value, so every run has a command that repeats it.
+//! The common options also have a flag of their own.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value};
+
+use super::{RunOptions, unknown_name_message};
+
+/// The keys of the options that have a flag of the same name, separated by spaces.
+const KEYS_WITH_FLAGS: &str = "availability concurrency consistency_models duplicate explore \
+    init_timeout key_count latency latency_dist lenient liveness loss max_txn_length \
+    max_writes_per_key nemesis nemesis_interval nemesis_target node_count rate recovery \
+    stop_on_violation time_limit timeout topology without";
+
+/// Returns the flag of the option `key`, such as `--node-count`, if it has one.
+pub(super) fn flag_name(key: &str) -> Option<String> {
+    let has_flag = KEYS_WITH_FLAGS.split(' ').any(|other| other == key);
+    has_flag.then(|| format!("--{}", key.replace('_', "-")))
+}
+
+/// Returns the JSON Schema of each option that `--option` can set, by key.
+fn option_schemas() -> Map<String, Value> {
+    let mut schema = schemars::schema_for!(RunOptions).to_value();
+    let Value::Object(mut schemas) = schema["properties"].take() else {
+        unreachable!("the schema of a struct has properties");
+    };
+    schemas.remove("workload");
+    schemas
+}
+
+impl RunOptions {
+    /// Applies the argument of `--option`. The value is JSON, a bare word or a comma-separated list
+    /// of words. An empty value unsets the option.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key is unknown or the value has the wrong type. Ranges are not checked.
+    pub fn assign(&mut self, assignment: &str) -> Result<(), String> {
+        let (key, text) =
+            (assignment.split_once('=')).ok_or("expected KEY=VALUE, such as nemesis_delay=200")?;
+        let schemas = option_schemas();
+        let schema = schemas.get(key).ok_or_else(|| {
+            unknown_name_message("option", key, schemas.keys().map(String::as_str))
+        })?;
+        let value = serde_json::from_str(text).unwrap_or_else(|_| match text {
+            _ if schema["type"] == "array" => text.split(',').filter(|it| !it.is_empty()).collect(),
+            "" => Value::Null,
+            _ => text.into(),
+        });
+        let mut fields = self.to_fields();
+        fields.insert(key.to_owned(), value);
+        let options = serde_json::from_value(fields.into()).map_err(|error| error.to_string())?;
+        *self = Self {
+            workload_text: self.workload_text.take(),
+            ..options
+        };
+        Ok(())
+    }
+
+    /// Returns the arguments of `splitbrain test` that turn `defaults` into these options, apart
+    /// from the workload. They are not shell-quoted.
+    #[must_use]
+    pub fn to_arguments(&self, defaults: &Self) -> Vec<String> {
+        let (fields, defaults) = (self.to_fields(), defaults.to_fields());
+        let keys: BTreeSet<&String> = fields.keys().chain(defaults.keys()).collect();
+        let mut arguments = Vec::new();
+        for key in keys {
+            let [value, default] = [&fields, &defaults].map(|all| all.get(key));
+            if key == "workload" || value == default {
+                continue;
+            }
+            let text = value.map_or_else(String::new, format_value);
+            // A flag cannot turn an option off, and `--without` adds to the workload's list.
+            let is_additive = key == "without" && default.is_some_and(|it| it.get(0).is_some());
+            match (flag_name(key), text.as_str()) {
+                (Some(flag), "true") => arguments.push(flag),
+                (Some(flag), word) if !["", "false"].contains(&word) && !is_additive => {
+                    arguments.extend([flag, text]);
+                }
+                _ => arguments.extend(["--option".to_owned(), format!("{key}={text}")]),
+            }
+        }
+        arguments
+    }
+}
+
+/// Formats a value in the shortest form that [`RunOptions::assign`] accepts.
+fn format_value(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Array(items) if items.iter().all(Value::is_string) => {
+            Vec::from_iter(items.iter().map(format_value)).join(",")
+        }
+        other => other.to_string().trim_end_matches(".0").to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn invalid_assignments_are_rejected() {
+        let error = |text| RunOptions::default().assign(text).expect_err(text);
+        insta::assert_snapshot!(error("rate"), @"expected KEY=VALUE, such as nemesis_delay=200");
+        assert!(error("servces=false").contains("did you mean services"));
+        for text in ["workload=echo", "workload_text=x", "rate=", "nemesis=kil"] {
+            error(text);
+        }
+    }
+}
