@@ -8,5 +8,5 @@ steps:
   - wait
   - command:
       - buildkite-agent artifact download "shards/*" .
-      - splitbrain merge shards/* --out merged
+      - splitbrain campaign --merge shards/* --out merged
     artifact_paths: "merged/**/*"

@@ -16,7 +16,7 @@ jobs:
       - checkout
       - attach_workspace: { at: . }
       - run: pip install "$SPLITBRAIN_WHEEL"
-      - run: splitbrain merge shards/* --out merged --junit junit.xml
+      - run: splitbrain campaign --merge shards/* --out merged --junit junit.xml
       - store_test_results: { path: junit.xml }
       - store_artifacts: { path: merged }
 workflows:

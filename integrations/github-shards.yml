@@ -24,5 +24,5 @@ jobs:
       - uses: actions/download-artifact@v4
       - uses: OWNER/splitbrain@RELEASE
         with:
-          command: merge
-          args: shard-*
+          command: campaign
+          args: --merge shard-*

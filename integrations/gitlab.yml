@@ -32,4 +32,4 @@
   stage: .post
   when: always
   script:
-    - splitbrain merge runs/shards/* --out runs/merged --junit junit.xml
+    - splitbrain campaign --merge runs/shards/* --out runs/merged --junit junit.xml

@@ -1,5 +1,5 @@
 # Runs a campaign as an indexed Job. Put the static binary, campaign.toml and the programs on the volume.
-# When the Job finishes, mount the volume and run: ./splitbrain merge shards/* --out merged
+# When the Job finishes, mount the volume and run: ./splitbrain campaign --merge shards/* --out merged
 apiVersion: batch/v1
 kind: Job
 metadata:

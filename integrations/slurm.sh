@@ -12,4 +12,4 @@ array=$(sbatch --parsable --array="1-$2" --requeue --open-mode=append --output="
 echo "$array"
 # A shard that finds a violation exits with 1, so the merge must run after any exit status.
 sbatch --parsable --dependency="afterany:${array%;*}" --output="$OUT/logs/merge" --wrap '
-    exec splitbrain merge "$OUT"/shards/* --out "$OUT/merged"'
+    exec splitbrain campaign --merge "$OUT"/shards/* --out "$OUT/merged"'

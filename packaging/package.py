@@ -82,8 +82,8 @@ def deb(binary, version):
             f"Priority: optional\nMaintainer: The Splitbrain authors\nSuggests: python3\nDescription: {SUMMARY}\n"
         ).encode(),
         "usr/bin/splitbrain": binary.read_bytes(),
-        "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed(binary, "man"), mtime=0),
-        "usr/share/bash-completion/completions/splitbrain": printed(binary, "completions", "bash"),
+        "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed(binary, "generate", "man"), mtime=0),
+        "usr/share/bash-completion/completions/splitbrain": printed(binary, "generate", "completions", "bash"),
         "usr/share/doc/splitbrain/copyright": b"\n".join(file.read_bytes() for file in LICENCES),
     }
     path = binary.with_name(f"splitbrain_{version}_{machine}.deb")

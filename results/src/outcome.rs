@@ -27,13 +27,13 @@ pub struct CommandOutcome {
 /// A result document of any kind.
 #[derive(Debug, Clone)]
 pub enum ResultDocument {
-    /// The result of `test` or `cluster`.
+    /// The result of `test`.
     Run(Box<VerdictDocument>),
     /// The result of `grade`.
     Grade(GradeDocument),
     /// The result of `grade --all`.
     Class(ClassDocument),
-    /// The result of `campaign` or `merge`, with the records that it was computed from.
+    /// The result of `campaign`, with the records that it was computed from.
     Campaign(Box<CampaignDocument>, Records),
 }
 

@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
-use clap_complete::Shell;
 
 use super::commands::{
-    blame, campaign, check, check_suite, grade, list, replay, report, schema, serve, shrink, test,
+    blame, campaign, check, check_suite, generate, grade, list, replay, report, serve, shrink, test,
 };
 use super::flags::color_when::ColorWhen;
 use super::store;
@@ -41,21 +40,17 @@ pub(crate) struct Cli {
 /// The subcommands of `splitbrain`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Test a node program with one workload, optionally under faults.
+    /// Test a program with a workload or scenario, optionally under faults.
     Test(Box<test::TestArgs>),
     /// Score a program or a directory of submissions against a suite.
     Grade(Box<grade::GradeArgs>),
     /// Search for failures across many seeds, workloads and faults.
     Campaign(campaign::CampaignArgs),
-    /// Merge the results of a sharded campaign.
-    Merge(campaign::MergeArgs),
     /// Test a suite against correct and broken programs.
     CheckSuite(check_suite::CheckSuiteArgs),
     /// Run a program as one of the variants of `check-suite`.
     #[command(hide = true)]
     Variant(check_suite::VariantArgs),
-    /// Test programs that communicate over TCP, with fault injection.
-    Cluster(Box<test::TestArgs>),
     /// Check a recorded history against a consistency model.
     Check(check::CheckArgs),
     /// Re-run a recorded test and verify that it reproduces exactly.
@@ -113,18 +108,11 @@ pub(crate) enum Command {
     },
     /// Check support for virtual time, sandboxing and node languages.
     Doctor,
-    /// Print the JSON Schema of a result document or an input file.
-    Schema {
-        /// The document or file type.
-        #[arg(value_enum)]
-        name: schema::SchemaName,
-    },
-    /// Print a shell completion script.
-    Completions {
-        /// The target shell.
-        #[arg(value_enum)]
-        shell: Shell,
-    },
-    /// Print the man page in roff format.
-    Man,
+    /// Print a JSON Schema, a shell completion script or the man page.
+    #[command(
+        subcommand,
+        subcommand_value_name = "KIND",
+        subcommand_help_heading = "Kinds"
+    )]
+    Generate(generate::GenerateKind),
 }

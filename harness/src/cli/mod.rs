@@ -28,7 +28,7 @@ mod workload;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{ArgMatches, FromArgMatches};
+use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
 use args::{Cli, Command};
@@ -53,7 +53,7 @@ fn build_runtime() -> std::io::Result<tokio::runtime::Runtime> {
 #[must_use]
 pub fn main() -> ExitCode {
     // Exits with code 2 on a usage error, and with code 0 after printing help or the version.
-    let matches = output::help::get_matches();
+    let matches = output::help::get_matches(Cli::command);
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     record_seed_notation(&matches);
     cli.color.apply();
@@ -88,13 +88,13 @@ fn record_seed_notation(matches: &ArgMatches) {
 /// Sets up the sandbox, if the command runs programs.
 fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliError> {
     let (limits, out) = match command {
-        Command::Test(args) | Command::Cluster(args) => (&args.program.limits, &args.program.out),
+        Command::Test(args) => (&args.program.limits, &args.program.out),
         Command::Grade(args) => (&args.program.limits, &args.program.out),
         Command::CheckSuite(args) => (&args.limits, &None),
         Command::Replay(args) => (&args.limits, &args.out),
         Command::Shrink(args) => (&args.limits, &args.out),
         Command::Blame(args) => (&args.limits, &None),
-        Command::Campaign(args) => (&args.limits, &args.out),
+        Command::Campaign(args) if args.merge.is_empty() => (&args.limits, &args.out),
         _ => return Ok(()),
     };
     let mut hidden = out.as_slice().to_vec();
@@ -127,13 +127,11 @@ fn run(cli: &Cli) -> Result<Exit, CliError> {
         Command::Grade(args) => commands::grade::run(args, &output),
         Command::CheckSuite(args) => commands::check_suite::run(args, &output),
         Command::Variant(args) => commands::check_suite::run_variant(args),
-        Command::Cluster(args) => commands::test::run_cluster(args, &output),
         Command::Check(args) => commands::check::run(args, &output),
         Command::Replay(args) => commands::replay::run(args, &output),
         Command::Shrink(args) => commands::shrink::run(args, &output),
         Command::Blame(args) => commands::blame::run(args, &output),
         Command::Campaign(args) => commands::campaign::run(args, &output),
-        Command::Merge(args) => commands::campaign::merge(args, &output),
         Command::Report(args) => commands::report::run(args, &output),
         Command::Serve(args) => commands::serve::run(args, &output),
         Command::Prune(args) => store::prune(args, &output),
@@ -147,8 +145,6 @@ fn run(cli: &Cli) -> Result<Exit, CliError> {
             dir,
         } => commands::new::run(language, workload, dir.as_deref(), &output),
         Command::Doctor => commands::doctor::run(&output),
-        Command::Schema { name } => commands::schema::run(*name, &output),
-        Command::Completions { shell } => output::manual::print_completions(*shell),
-        Command::Man => output::manual::print_man_pages(),
+        Command::Generate(kind) => commands::generate::run(*kind, Cli::command()),
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
     } else if suite::built_in(name).is_some() {
         ("suite", "grade")
     } else {
-        scenario::built_in(name).map(|_| ("scenario", "cluster"))?
+        scenario::built_in(name).map(|_| ("scenario", "test"))?
     };
     Some((kind, format!("splitbrain {command} {name}")))
 }

@@ -119,7 +119,7 @@ pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
 /// Prints the specification of a workload, and the command that tests a program against it.
 pub(crate) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, CliError> {
     let command = if workload.is_http() {
-        "cluster"
+        "test"
     } else {
         "test -w"
     };

@@ -114,11 +114,11 @@ impl ClusterFixture {
         self.wait(self.start())
     }
 
-    /// Starts `splitbrain cluster` without waiting for it.
+    /// Starts `splitbrain test` without waiting for it.
     pub(crate) fn start(&self) -> Child {
         let mut command = splitbrain();
         command.args([
-            "cluster", "--quiet", "--format", "json", "--seed", "1", "--dir",
+            "test", "--quiet", "--format", "json", "--seed", "1", "--dir",
         ]);
         command
             .arg(self.programs_dir())

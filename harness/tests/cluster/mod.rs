@@ -1,4 +1,4 @@
-//! End-to-end tests of `splitbrain cluster` with real HTTP programs. They cover verdicts, link
+//! End-to-end tests of `splitbrain test` with real HTTP programs. They cover verdicts, link
 //! faults and process cleanup.
 
 mod adapters;

@@ -18,7 +18,7 @@ fn run(dir: &Path, more: &str, bug: Option<&str>) -> Value {
     let scenario = dir.join("scenario.toml");
     std::fs::write(&scenario, format!("{BASE_SCENARIO}\n{more}")).expect("written");
     let mut command = splitbrain();
-    command.args(["cluster", "--quiet", "--format", "json", "--seed", "7"]);
+    command.args(["test", "--quiet", "--format", "json", "--seed", "7"]);
     command
         .arg("--bin")
         .arg(BINARY)
@@ -206,7 +206,7 @@ fn interrupted_workload_checks_partial_history() {
     .expect("written");
     let mut command = splitbrain();
     command.args([
-        "cluster", "--quiet", "--format", "json", "--bin", BINARY, "--out",
+        "test", "--quiet", "--format", "json", "--bin", BINARY, "--out",
     ]);
     command
         .arg(dir.path().join("run"))

@@ -245,7 +245,7 @@ fn time_budget_omits_runs_without_changing_them() {
     env.run_json("campaign all.toml --out all");
     assert!(records(&env, "all").is_superset(&records(&env, "timed")));
     env.assert_prints(
-        "splitbrain merge all timed; echo $?",
+        "splitbrain campaign --merge all timed; echo $?",
         "has a different plan ... 65",
     );
 }
@@ -327,12 +327,13 @@ fn untrusted_shard_cannot_escape_its_directory() {
     let linked = "for run in $(dirname c/runs/*/nodes); do
             rm -r $run/nodes; ln -s $PWD/mine $run/nodes
         done
-        splitbrain report $run --bundle b; splitbrain report b; splitbrain merge c --out m
+        splitbrain report $run --bundle b; splitbrain report b; splitbrain campaign --merge c --out m
         ls m/runs/*/plan.json runs/received/*/plan.json && ! find m runs | grep secret";
     env.assert_prints(linked, "");
     let renamed = r#"sed -i 's|"id":"[^"]*|"id":"../../mine|' c/results.jsonl
-        mkdir -p n/runs; splitbrain merge c --out n; test -f mine/secret"#;
+        mkdir -p n/runs; splitbrain campaign --merge c --out n; test -f mine/secret"#;
     env.assert_prints(renamed, "");
-    let piped = "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain merge c";
+    let piped =
+        "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain campaign --merge c";
     env.assert_prints(piped, "not a regular file");
 }

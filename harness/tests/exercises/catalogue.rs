@@ -54,7 +54,7 @@ fn templates_work_for_http_store() {
         return;
     };
     let run = format!(
-        "cluster {CATALOG_DIR}/files/quorum-kv-http.toml --bin python3 -- {CATALOG_DIR}/programs/http_store.py"
+        "test {CATALOG_DIR}/files/quorum-kv-http.toml --bin python3 -- {CATALOG_DIR}/programs/http_store.py"
     );
     let correct = env.run_json(&run);
     assert_eq!(correct["verdict"], "valid", "{}", correct["summary"]);

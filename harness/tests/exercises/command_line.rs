@@ -24,7 +24,7 @@ fn short_help_fits_one_screen_and_starts_with_examples() {
         return;
     };
     let commands = subcommands(&env);
-    assert!(commands.len() > 20, "{commands:?}");
+    assert_eq!(commands.len(), 17 + 1, "{commands:?}");
     for command in commands {
         let [short, long] =
             ["-h", "--help"].map(|h| env.stdout(&format!("splitbrain {command} {h}")));
@@ -54,8 +54,11 @@ fn help_lists_essential_flags_first_and_global_flags_last() {
     assert!(flags[1].starts_with("--bin"), "{help}");
     assert!(flags[flags.len() - 1].starts_with("-V"), "{help}");
     assert_eq!(env.stdout("splitbrain help test"), help);
-    env.assert_prints("splitbrain man", ".SH EXAMPLES ... \\-\\-time\\-limit");
-    env.assert_prints("splitbrain completions bash", "--max-txn-length");
+    env.assert_prints(
+        "splitbrain generate man",
+        ".SH EXAMPLES ... \\-\\-time\\-limit",
+    );
+    env.assert_prints("splitbrain generate completions bash", "--max-txn-length");
 }
 
 #[test]
@@ -92,8 +95,8 @@ fn name_of_wrong_kind_suggests_matching_command() {
     };
     for (args, expected) in [
         ("test -w maelstrom", "splitbrain grade maelstrom"),
-        ("grade quorum-kv-open", "splitbrain cluster quorum-kv-open"),
-        ("cluster lin-kv", "splitbrain test -w lin-kv"),
+        ("grade quorum-kv-open", "splitbrain test quorum-kv-open"),
+        ("test lin-kv", "splitbrain test -w lin-kv"),
         ("explain maelstrom", "splitbrain grade maelstrom"),
     ] {
         env.assert_prints(&format!("splitbrain {args} 2>&1 | tr -d '`'"), expected);

@@ -1,4 +1,4 @@
-//! Checks that `--format json` output conforms to the schemas that `splitbrain schema` prints.
+//! Checks that `--format json` output conforms to the schemas that `splitbrain generate schema` prints.
 
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ fn run_json(args: &[&str], directory: &std::path::Path) -> Value {
 /// schema.
 fn assert_matches_schema(schema: &str, command: &[&str]) {
     let directory = tempfile::tempdir().expect("a directory");
-    let schema = run_json(&["schema", schema], directory.path());
+    let schema = run_json(&["generate", "schema", schema], directory.path());
     let validator = jsonschema::validator_for(&schema).expect("a schema");
     for (bug, verdict) in [(None, "valid"), (Some("cuts-text"), "invalid")] {
         let mut args = command.to_vec();

@@ -55,7 +55,7 @@ fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, Str
         let program = replacements.iter().fold(correct, replace);
         env.write(&format!("work/{dir}/main.py"), &program);
     }
-    env.run_json("cluster ./scenario.toml --dir work --seed 1")["verdict"].clone()
+    env.run_json("test ./scenario.toml --dir work --seed 1")["verdict"].clone()
 }
 
 #[test]

@@ -18,7 +18,7 @@ pub(crate) const ROLE_ENV: &str = "QUORUM_TEST_ROLE";
 pub(crate) const BUG_ENV: &str = "QUORUM_TEST_BUG";
 /// The read timeout, far longer than any successful request takes.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
-/// The ports for replicas. They are below the range of `splitbrain cluster` and the ephemeral
+/// The ports for replicas. They are below the range of `splitbrain test` and the ephemeral
 /// range, so that nothing else takes a port while its replica restarts.
 const PORT_RANGE: Range<u16> = 10_000..12_000;
 

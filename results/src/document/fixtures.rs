@@ -107,7 +107,7 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         workload: "static-files".to_owned(),
         bin: vec!["work".to_owned()],
         level_why: vec!["clusters do not support virtual time".to_owned()],
-        replay: "splitbrain cluster runs/static-files/20261121T031745-0x2a/scenario.toml --dir \
+        replay: "splitbrain test runs/static-files/20261121T031745-0x2a/scenario.toml --dir \
                  work --seed 0x2a"
             .to_owned(),
         options: serde_json::Value::Null,

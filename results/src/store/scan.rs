@@ -26,7 +26,7 @@ const MAX_SUMMARY_CHARS: usize = 400;
 )]
 #[strum(serialize_all = "lowercase")]
 pub enum BatchKind {
-    /// The result of `campaign` or `merge`.
+    /// The result of `campaign`.
     Campaign,
     /// The result of `grade --all`.
     Class,

@@ -25,7 +25,7 @@ use crate::run::report::save_html;
 pub(crate) struct ReportArgs {
     /// Result directories or bundles [default: runs/latest]
     ///
-    /// A result is the output of `test`, `cluster`, `grade` or `campaign`.
+    /// A result is the output of `test`, `grade` or `campaign`.
     #[arg(value_name = "RUN")]
     results: Vec<PathBuf>,
 

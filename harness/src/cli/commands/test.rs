@@ -1,5 +1,4 @@
-//! `splitbrain test`: runs one workload or scenario, once or with several seeds. `splitbrain
-//! cluster` is the same command, but requires a scenario.
+//! `splitbrain test`: runs one workload or scenario, once or with several seeds.
 
 use std::path::{Path, PathBuf};
 
@@ -75,15 +74,6 @@ pub(crate) struct TestArgs {
     /// Program and output options.
     #[command(flatten)]
     pub(crate) program: ProgramArgs,
-}
-
-/// Runs `splitbrain cluster`.
-pub(crate) fn run_cluster(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
-    if args.scenario.is_none() {
-        let error = CliError::usage("missing SCENARIO: specify a scenario name or file");
-        return Err(error.with_hint("Run `splitbrain list scenarios` to see the built-in ones."));
-    }
-    run(args, output)
 }
 
 /// Runs `splitbrain test`.

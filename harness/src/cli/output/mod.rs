@@ -2,7 +2,6 @@
 //! man pages.
 
 pub(super) mod help;
-pub(super) mod manual;
 pub(super) mod progress;
 
 use std::io::{self, IsTerminal, Write};
@@ -70,7 +69,7 @@ impl Output {
     }
 
     /// Writes to stdout, ignoring a broken pipe (as with `| head`).
-    fn write_stdout(text: &str) -> Result<(), CliError> {
+    pub(crate) fn write_stdout(text: &str) -> Result<(), CliError> {
         let mut stdout = anstream::stdout().lock();
         match stdout
             .write_all(text.as_bytes())

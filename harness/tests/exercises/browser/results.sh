@@ -13,7 +13,7 @@ for line in sys.stdin:
     print(evil, file=sys.stderr, flush=True)
     answer = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], "echo": evil}
     print(json.dumps({"src": "n0", "dest": message["src"], "body": answer}), flush=True)'
-splitbrain cluster quorum-kv-http --out http --bin splitbrain -- node quorum-kv
+splitbrain test quorum-kv-http --out http --bin splitbrain -- node quorum-kv
 splitbrain grade counter --item cluster --seed 1 --out grade --bin splitbrain -- node g-counter --bug local-only
 mkdir history
 splitbrain check stale/history.jsonl --model kv --html history/report.html

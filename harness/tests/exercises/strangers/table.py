@@ -76,7 +76,7 @@ class Scene:
         printed = self.run(f"test -w echo --time {self.time} --node-count 1 --out lie --junit lie.xml --bin code/liar")
         markup = self.read("lie/report.html") + self.read("lie.xml")
         assert "img mark" in printed and "img mark" in markup, printed
-        self.run("cluster cluster.toml --dir programs --out cluster")
+        self.run("test cluster.toml --dir programs --out cluster")
         checks = {check["name"]: check["summary"] for check in json.loads(self.read("cluster/verdict.json"))["checks"]}
         self.run("grade suite.toml --all class --program '**/main.*' --out graded")
         self.run("replay graded/submissions/name/start --time real --out again")

@@ -1,11 +1,10 @@
-//! `splitbrain merge`: combines the shards of a campaign. Also loads and finalizes campaign
+//! `splitbrain campaign --merge`: combines the shards of a campaign. Also loads and finalizes campaign
 //! directories for `splitbrain campaign`.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::run_dir::{DirLock, NODES_DIR, remove_tree};
@@ -18,47 +17,23 @@ use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::Output;
 use crate::cli::store::{DEFAULT_STORE_DIR, create_result_dir};
 
-/// Arguments for `splitbrain merge`.
-#[derive(Debug, Args)]
-pub(crate) struct MergeArgs {
-    /// Directories of shards or earlier merges, in any order.
-    #[arg(required = true, value_name = "DIR")]
-    shards: Vec<PathBuf>,
-
-    /// Write the results to DIR instead of under runs/.
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
-
-    /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
-    /// next to the output directory]
-    #[arg(long, value_name = "DIR")]
-    previous: Option<PathBuf>,
-
-    /// Output format.
-    #[arg(long, value_enum, default_value_t = Format::Human)]
-    format: Format,
-
-    #[command(flatten)]
-    reports: ReportFlags,
-}
-
-/// Runs `splitbrain merge`. The files of all runs are linked into the output directory.
-pub(crate) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, CliError> {
+/// Runs `splitbrain campaign --merge`. The files of all runs are linked into the output directory.
+pub(super) fn merge(args: &super::CampaignArgs, output: &Output) -> Result<Exit, CliError> {
     let manifest = Manifest {
         shard: Shard::WHOLE,
-        ..CampaignDir(&args.shards[0]).read_manifest()?
+        ..CampaignDir(&args.merge[0]).read_manifest()?
     };
     let mut merged = Records {
         manifest: manifest.clone(),
         runs: BTreeMap::new(),
     };
     let mut runs = Vec::new();
-    for path in &args.shards {
+    for path in &args.merge {
         let shard = CampaignDir(path).read()?;
         runs.extend(shard.runs.values().map(|run| (path, run.clone())));
         merged = merged
             .merge(shard)
-            .ok_or_else(|| plan_mismatch_error(path, &args.shards[0].display().to_string()))?;
+            .ok_or_else(|| plan_mismatch_error(path, &args.merge[0].display().to_string()))?;
     }
     let path = args.out.clone().map_or_else(
         || create_result_dir(&format!("campaign-{}", manifest.name), Seed(0)),

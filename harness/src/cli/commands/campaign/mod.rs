@@ -29,15 +29,35 @@ use crate::cli::flags::strictness::Strictness;
 use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::BatchProgress;
-pub(crate) use merge::{MergeArgs, merge};
 use merge::{choose_previous, finish_campaign, load_existing_records};
 use plan::CampaignPlan;
+
+/// The arguments that have no meaning with `--merge`.
+const RUN_ONLY_ARGS: [&str; 10] = [
+    "file",
+    "dry_run",
+    "fail_fast",
+    "jobs",
+    "shard",
+    "seed",
+    "time",
+    "wall_limit",
+    "cpu_limit",
+    "Strictness",
+];
 
 /// Arguments for `splitbrain campaign`.
 #[derive(Debug, Args)]
 pub(crate) struct CampaignArgs {
     /// The campaign file (TOML).
-    file: PathBuf,
+    #[arg(required_unless_present = "merge")]
+    file: Option<PathBuf>,
+
+    /// Combine the results of shards instead of running a campaign.
+    ///
+    /// Each DIR is the result of a shard or of an earlier merge. The order does not matter.
+    #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = RUN_ONLY_ARGS)]
+    pub(crate) merge: Vec<PathBuf>,
 
     /// List the planned runs without running them.
     #[arg(long)]
@@ -54,7 +74,7 @@ pub(crate) struct CampaignArgs {
     /// Run one shard, such as 2/8.
     ///
     /// `auto` reads the shard from the environment variables of a CI system or job scheduler.
-    /// Combine the shards with `merge`.
+    /// Combine the shards with --merge.
     #[arg(long, value_name = "I/N")]
     shard: Option<String>,
 
@@ -94,13 +114,11 @@ pub(crate) struct CampaignArgs {
 
 /// Runs `splitbrain campaign`, resuming an unfinished campaign with the same plan if there is one.
 pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError> {
+    let Some(file) = &args.file else {
+        return merge::merge(args, output);
+    };
     let shard = resolve_shard(args.shard.as_deref(), output)?;
-    let mut plan = CampaignPlan::load(
-        &args.file,
-        args.seed,
-        args.time.to_clock_mode(),
-        &args.limits,
-    )?;
+    let mut plan = CampaignPlan::load(file, args.seed, args.time.to_clock_mode(), &args.limits)?;
     // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
     let cells = cells.filter(|cell| cell.control.is_none());

@@ -1,13 +1,33 @@
-//! `splitbrain schema`: prints the JSON Schema of a result document or an input file.
+//! `splitbrain generate`: prints a JSON Schema, a completion script or the man page.
 
-use clap::ValueEnum;
+use clap::{Command, Subcommand, ValueEnum};
+use clap_complete::Shell;
 use results::Exit;
 use results::schema::schema_by_name;
 
 use crate::cli::CliError;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, help};
 
-/// The document or file type whose JSON Schema `splitbrain schema` prints.
+/// The file that `splitbrain generate` prints.
+#[derive(Debug, Clone, Copy, Subcommand)]
+pub(crate) enum GenerateKind {
+    /// The JSON Schema of a result document or an input file.
+    Schema {
+        /// The document or file type.
+        #[arg(value_enum)]
+        name: SchemaName,
+    },
+    /// A shell completion script.
+    Completions {
+        /// The target shell.
+        #[arg(value_enum)]
+        shell: Shell,
+    },
+    /// The man page, in roff format.
+    Man,
+}
+
+/// The document or file type whose JSON Schema is printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SchemaName {
     /// `verdict.json` and `test --format json`.
@@ -36,10 +56,23 @@ pub(crate) enum SchemaName {
     Workload,
 }
 
-/// Runs `splitbrain schema`.
-pub(crate) fn run(name: SchemaName, output: &Output) -> Result<Exit, CliError> {
+/// Runs `splitbrain generate`. `root` describes the whole command line.
+pub(crate) fn run(kind: GenerateKind, mut root: Command) -> Result<Exit, CliError> {
+    let mut text = Vec::new();
+    match kind {
+        GenerateKind::Schema { name } => text = schema(name).into_bytes(),
+        GenerateKind::Completions { shell } => {
+            clap_complete::generate(shell, &mut root, "splitbrain", &mut text);
+        }
+        GenerateKind::Man => help::write_man_pages(root, &mut text)?,
+    }
+    Output::write_stdout(&String::from_utf8_lossy(&text))?;
+    Ok(Exit::Valid)
+}
+
+fn schema(name: SchemaName) -> String {
     let published = |name| schema_by_name(name).unwrap_or_default();
-    let text = match name {
+    match name {
         SchemaName::Verdict => published("verdict"),
         SchemaName::Tests => published("tests"),
         SchemaName::Grade => published("grade"),
@@ -52,11 +85,9 @@ pub(crate) fn run(name: SchemaName, output: &Output) -> Result<Exit, CliError> {
         SchemaName::Scenario => to_pretty_json(&workloads::scenario::schema()),
         SchemaName::ServerScenario => to_pretty_json(&workloads::scenario::deployment::schema()),
         SchemaName::Workload => to_pretty_json(&workloads::loader::schema()),
-    };
-    output.print(&text)?;
-    Ok(Exit::Valid)
+    }
 }
 
 fn to_pretty_json(schema: &serde_json::Value) -> String {
-    serde_json::to_string_pretty(schema).unwrap_or_default() + "\n"
+    format!("{schema:#}\n")
 }

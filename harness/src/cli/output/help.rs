@@ -1,16 +1,40 @@
 //! The layout of `-h`, `--help` and the man page.
 //!
 //! The argument structs declare the flags and their descriptions. This module adds the examples
-//! and headings from [`pages`]. It does so only when help is requested, to keep startup fast.
+//! and headings from `help.toml`. It does so only when help is requested, to keep startup fast.
 
-mod pages;
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::sync::LazyLock;
 
 use clap::builder::PossibleValue;
 use clap::error::{ContextKind, ErrorKind};
-use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
+use clap::{Arg, ArgAction, ArgMatches, Command};
+use serde::Deserialize;
 
-use crate::cli::args::Cli;
-use pages::{HelpPage, PAGES};
+static HELP: LazyLock<HelpFile> =
+    LazyLock::new(|| toml::from_str(include_str!("help.toml")).expect("the help file is valid"));
+
+/// The contents of `help.toml`, whose header describes the keys.
+#[derive(Deserialize)]
+struct HelpFile {
+    group: BTreeMap<String, FlagGroup>,
+    command: BTreeMap<String, HelpPage>,
+}
+
+#[derive(Deserialize)]
+struct FlagGroup {
+    heading: String,
+    flags: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct HelpPage {
+    essential: String,
+    groups: Vec<String>,
+    examples: Vec<(String, String)>,
+}
 
 const GLOBAL_HEADING: &str = "Global options";
 
@@ -23,7 +47,7 @@ const REMOVED_FLAGS: [(&str, &str); 3] = [
 
 /// The level of detail of the help output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Layout {
+enum Layout {
     /// `-h`: the essential flags, on one screen of 80 by 24 characters.
     Brief,
     /// `--help`: all flags, in two columns.
@@ -33,8 +57,8 @@ pub(crate) enum Layout {
 }
 
 /// Parses the arguments of this process. Exits after printing help, the version or a usage error.
-pub(crate) fn get_matches() -> ArgMatches {
-    Cli::command().try_get_matches().unwrap_or_else(|error| {
+pub(crate) fn get_matches(root: fn() -> Command) -> ArgMatches {
+    root().try_get_matches().unwrap_or_else(|error| {
         let mut flags = std::env::args_os().take_while(|arg| arg != "--");
         let layout = match error.kind() {
             ErrorKind::DisplayHelp if !flags.any(|arg| arg == "-h") => Layout::Full,
@@ -43,7 +67,7 @@ pub(crate) fn get_matches() -> ArgMatches {
             }
             _ => removed_flag_error(&error).unwrap_or(error).exit(),
         };
-        let help = build_command(layout).try_get_matches().err();
+        let help = build_command(root(), layout).try_get_matches().err();
         help.unwrap_or(error).exit()
     })
 }
@@ -56,24 +80,32 @@ fn removed_flag_error(error: &clap::Error) -> Option<clap::Error> {
     Some(clap::Error::raw(ErrorKind::UnknownArgument, message))
 }
 
-/// Returns the examples for a subcommand, as (description, command line) pairs.
-pub(crate) fn examples(command: &str) -> &'static [(&'static str, &'static str)] {
-    find_page(command).map_or(&[], |page| page.examples)
+/// Writes the man page of `root`, followed by a page for each subcommand.
+pub(crate) fn write_man_pages(root: Command, out: &mut dyn Write) -> io::Result<()> {
+    let mut root = build_command(root, Layout::Manual);
+    root.build();
+    for command in std::iter::once(&root).chain(root.get_subcommands()) {
+        let Some(page) = HELP.command.get(command.get_name()) else {
+            continue;
+        };
+        clap_mangen::Man::new(command.clone()).render(out)?;
+        writeln!(out, ".SH EXAMPLES")?;
+        for (purpose, line) in &page.examples {
+            writeln!(out, ".TP\n\\fB{}\\fR\n{purpose}", line.replace('-', "\\-"))?;
+        }
+    }
+    Ok(())
 }
 
-fn find_page(command: &str) -> Option<&'static HelpPage> {
-    PAGES.iter().find(|page| page.command == command)
-}
-
-/// Builds the clap command with its help formatted for `layout`.
-pub(crate) fn build_command(layout: Layout) -> Command {
+/// Formats the help of `root` and its subcommands for `layout`.
+fn build_command(root: Command, layout: Layout) -> Command {
     // The automatic help and version flags cannot be given a heading.
     let flag = |name: &'static str, short, action, help: &'static str| {
         let flag = Arg::new(name).short(short).long(name).global(true);
         flag.action(action).help(help)
     };
     let help = "Print help (-h for a summary, --help for all options)";
-    let root = Cli::command()
+    let root = root
         .disable_help_flag(true)
         .disable_version_flag(true)
         .disable_help_subcommand(layout == Layout::Brief)
@@ -84,7 +116,7 @@ pub(crate) fn build_command(layout: Layout) -> Command {
 }
 
 fn apply_layout(command: Command, layout: Layout) -> Command {
-    let Some(page) = find_page(command.get_name()) else {
+    let Some(page) = HELP.command.get(command.get_name()) else {
         return command;
     };
     let command = group_flags(command, page);
@@ -109,7 +141,10 @@ fn help_template(command: &Command, page: &HelpPage, layout: Layout) -> String {
     let style = command.get_styles().get_header();
     let head = format!("{{about}}\n\n{style}Examples:{style:#}\n{examples}");
     // In the brief layout, a command without arguments has nothing to list.
-    match layout == Layout::Brief && command.get_arguments().next().is_none() {
+    match layout == Layout::Brief
+        && command.get_arguments().next().is_none()
+        && !command.has_subcommands()
+    {
         true => head + "\n{usage-heading} {usage}{after-help}",
         false => head + "\n{usage-heading} {usage}\n\n{all-args}{after-help}",
     }
@@ -118,9 +153,11 @@ fn help_template(command: &Command, page: &HelpPage, layout: Layout) -> String {
 /// Sorts the flags and assigns their headings: essential, ungrouped, grouped, and global.
 fn group_flags(mut command: Command, page: &HelpPage) -> Command {
     let essential = page.essential.split(' ').map(|flag| (0, None, flag));
-    let grouped = page.groups.iter().flat_map(|group| {
-        let flags = group.flags.split(' ');
-        flags.map(|flag| (2, Some(group.heading), flag))
+    let grouped = page.groups.iter().flat_map(|name| {
+        let FlagGroup { heading, flags } = &HELP.group[name];
+        flags
+            .split(' ')
+            .map(|flag| (2, Some(heading.as_str()), flag))
     });
     let listed: Vec<_> = essential.chain(grouped).collect();
     let sort_key = |arg: &Arg| match listed.iter().position(|l| arg.get_long() == Some(l.2)) {
@@ -176,7 +213,10 @@ fn hide_nonessential(command: Command, page: &HelpPage) -> Command {
     let others: Vec<&str> = visible.map(Command::get_name).collect();
     let others: Vec<&str> = others.into_iter().filter(|n| !is_essential(n)).collect();
     let footer = match others.is_empty() {
-        true => format!("Run `splitbrain {} --help` for all options.", page.command),
+        true => format!(
+            "Run `splitbrain {} --help` for all options.",
+            command.get_name()
+        ),
         false => format!(
             "More commands: {}. Run `splitbrain --help` for details.",
             others.join(", ")
@@ -197,7 +237,8 @@ fn hide_nonessential(command: Command, page: &HelpPage) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::Parser;
+    use crate::cli::args::Cli;
+    use clap::{CommandFactory, Parser};
 
     #[test]
     fn removed_flags_name_their_replacement() {
@@ -217,7 +258,7 @@ mod tests {
     #[test]
     fn every_layout_is_a_valid_command() {
         for layout in [Layout::Brief, Layout::Full, Layout::Manual] {
-            build_command(layout).debug_assert();
+            build_command(Cli::command(), layout).debug_assert();
         }
     }
 
@@ -226,8 +267,9 @@ mod tests {
         let root = Cli::command();
         let visible = root.get_subcommands().filter(|sub| !sub.is_hide_set());
         for name in visible.chain([&root]).map(Command::get_name) {
-            assert!((2..=4).contains(&examples(name).len()), "{name}");
-            for (_, line) in examples(name) {
+            let examples = &HELP.command[name].examples;
+            assert!((2..=4).contains(&examples.len()), "{name}");
+            for (_, line) in examples {
                 let words = line
                     .split(' ')
                     .take_while(|word| !["|", ">"].contains(word));
@@ -246,15 +288,15 @@ mod tests {
             let mut flags = command.get_arguments().filter_map(Arg::get_long);
             flags.any(|flag| flag == name) || command.find_subcommand(name).is_some()
         };
-        for page in PAGES {
-            let subcommand = root.find_subcommand(page.command).unwrap_or(&root);
-            assert_eq!(subcommand.get_name(), page.command);
+        for (command, page) in &HELP.command {
+            let subcommand = root.find_subcommand(command).unwrap_or(&root);
+            assert_eq!(subcommand.get_name(), command);
             for name in page.essential.split_whitespace() {
-                assert!(has(subcommand, name), "{}: {name}", page.command);
+                assert!(has(subcommand, name), "{command}: {name}");
             }
-            for name in page.groups.iter().flat_map(|group| group.flags.split(' ')) {
-                assert!(root.get_subcommands().any(|sub| has(sub, name)), "{name}");
-            }
+        }
+        for name in HELP.group.values().flat_map(|group| group.flags.split(' ')) {
+            assert!(root.get_subcommands().any(|sub| has(sub, name)), "{name}");
         }
     }
 }
