@@ -133,8 +133,8 @@ pub(crate) struct RunFilters {
     #[arg(long, value_name = "N", default_value_t = 50)]
     limit: u32,
 
-    /// Results directory.
-    #[arg(long, value_name = "DIR", default_value = DEFAULT_STORE_DIR)]
+    /// Results directory, for `list runs`.
+    #[arg(value_name = "DIR", default_value = DEFAULT_STORE_DIR)]
     store: PathBuf,
 
     /// Output format.

@@ -24,7 +24,7 @@ final-with-question-mark.edn --model counter --level eventual | 1 | returned 0, 
 array-on-one-line.json --model register | 0 | is linearizable
 clojure-forms.edn --model register | 0 | is linearizable
 keys-without-flag.edn --model register | 0 | Detected [key value] tuples
-keys-without-flag.edn --model register --no-independent | 1 | FAIL
+keys-without-flag.edn --model register --independent=false | 1 | FAIL
 logs-one-after-another.jsonl --model register | 1 | `time` runs backwards at line 5
 logs-one-after-another.jsonl --model register --ignore-time | 0 | is linearizable
 txn-write-cycle.jsonl --model list-append --level read-uncommitted | 1 | Write cycle (G0)

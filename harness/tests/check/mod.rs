@@ -124,7 +124,7 @@ fn subset_sum_history() -> String {
 fn inconclusive_check_reports_progress_and_next_step() {
     let (report, _, exit) = check(
         &subset_sum_history(),
-        &["--model", "counter", "--memory", "1"],
+        &["--model", "counter", "--memory-limit", "1"],
     );
     assert_eq!(exit, Some(3), "{report}");
     insta::assert_snapshot!(strip_timing(&report), @r"
@@ -133,7 +133,7 @@ fn inconclusive_check_reports_progress_and_next_step() {
     Inconclusive: the memory limit was reached. The history is consistent up to line
     17 of 34. Every read is within the range of possible totals. The search stalled
     at a point with 16 pending operations, each of which can double the work. The
-    required limit cannot be estimated. Try --memory 1024.
+    required limit cannot be estimated. Try --memory-limit 1024.
     ");
     let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
     assert_eq!(exit, Some(1), "{report}");
@@ -167,12 +167,12 @@ fn suggested_memory_limit_is_sufficient() {
                 String::new()
             });
         }
-        let run = |memory: &str| check(&text, &["--model", "register", "--memory", memory]);
+        let run = |memory: &str| check(&text, &["--model", "register", "--memory-limit", memory]);
         let (report, _, exit) = run("1");
         assert_eq!(exit, Some(3), "{report}");
         let report = report.replace('\n', " ");
         let suggested = report
-            .split_once("--memory ")
+            .split_once("--memory-limit ")
             .and_then(|(_, rest)| rest.split_once(" should be enough"));
         let suggested = suggested.unwrap_or_else(|| panic!("{report}")).0;
         let (report, _, exit) = run(suggested);

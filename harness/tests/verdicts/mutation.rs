@@ -8,7 +8,7 @@ use crate::support::test_env::TestEnv;
 
 /// Runs `check-suite`, and returns the exit code and a map from variant name to outcome.
 fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
-    let line = format!("splitbrain check-suite --quick --seed 1 --format json {args}");
+    let line = format!("splitbrain check-suite --fail-fast --seed 1 --format json {args}");
     let output = env.run_shell(&line);
     let document: Value = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)));

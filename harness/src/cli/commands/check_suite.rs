@@ -63,7 +63,7 @@ pub(crate) struct CheckSuiteArgs {
 
     /// Stop grading a variant at its first failed item.
     #[arg(long)]
-    quick: bool,
+    fail_fast: bool,
 
     /// Random seed, shared by all variants.
     #[arg(long)]
@@ -151,7 +151,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
             return Ok(interrupts.exit_code().unwrap_or(Exit::Interrupted));
         };
         (document.seed, document.record) = (seed.to_string(), check.dir.display().to_string());
-        document.exhaustive = !args.quick && args.variant.is_empty();
+        document.exhaustive = !args.fail_fast && args.variant.is_empty();
         output.print(&match args.format {
             Format::Json => render::to_json(&document)?,
             Format::Human => render::suite_check_report(&document, output.style()),
@@ -206,7 +206,7 @@ impl SuiteCheck<'_> {
             let checked = mutant.check(
                 &baselines,
                 &dir,
-                self.args.quick,
+                self.args.fail_fast,
                 &mut progress,
                 cancellation,
             );

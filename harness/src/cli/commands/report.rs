@@ -29,9 +29,9 @@ pub(crate) struct ReportArgs {
     #[arg(value_name = "RUN")]
     results: Vec<PathBuf>,
 
-    /// Compare two results, and exit with 1 on any regression.
-    #[arg(long)]
-    compare: bool,
+    /// Compare RUN with the earlier result in DIR, and exit with 1 on any regression.
+    #[arg(long, value_name = "DIR")]
+    compare: Option<PathBuf>,
 
     /// Pack a run into one .tar.zst file.
     ///
@@ -56,33 +56,22 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
     let open = |path: &PathBuf| Ok::<_, CliError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
     let exports_run = args.bundle.is_some() || args.perfetto.is_some();
     let has_files = exports_run || args.reports.has_report_files();
-    match (&args.results[..], args.compare) {
-        ([_, _, ..], _) if has_files => {
-            return Err(CliError::usage(
-                "cannot write several results to one report file: specify a single result",
-            ));
-        }
-        ([before, after], true) => {
-            return compare(
-                [
-                    TestReport::from_outcome(&open(before)?),
-                    TestReport::from_outcome(&open(after)?),
-                ],
-                args.format,
-                output,
-            );
-        }
-        (_, true) => {
-            return Err(CliError::usage(
-                "--compare requires exactly two results: splitbrain report --compare A B",
-            ));
-        }
-        (_, false) => {}
-    }
     let results = match args.results.is_empty() {
         true => vec![latest_result("report")?],
         false => args.results.clone(),
     };
+    if has_files && (results.len() > 1 || args.compare.is_some()) {
+        let error = "cannot write several results to one report file: specify a single result";
+        return Err(CliError::usage(error));
+    }
+    if let Some(before) = &args.compare {
+        let [after] = &results[..] else {
+            let error = "--compare requires exactly two results: splitbrain report --compare A B";
+            return Err(CliError::usage(error));
+        };
+        let reports = [open(before)?, open(after)?].map(|it| TestReport::from_outcome(&it));
+        return compare(reports, args.format, output);
+    }
     for path in &results {
         let outcome = open(path)?;
         if !has_files {

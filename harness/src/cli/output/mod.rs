@@ -94,9 +94,9 @@ impl Output {
         render::history_report(check, self.style(), self.verbose || show_levels)
     }
 
-    /// Renders the report for a graded suite. With `is_full`, shows every failed item in full.
-    pub(crate) fn render_grade_report(&self, grade: &GradeDocument, is_full: bool) -> String {
-        match is_full {
+    /// Renders the report for a graded suite. Shows every failed item in full if `--verbose` is set.
+    pub(crate) fn render_grade_report(&self, grade: &GradeDocument) -> String {
+        match self.verbose {
             true => render::full_grade_report(grade, self.style()),
             false => render::grade_report(grade, self.style()),
         }

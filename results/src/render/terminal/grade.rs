@@ -36,7 +36,7 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         let mut text = render_replay_command(grade, style);
         text += &style.paint(
             Tone::Faint,
-            "Use --full to see the details of every failed item.",
+            "Use --verbose to see the details of every failed item.",
         );
         parts.push(text + "\n");
     }

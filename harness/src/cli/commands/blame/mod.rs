@@ -54,7 +54,7 @@ pub(crate) struct BlameArgs {
 
     /// Maximum search time in seconds.
     #[arg(long, value_name = "S", default_value_t = 300)]
-    max_seconds: u64,
+    timeout: u64,
 
     /// Number of runs to execute in parallel [default: number of CPUs]
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
@@ -195,7 +195,7 @@ async fn sample(
         is_complete: false,
     };
     let (progress, mut runs) = (Progress::new(output, "continuations"), 0);
-    while progress.elapsed() < Duration::from_secs(args.max_seconds) {
+    while progress.elapsed() < Duration::from_secs(args.timeout) {
         let batch = samples.narrowing.next_batch();
         let stop_ns = baseline.deadline_ns(samples.narrowing.tolerance_ns);
         samples.is_complete = batch.is_empty();

@@ -172,7 +172,7 @@ fn format_basis(blame: &BlameDocument) -> String {
         ));
     }
     if !blame.complete {
-        text.push_str(" The search was stopped early by --max-runs, --max-seconds or a signal.");
+        text.push_str(" The search was stopped early by --max-runs, --timeout or a signal.");
     }
     text
 }

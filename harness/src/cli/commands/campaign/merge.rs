@@ -53,7 +53,7 @@ pub(super) fn merge(args: &super::CampaignArgs, output: &Output) -> Result<Exit,
     let merged = merged
         .merge(existing)
         .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
-    let previous = choose_previous(dir, &merged.manifest, args.previous.as_deref())?;
+    let previous = choose_previous(dir, &merged.manifest, args.compare.as_deref())?;
     finish_campaign(
         dir,
         merged,

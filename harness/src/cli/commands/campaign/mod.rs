@@ -96,7 +96,7 @@ pub(crate) struct CampaignArgs {
     /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
     /// next to the output directory]
     #[arg(long, value_name = "DIR")]
-    previous: Option<PathBuf>,
+    compare: Option<PathBuf>,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -147,7 +147,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
             pluralize(records.runs.len(), "run")
         ));
     }
-    let previous = choose_previous(dir, &records.manifest, args.previous.as_deref())?;
+    let previous = choose_previous(dir, &records.manifest, args.compare.as_deref())?;
     dir.write(&records)?;
     let schedule = build_schedule(&plan, previous.as_deref(), &records);
     let signal_exit = crate::cli::build_runtime()?.block_on(run_remaining(

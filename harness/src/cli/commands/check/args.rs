@@ -35,13 +35,10 @@ pub(crate) struct CheckArgs {
     #[arg(long)]
     pub(super) all_levels: bool,
 
-    /// Read values as Jepsen's independent [key, value] pairs, even if they are not detected.
-    #[arg(long)]
-    pub(super) independent: bool,
-
-    /// Never read values as [key, value] pairs.
-    #[arg(long, conflicts_with = "independent")]
-    pub(super) no_independent: bool,
+    /// Whether to read values as Jepsen's independent [key, value] pairs [default: detected]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true", hide_possible_values = true)]
+    pub(super) independent: Option<bool>,
 
     /// Keep the order of the file, even if `time` contradicts it.
     #[arg(long)]
@@ -73,9 +70,9 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_name = "S")]
     pub(super) timeout: Option<u64>,
 
-    /// Memory limit for the search, in megabytes.
-    #[arg(long, value_name = "MB", default_value_t = 1024)]
-    pub(super) memory: usize,
+    /// Memory limit for the search, in MiB.
+    #[arg(long, value_name = "MIB", default_value_t = 1024)]
+    pub(super) memory_limit: usize,
 
     /// Write an HTML report that visualizes the violation.
     #[arg(long, value_name = "FILE")]

@@ -5,7 +5,7 @@ use checker::report::UndecidedObject;
 
 use super::args::CheckArgs;
 
-/// The largest value of `--timeout` (in seconds, about 12 days) or `--memory` (in megabytes, a
+/// The largest value of `--timeout` (in seconds, about 12 days) or `--memory-limit` (in megabytes, a
 /// terabyte) that is worth suggesting.
 const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 
@@ -20,8 +20,8 @@ pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> St
             ("--timeout", given, given.saturating_mul(10).max(60))
         }
         Exhausted::Memory => {
-            let given = (args.memory as u64).max(1);
-            ("--memory", given, given.saturating_mul(8).max(1024))
+            let given = (args.memory_limit as u64).max(1);
+            ("--memory-limit", given, given.saturating_mul(8).max(1024))
         }
         Exhausted::PendingOps => {
             return "More time or memory will not help. Record a history with fewer concurrent \

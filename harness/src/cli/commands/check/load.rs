@@ -75,14 +75,13 @@ pub(super) fn load(
 
 impl LoadedHistory {
     fn split_tuples(&mut self, args: &CheckArgs) {
-        let is_detected =
-            !args.independent && !args.no_independent && self.history.has_key_tuples();
+        let is_detected = args.independent.is_none() && self.history.has_key_tuples();
         if is_detected {
             let note = "Detected [key value] tuples, so each key is checked separately. Pass \
-                        --no-independent if the pairs are plain values.";
+                        --independent=false if the pairs are plain values.";
             self.notes.push(note.to_owned());
         }
-        if (args.independent || is_detected)
+        if args.independent.unwrap_or(is_detected)
             && let Err(error) = self.history.split_key_tuples()
         {
             self.truncation = Some(Truncation::new(error.line, &error));

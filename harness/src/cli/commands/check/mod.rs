@@ -240,7 +240,7 @@ impl CheckLimits {
     fn new(args: &CheckArgs) -> Self {
         Self {
             timeout: args.timeout.map(Duration::from_secs),
-            memory_bytes: args.memory.saturating_mul(1 << 20),
+            memory_bytes: args.memory_limit.saturating_mul(1 << 20),
             spent: Cell::default(),
         }
     }

@@ -47,12 +47,6 @@ pub(crate) struct GradeArgs {
     #[arg(long, value_name = "ID")]
     pub(crate) item: Vec<String>,
 
-    /// Show every failed item in full.
-    ///
-    /// By default, each distinct failure is shown once.
-    #[arg(long)]
-    pub(crate) full: bool,
-
     /// Directory of programs, used by clusters and by items that specify their own program.
     /// DIR is never modified. If you also pass --bin, its program replaces the cluster's background
     /// processes.
@@ -63,7 +57,7 @@ pub(crate) struct GradeArgs {
     ///
     /// DIR can also be an archive from a learning management system. Run the same command again to
     /// resume, or to regrade the submissions that changed. The default seed is 1.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir", "full"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
     /// With --all: number of submissions to grade in parallel [default: one per CPU]
@@ -139,7 +133,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
     if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
         RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
     }
-    let table = output.render_grade_report(&document, args.full);
+    let table = output.render_grade_report(&document);
     let exit = signal_exit.unwrap_or(exit_code(&document));
     let outcome = CommandOutcome {
         dir,

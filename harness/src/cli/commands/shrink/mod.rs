@@ -44,7 +44,7 @@ pub(crate) struct ShrinkArgs {
 
     /// Maximum search time in seconds.
     #[arg(long, value_name = "S", default_value_t = 300)]
-    pub(crate) max_seconds: u64,
+    pub(crate) timeout: u64,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -72,7 +72,7 @@ pub(crate) fn run_quietly(
         program: RerunProgram::default(),
         out: None,
         max_runs: 200,
-        max_seconds: 60,
+        timeout: 60,
         format: Format::Json,
         limits: limits.clone(),
     };
@@ -243,7 +243,7 @@ fn format_summary(shrinker: &Shrinker, complete: bool) -> String {
     let end = if complete {
         "."
     } else {
-        ". The search reached --max-runs or --max-seconds, so a smaller run may exist."
+        ". The search reached --max-runs or --timeout, so a smaller run may exist."
     };
     if from == to {
         return format!("Found nothing smaller than the original ({from}) in {runs}{end}");

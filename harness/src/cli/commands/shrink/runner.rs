@@ -45,14 +45,14 @@ impl CandidateRunner<'_> {
 
     /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal
     /// stopped the search early.
-    #[expect(clippy::disallowed_methods, reason = "--max-seconds is real time")]
+    #[expect(clippy::disallowed_methods, reason = "--timeout is real time")]
     pub(super) fn search(
         &mut self,
         shrinker: &mut Shrinker,
         args: &ShrinkArgs,
     ) -> Result<bool, CliError> {
         let started_at = Instant::now();
-        let limit = Duration::from_secs(args.max_seconds);
+        let limit = Duration::from_secs(args.timeout);
         let mut failure = Ok(());
         let is_complete = shrinker.shrink(|candidate, state| {
             if state.run_count() >= args.max_runs || started_at.elapsed() >= limit {
