@@ -327,7 +327,8 @@ fn untrusted_shard_cannot_escape_its_directory() {
     let linked = "for run in $(dirname c/runs/*/nodes); do
             rm -r $run/nodes; ln -s $PWD/mine $run/nodes
         done
-        splitbrain report $run --bundle b; splitbrain report b; splitbrain campaign --merge c --out m
+        splitbrain report $run --bundle b; splitbrain report b
+        splitbrain campaign --merge c --out m
         ls m/runs/*/plan.json runs/received/*/plan.json && ! find m runs | grep secret";
     env.assert_prints(linked, "");
     let renamed = r#"sed -i 's|"id":"[^"]*|"id":"../../mine|' c/results.jsonl

@@ -1,4 +1,4 @@
-//! Checks that `--format json` output conforms to the schemas that `splitbrain generate schema` prints.
+//! Checks that `--format json` output conforms to the schemas that `generate schema` prints.
 
 use serde_json::Value;
 

@@ -94,7 +94,7 @@ impl Output {
         render::history_report(check, self.style(), self.verbose || show_levels)
     }
 
-    /// Renders the report for a graded suite. Shows every failed item in full if `--verbose` is set.
+    /// Renders the report for a graded suite, in full if `--verbose` is set.
     pub(crate) fn render_grade_report(&self, grade: &GradeDocument) -> String {
         match self.verbose {
             true => render::full_grade_report(grade, self.style()),

@@ -1,5 +1,5 @@
-//! `splitbrain campaign --merge`: combines the shards of a campaign. Also loads and finalizes campaign
-//! directories for `splitbrain campaign`.
+//! `splitbrain campaign --merge`: combines the shards of a campaign. Also loads and finalizes
+//! campaign directories for `splitbrain campaign`.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -5,7 +5,7 @@ use checker::report::UndecidedObject;
 
 use super::args::CheckArgs;
 
-/// The largest value of `--timeout` (in seconds, about 12 days) or `--memory-limit` (in megabytes, a
+/// The largest value of `--timeout` (in seconds, about 12 days) or `--memory-limit` (in MiB, a
 /// terabyte) that is worth suggesting.
 const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 
