@@ -22,15 +22,8 @@ const MAX_TOTAL_BODY_BYTES: u64 = 16 << 20;
 const MAX_BODY_BYTES: usize = 20_000;
 /// Maximum length of an operation's key or value.
 const MAX_VALUE_CHARS: usize = 60;
-
-/// The limit on the number of messages loaded from a long run.
-#[derive(Debug, Clone, Copy)]
-pub enum MessageLimit {
-    /// Up to 200,000 messages, for the HTML report.
-    Page,
-    /// Up to 2,000,000 messages, for external viewers.
-    Export,
-}
+/// Maximum number of messages that are loaded from a long run.
+const MAX_MESSAGES: u64 = 200_000;
 
 /// The displayed fields of a history line. Values are left unparsed, because a read may return
 /// thousands of elements.
@@ -59,7 +52,7 @@ struct MessageWindows {
 }
 
 impl MessageWindows {
-    fn new(run: &VerdictDocument, max_messages: u64) -> Self {
+    fn new(run: &VerdictDocument) -> Self {
         let count = run.stats.messages.all;
         let anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
         let centers: BTreeSet<u64> = anomalies
@@ -67,12 +60,12 @@ impl MessageWindows {
             .chain([0, count])
             .collect();
         Self {
-            radius: if count <= max_messages {
-                max_messages
+            radius: if count <= MAX_MESSAGES {
+                MAX_MESSAGES
             } else {
-                max_messages / 2 / centers.len() as u64
+                MAX_MESSAGES / 2 / centers.len() as u64
             },
-            max_body_bytes: ((MAX_TOTAL_BODY_BYTES / count.clamp(1, max_messages)) as usize)
+            max_body_bytes: ((MAX_TOTAL_BODY_BYTES / count.clamp(1, MAX_MESSAGES)) as usize)
                 .clamp(100, MAX_BODY_BYTES),
             centers,
         }
@@ -92,18 +85,8 @@ impl Trace {
     /// # Errors
     ///
     /// Fails if the journal cannot be opened, or if reading the journal or the history fails.
-    pub fn read(
-        dir: &RunDir,
-        run: &VerdictDocument,
-        limit: MessageLimit,
-    ) -> Result<Self, RunDirError> {
-        let windows = MessageWindows::new(
-            run,
-            match limit {
-                MessageLimit::Page => 200_000,
-                MessageLimit::Export => 2_000_000,
-            },
-        );
+    pub fn read(dir: &RunDir, run: &VerdictDocument) -> Result<Self, RunDirError> {
+        let windows = MessageWindows::new(run);
         let names: Vec<String> = run.nodes.iter().map(|node| node.id.clone()).collect();
         let log = |id: &String| {
             read_timestamped_log(

@@ -1,7 +1,6 @@
-//! Tests of evidence tracing and the Perfetto export, using a small journal.
+//! Tests of evidence tracing, using a small journal.
 
 use checker::report::{Anomaly, AnomalyKind};
-use prost::Message;
 use serde_json::json;
 
 use super::*;
@@ -83,17 +82,4 @@ fn traces_value_propagation() {
     };
     let messages = sample_trace().evidence_messages(&anomaly);
     assert_eq!(messages, (vec![0], vec![3, 4]));
-}
-
-#[test]
-fn perfetto_flows_have_two_ends() {
-    let packets = perfetto::PerfettoTrace::decode(&sample_trace().to_perfetto()[..])
-        .expect("valid protobuf")
-        .packets;
-    let flows: Vec<u64> = packets
-        .into_iter()
-        .filter_map(|packet| packet.track_event)
-        .flat_map(|event| event.flow_ids)
-        .collect();
-    assert_eq!(flows, [1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6]);
 }

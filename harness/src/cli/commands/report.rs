@@ -9,14 +9,13 @@ use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, ReportCase, TestReport};
 use results::run_dir::REPORT_FILE;
-use results::trace::{MessageLimit, Trace};
 use results::{Exit, RunDir, store};
 use serde_json::json;
 
 use crate::cli::CliError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
-use crate::cli::output::{Output, write_file};
+use crate::cli::output::Output;
 use crate::cli::store::{latest_result, unpack_if_bundle};
 use crate::run::report::save_html;
 
@@ -39,10 +38,6 @@ pub(crate) struct ReportArgs {
     #[arg(long, value_name = "FILE")]
     bundle: Option<PathBuf>,
 
-    /// Export a run as a Perfetto trace.
-    #[arg(long, value_name = "FILE")]
-    perfetto: Option<PathBuf>,
-
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -54,8 +49,7 @@ pub(crate) struct ReportArgs {
 /// Runs `splitbrain report`.
 pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> {
     let open = |path: &PathBuf| Ok::<_, CliError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
-    let exports_run = args.bundle.is_some() || args.perfetto.is_some();
-    let has_files = exports_run || args.reports.has_report_files();
+    let has_files = args.bundle.is_some() || args.reports.has_report_files();
     let results = match args.results.is_empty() {
         true => vec![latest_result("report")?],
         false => args.results.clone(),
@@ -85,36 +79,21 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
             }
         }
         args.reports.write_reports(&outcome, args.format, output)?;
-        if exports_run {
-            export_run(args, &outcome)?;
+        if let Some(file) = &args.bundle {
+            write_bundle(&outcome, file)?;
         }
     }
     Ok(Exit::Valid)
 }
 
-fn export_run(args: &ReportArgs, outcome: &CommandOutcome) -> Result<(), CliError> {
-    let ResultDocument::Run(run) = &outcome.document else {
+fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), CliError> {
+    let ResultDocument::Run(_) = &outcome.document else {
         return Err(CliError::usage(
-            "--bundle and --perfetto require a single run (see `splitbrain list runs`)",
+            "--bundle requires a single run (see `splitbrain list runs`)",
         ));
     };
-    let dir = RunDir::open(&outcome.dir)?;
-    if let Some(file) = args.bundle.as_deref() {
-        let failed = |error| {
-            CliError::new(
-                Exit::CannotCreate,
-                format!("{}: {error}", Path::display(file)),
-            )
-        };
-        store::pack(dir.path(), file).map_err(failed)?;
-    }
-    if let Some(file) = &args.perfetto {
-        write_file(
-            file,
-            Trace::read(&dir, run, MessageLimit::Export)?.to_perfetto(),
-        )?;
-    }
-    Ok(())
+    store::pack(RunDir::open(&outcome.dir)?.path(), file)
+        .map_err(|error| CliError::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
 }
 
 /// Prints the cases whose verdict, points or failure differ between two reports. Returns

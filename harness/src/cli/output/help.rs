@@ -42,7 +42,7 @@ const GLOBAL_HEADING: &str = "Global options";
 const REMOVED_FLAGS: [(&str, &str); 3] = [
     ("--ctrf", "--junit"),
     ("--tap", "--junit"),
-    ("--shiviz", "--perfetto"),
+    ("--shiviz", "--html"),
 ];
 
 /// The level of detail of the help output.

@@ -12,7 +12,7 @@ use results::document::{CheckDocument, GradeDocument, ItemResult};
 use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
 use results::render::{self, LinkBase};
 use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
-use results::trace::{MessageLimit, Op, Trace};
+use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
 
 pub use linearization::Linearizer;
@@ -93,7 +93,7 @@ fn load_trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
     if !dir.join(JOURNAL_FILE).is_file() {
         return Ok(Trace::default());
     }
-    let mut trace = Trace::read(&RunDir::open(dir)?, run, MessageLimit::Page)?;
+    let mut trace = Trace::read(&RunDir::open(dir)?, run)?;
     linearization::annotate_run(dir, &mut trace);
     Ok(trace)
 }
