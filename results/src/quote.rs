@@ -81,18 +81,10 @@ pub fn shell_quote(word: &str) -> String {
     quoted.unwrap_or_default().into_owned()
 }
 
-/// Removes ANSI control sequences (ECMA-48 CSI), which set colours and move the cursor.
+/// Removes ANSI escape sequences, and ASCII control characters other than whitespace.
 #[must_use]
 pub fn strip_ansi(text: &str) -> String {
-    let mut parts = text.split("\u{1b}[");
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let rest = part.trim_start_matches(|c| matches!(c, ' '..='?'));
-        plain += rest
-            .strip_prefix(|c| matches!(c, '@'..='~'))
-            .unwrap_or(rest);
-    }
-    plain
+    anstream::adapter::strip_str(text).to_string()
 }
 
 /// Returns whether a line of stderr only logs a sent or received message, as Maelstrom's libraries
@@ -167,6 +159,8 @@ mod tests {
     fn colour_codes_are_removed() {
         let coloured = "\u{1b}[0m\u{1b}[1;38;5;9merror\u{1b}[m: a[0]\u{1b}[2K\u{1b}[3";
         assert_eq!(strip_ansi(coloured), "error: a[0]");
+        let link = "\u{1b}]8;;file:///a.c\u{7}é.c\u{1b}]8;;\u{1b}\\:\t1\n";
+        assert_eq!(strip_ansi(link), "é.c:\t1\n");
     }
 
     #[test]

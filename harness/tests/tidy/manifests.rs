@@ -52,7 +52,6 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
 /// Packages that access the operating system or the terminal. Only the harness may use them, except
 /// as [`NETWORK_EXCEPTION`] allows.
 pub(crate) const HARNESS_ONLY_PACKAGES: &[&str] = &[
-    "anstream",
     "clap",
     "clap_complete",
     "clap_mangen",

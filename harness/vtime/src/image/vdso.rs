@@ -1,5 +1,9 @@
 //! The vDSO: a small shared library that the kernel maps into every process.
 
+use object::elf::{self, FileHeader64, Sym64};
+use object::read::elf::{Dyn, FileHeader, HashTable, ProgramHeader, Sym};
+use object::{LittleEndian, ReadRef, StringTable};
+
 use crate::arch::page::{REDIRECT_BYTES, VDSO_PREFIX};
 use crate::arch::{CODE_ALIGNMENT, SYSCALL_INSTRUCTION};
 
@@ -36,51 +40,21 @@ pub(crate) struct Vdso {
     syscall_offset: Option<u64>,
 }
 
-// Segment types, segment flags and dynamic tags from the ELF specification.
-const PT_LOAD: u32 = 1;
-const PT_DYNAMIC: u32 = 2;
-const PF_X: u32 = 1;
-const DT_HASH: u64 = 4;
-const DT_STRTAB: u64 = 5;
-const DT_SYMTAB: u64 = 6;
+/// The ELF class and byte order of every supported architecture.
+type Elf = FileHeader64<LittleEndian>;
+type Segment = <Elf as FileHeader>::ProgramHeader;
 
-const PROGRAM_HEADER_BYTES: usize = 56;
-const SYMBOL_BYTES: usize = 24;
 /// Size of the jump that overwrites the start of a function.
 const REDIRECT_LEN: u64 = REDIRECT_BYTES as u64;
 
 impl Vdso {
     /// Parses the in-memory ELF image. Returns `None` if it is malformed or unsupported.
+    ///
+    /// `bytes` may be a prefix of the image, so this does not use the section headers at its end.
     pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
-        let image = ElfImage(bytes);
-        if bytes.get(..5)? != b"\x7fELF\x02" {
-            return None;
-        }
-        let (headers_offset, segments) = (
-            image.read_u64(32)? as usize,
-            usize::from(image.read_u16(56)?),
-        );
-        let mut dynamic_offset = None;
-        let mut syscall_offsets = Vec::new();
-        for index in 0..segments {
-            let at = headers_offset.checked_add(index * PROGRAM_HEADER_BYTES)?;
-            let (kind, flags) = (image.read_u32(at)?, image.read_u32(at.checked_add(4)?)?);
-            let offset = image.read_u64(at.checked_add(8)?)? as usize;
-            let length = image.read_u64(at.checked_add(32)?)? as usize;
-            if kind == PT_DYNAMIC {
-                dynamic_offset = Some(offset);
-            } else if kind == PT_LOAD && flags & PF_X != 0 {
-                let end = offset.saturating_add(length).min(bytes.len());
-                let code = bytes.get(offset..end)?;
-                let calls = code
-                    .windows(SYSCALL_INSTRUCTION.len())
-                    .enumerate()
-                    .step_by(CODE_ALIGNMENT)
-                    .filter(|(_, instruction)| *instruction == SYSCALL_INSTRUCTION);
-                syscall_offsets.extend(calls.map(|(at, _)| (offset + at) as u64));
-            }
-        }
-        let functions = image.functions(dynamic_offset?)?;
+        let header = Elf::parse(bytes).ok()?;
+        let segments = header.program_headers(LittleEndian, bytes).ok()?;
+        let functions = find_functions(segments, bytes)?;
         // Ignore system call instructions in the first bytes of a function, which the jump to the
         // clock page will overwrite.
         let is_preserved = |at: &u64| {
@@ -88,7 +62,11 @@ impl Vdso {
                 at + SYSCALL_INSTRUCTION.len() as u64 <= *f || *at >= f + REDIRECT_LEN
             })
         };
-        let syscall_offset = syscall_offsets.into_iter().find(is_preserved);
+        let syscall_offset = segments
+            .iter()
+            .filter(|segment| is_code(segment))
+            .flat_map(|segment| syscall_offsets(segment, bytes))
+            .find(is_preserved);
         Some(Self {
             functions,
             syscall_offset,
@@ -106,61 +84,49 @@ impl Vdso {
     }
 }
 
-/// Bounds-checked access to an ELF image that may be truncated or corrupt.
-struct ElfImage<'a>(&'a [u8]);
+fn is_code(segment: &Segment) -> bool {
+    segment.p_type(LittleEndian) == elf::PT_LOAD
+        && segment.p_flags(LittleEndian).contains(elf::PF_X)
+}
 
-impl ElfImage<'_> {
-    fn functions(&self, dynamic_offset: usize) -> Option<Vec<(VdsoFunction, u64)>> {
-        let (mut symbols, mut strings, mut hash) = (None, None, None);
-        let mut at = dynamic_offset;
-        while let (Some(kind), Some(value)) = (self.read_u64(at), self.read_u64(at.checked_add(8)?))
-        {
-            match kind {
-                0 => break,
-                DT_HASH => hash = Some(value as usize),
-                DT_STRTAB => strings = Some(value as usize),
-                DT_SYMTAB => symbols = Some(value as usize),
-                _ => {}
-            }
-            at = at.checked_add(16)?;
+/// Returns the offsets of the system call instructions in the part of `segment` that `image` has.
+fn syscall_offsets(segment: &Segment, image: &[u8]) -> impl Iterator<Item = u64> {
+    let (start, length) = segment.file_range(LittleEndian);
+    let end = start.saturating_add(length).min(image.len() as u64);
+    (start..end)
+        .step_by(CODE_ALIGNMENT)
+        .filter(move |at| image[*at as usize..end as usize].starts_with(&SYSCALL_INSTRUCTION))
+}
+
+/// Looks up the functions to redirect in the dynamic symbol table. A vDSO is linked at address 0,
+/// so its addresses are also offsets in the image.
+fn find_functions(segments: &[Segment], image: &[u8]) -> Option<Vec<(VdsoFunction, u64)>> {
+    let dynamic = segments
+        .iter()
+        .find_map(|segment| segment.dynamic(LittleEndian, image).ok()?)?;
+    let table = |tag| {
+        let mut entries = dynamic.iter();
+        let entry = entries.find(|entry| entry.d_tag(LittleEndian) == tag)?;
+        Some(entry.d_val(LittleEndian))
+    };
+    let (symbols, strings) = (table(elf::DT_SYMTAB)?, table(elf::DT_STRTAB)?);
+    let count = match table(elf::DT_HASH) {
+        Some(hash) => {
+            let hash = HashTable::<Elf>::parse(LittleEndian, image.get(hash as usize..)?);
+            hash.ok()?.symbol_table_length() as usize
         }
-        let (symbols, strings) = (symbols?, strings?);
-        let count = match hash {
-            Some(hash) => self.read_u32(hash.checked_add(4)?)? as usize,
-            // Without a hash table, assume that the string table follows the symbol table.
-            None => strings.checked_sub(symbols)? / SYMBOL_BYTES,
-        };
-        let max_symbols = self.0.len() / SYMBOL_BYTES;
-        let symbol =
-            |index: usize| self.symbol(symbols.checked_add(index * SYMBOL_BYTES)?, strings);
-        Some((0..count.min(max_symbols)).filter_map(symbol).collect())
-    }
-
-    fn symbol(&self, at: usize, strings: usize) -> Option<(VdsoFunction, u64)> {
-        let name_offset = strings.checked_add(self.read_u32(at)? as usize)?;
-        let value = self.read_u64(at.checked_add(8)?)?;
-        let rest = self.0.get(name_offset..)?;
-        let end = rest.iter().position(|b| *b == 0)?;
-        let function = VdsoFunction::from_symbol_name(&rest[..end])?;
-        let fits = value.checked_add(REDIRECT_LEN)? <= self.0.len() as u64;
-        fits.then_some((function, value))
-    }
-
-    fn read_u16(&self, at: usize) -> Option<u16> {
-        self.read_array(at).map(u16::from_le_bytes)
-    }
-
-    fn read_u32(&self, at: usize) -> Option<u32> {
-        self.read_array(at).map(u32::from_le_bytes)
-    }
-
-    fn read_u64(&self, at: usize) -> Option<u64> {
-        self.read_array(at).map(u64::from_le_bytes)
-    }
-
-    fn read_array<const N: usize>(&self, at: usize) -> Option<[u8; N]> {
-        self.0.get(at..at.checked_add(N)?)?.try_into().ok()
-    }
+        // Without a hash table, assume that the string table follows the symbol table.
+        None => strings.checked_sub(symbols)? as usize / size_of::<Sym64<LittleEndian>>(),
+    };
+    let symbols: &[Sym64<LittleEndian>] = image.read_slice_at(symbols, count).ok()?;
+    let strings = <StringTable<'_>>::new(image.get(strings as usize..)?);
+    let functions = symbols.iter().filter_map(|symbol| {
+        let function = VdsoFunction::from_symbol_name(symbol.name(LittleEndian, strings).ok()?)?;
+        let offset = symbol.st_value(LittleEndian);
+        let fits = offset.checked_add(REDIRECT_LEN)? <= image.len() as u64;
+        fits.then_some((function, offset))
+    });
+    Some(functions.collect())
 }
 
 #[cfg(test)]

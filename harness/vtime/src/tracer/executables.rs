@@ -2,8 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::Read;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::MetadataExt;
+
+use memchr::memmem;
+use object::elf::FileHeader64;
+use object::read::elf::{FileHeader, SectionHeader};
+use object::{LittleEndian, ReadCache, StringTable};
 
 use crate::sys::trace::Tid;
 
@@ -16,6 +20,9 @@ const RANDOM_DEVICE_SYMBOL: &[u8] = b"St13random_device ";
 /// Size limit for scanning. Larger files are assumed to be interpreters that do not use
 /// `std::random_device`.
 const MAX_SCAN_BYTES: u64 = 32 << 20;
+
+/// Limit on the section headers that are read, because the executable is untrusted.
+const MAX_SECTIONS: u32 = 1 << 12;
 
 /// Caches whether an executable uses `std::random_device`, keyed by its device, inode number and
 /// modification time.
@@ -33,64 +40,41 @@ impl ExecutableCache {
             return false;
         }
         let key = (metadata.dev(), metadata.ino(), metadata.mtime());
-        *self.0.entry(key).or_insert_with(|| {
-            let mut bytes = Vec::new();
-            let read = File::open(&path).and_then(|mut file| file.read_to_end(&mut bytes));
-            read.is_ok() && contains_random_device(&bytes)
-        })
+        let scan = || fs::read(&path).is_ok_and(|bytes| contains_random_device(&bytes));
+        *self.0.entry(key).or_insert_with(scan)
     }
 }
 
 fn contains_random_device(bytes: &[u8]) -> bool {
-    let (first, rest) = (
-        RANDOM_DEVICE_SYMBOL[0],
-        &RANDOM_DEVICE_SYMBOL[1..RANDOM_DEVICE_SYMBOL.len() - 1],
-    );
-    let mut remaining = bytes;
-    while let Some(at) = remaining.iter().position(|byte| *byte == first) {
-        remaining = &remaining[at + 1..];
-        let after = remaining.strip_prefix(rest).and_then(<[u8]>::first);
-        if after.is_some_and(u8::is_ascii_digit) {
-            return true;
-        }
-    }
-    false
+    let name = RANDOM_DEVICE_SYMBOL.trim_ascii_end();
+    memmem::find_iter(bytes, name)
+        .any(|at| bytes.get(at + name.len()).is_some_and(u8::is_ascii_digit))
 }
 
 /// Returns whether the executable of this process was built by Go 1.13 or later. The linker adds a
 /// `.go.buildinfo` section, which stripping does not remove.
 pub(super) fn is_go_program(tid: Tid) -> bool {
-    let file = File::open(format!("/proc/{tid}/exe"));
-    let names = file.ok().and_then(|file| read_section_names(&file));
-    names.is_some_and(|names| {
-        names
-            .split(|byte| *byte == 0)
-            .any(|name| name == b".go.buildinfo")
-    })
+    has_section(tid, b".go.buildinfo") == Some(true)
 }
 
-/// Reads the section name table of a 64-bit little-endian ELF file. Returns `None` if the file has
-/// no such table or the table is implausibly large.
-fn read_section_names(file: &File) -> Option<Vec<u8>> {
-    const E_SHOFF: u64 = 0x28;
-    const E_SHSTRNDX: u64 = 0x3e;
-    const SECTION_HEADER_BYTES: u64 = 64;
-    const SH_OFFSET: u64 = 0x18;
-    const SH_SIZE: u64 = 0x20;
-    const MAX_TABLE_BYTES: u64 = 1 << 16;
-    let field = |base: u64, offset: u64, length: usize| {
-        let mut bytes = [0; 8];
-        let at = base.checked_add(offset)?;
-        file.read_exact_at(&mut bytes[..length], at).ok()?;
-        Some(u64::from_le_bytes(bytes))
-    };
-    let index = field(0, E_SHSTRNDX, 2)?;
-    let header = field(0, E_SHOFF, 8)?.checked_add(index * SECTION_HEADER_BYTES)?;
-    let size = field(header, SH_SIZE, 8).filter(|size| *size <= MAX_TABLE_BYTES)?;
-    let mut names = vec![0; size as usize];
-    file.read_exact_at(&mut names, field(header, SH_OFFSET, 8)?)
-        .ok()?;
-    Some(names)
+/// Returns whether the executable of this process has the section `name`, or `None` if it is not a
+/// readable 64-bit little-endian ELF file. Reads only the headers and the names of the sections.
+fn has_section(tid: Tid, name: &[u8]) -> Option<bool> {
+    let file = &ReadCache::new(File::open(format!("/proc/{tid}/exe")).ok()?);
+    let header = FileHeader64::<LittleEndian>::parse(file).ok()?;
+    if header.shnum(LittleEndian, file).ok()? > MAX_SECTIONS {
+        return None;
+    }
+    let sections = header.section_headers(LittleEndian, file).ok()?;
+    let names = sections.get(header.shstrndx(LittleEndian, file).ok()? as usize)?;
+    let (start, size) = names.file_range(LittleEndian)?;
+    // `FileHeader::sections` would read the whole name table, however large it claims to be.
+    let names = StringTable::lazy(file, start, start.checked_add(size)?);
+    Some(
+        sections
+            .iter()
+            .any(|it| it.name(LittleEndian, names) == Ok(name)),
+    )
 }
 
 #[cfg(test)]
@@ -99,10 +83,9 @@ mod tests {
 
     #[test]
     fn test_executable_has_sections_but_is_not_a_go_program() {
-        let file = File::open("/proc/self/exe").expect("the executable is readable");
-        let names = read_section_names(&file).expect("a section name table");
-        assert!(names.split(|byte| *byte == 0).any(|name| name == b".text"));
-        assert!(!is_go_program(std::process::id().cast_signed()));
+        let tid = std::process::id().cast_signed();
+        assert_eq!(has_section(tid, b".text"), Some(true));
+        assert!(!is_go_program(tid));
     }
 
     #[test]

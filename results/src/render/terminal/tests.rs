@@ -125,25 +125,12 @@ fn colour_does_not_affect_layout() {
     ] {
         let colourful = run_report(&run, COLOUR);
         assert!(colourful.contains("\u{1b}["));
-        let stripped = strip_ansi(&colourful);
+        let stripped: String = crate::quote::strip_ansi(&colourful)
+            .lines()
+            .map(|line| line.trim_end().to_owned() + "\n")
+            .collect();
         assert_eq!(stripped, run_report(&run, PLAIN));
     }
-}
-
-/// Removes ANSI escape sequences, and then any trailing whitespace on each line.
-fn strip_ansi(text: &str) -> String {
-    let mut out = String::new();
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        if c == '\u{1b}' {
-            chars.find(|c| *c == 'm');
-        } else {
-            out.push(c);
-        }
-    }
-    out.lines()
-        .map(|line| line.trim_end().to_owned() + "\n")
-        .collect()
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! Applies a sampled power loss to the files of a disk.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, Metadata, Permissions};
+use std::fs::{Metadata, Permissions};
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+
+use walkdir::WalkDir;
 
 use super::entries::{EntryChange, confine, open_file};
 use crate::command::LostChange;
@@ -48,25 +50,15 @@ pub(super) fn apply(
     Ok(())
 }
 
-/// Returns the regular files under `root` by relative path. Does not follow symlinks, and skips
-/// unreadable directories.
+/// Returns the regular files under `root`, ordered by relative path. Does not follow symlinks, and
+/// skips unreadable directories.
 fn list_files(root: &Path) -> BTreeMap<PathBuf, Metadata> {
-    let (mut files, mut directories) = (BTreeMap::new(), vec![PathBuf::new()]);
-    while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(root.join(&directory))
-            .into_iter()
-            .flatten()
-            .flatten()
-        {
-            let path = directory.join(entry.file_name());
-            match entry.metadata() {
-                Ok(metadata) if metadata.is_dir() => directories.push(path),
-                Ok(metadata) if metadata.is_file() => drop(files.insert(path, metadata)),
-                _ => {}
-            }
-        }
-    }
-    files
+    let entries = WalkDir::new(root).into_iter().flatten();
+    let files = entries.filter_map(|entry| {
+        let metadata = entry.metadata().ok().filter(Metadata::is_file)?;
+        Some((entry.path().strip_prefix(root).ok()?.to_owned(), metadata))
+    });
+    files.collect()
 }
 
 /// Edits a file, and returns the number of bytes that were changed or cut off.
