@@ -15,30 +15,30 @@ pub(crate) enum Bug {
     CutsText,
     SkipsEveryTenth,
     // unique-ids
-    IdWithoutNode,
-    IdWithoutIncarnation,
-    IdIsTime,
-    IdIsRandom,
+    NoNode,
+    RestartsAtOne,
+    Milliseconds,
+    FourDigits,
     // broadcast
     ListNotSet,
     KeepsMsgId,
     InventsElement,
     FirstIsDeaf,
     AppendsRepeatedAdds,
-    ShowsOnlyLastAdd,
+    ShowsOnlyLast,
     // g-counter
-    OneTotalForAll,
+    OneTotal,
     LastTotalWins,
     AddsTotals,
     OvershootsBriefly,
     CountsRefused,
     StopsReading,
     HidesLastAdd,
-    HidesPeerUpdates,
+    HidesPeers,
     // pn-counter
     NetTotals,
     // lin-kv
-    CachesReads,
+    CachedReads,
     IgnoresFrom,
     ExecutesTwice,
     ReadsNull,
@@ -48,35 +48,35 @@ pub(crate) enum Bug {
     AsksLwwKv,
     DropsWrites,
     // raft
-    VotesTwice,
+    VoteTwice,
     QuorumOffByOne,
-    ForgetsTerm,
-    AppliesTwice,
+    ForgetTermOnRestart,
+    ApplyEntryTwice,
     VoteIgnoresLog,
-    ReadsWithoutBarrier,
-    AcceptsStaleLeader,
-    SkipsPrevLogTerm,
-    CommitsPreviousTerm,
-    WinsWithMinority,
-    KeepsLeading,
-    AcksBeforeCommit,
+    ReadWithoutBarrier,
+    AcceptStaleLeader,
+    SkipPrevLogTerm,
+    CommitPreviousTerm,
+    WinWithMinority,
+    KeepLeading,
+    AckBeforeCommit,
     UsesService,
     /// Never aborts a leadership transfer, and then refuses all updates.
     StuckTransfer,
     /// Deletes the stored entries after a snapshot along with those that it covers.
-    CompactsPastSnapshot,
+    CompactPastSnapshot,
     /// Starts elections as a learner, and counts its own vote.
     NonvoterCanLead,
     /// Changes the membership before the previous change is committed.
     TwoChangesInFlight,
     /// Changes the membership before it has committed an entry of its term.
-    ChangesBeforeNoop,
+    ChangeBeforeNoop,
     /// Sends a vote before it syncs it.
-    VotesBeforeSync,
+    VoteBeforeSync,
     /// Acknowledges entries while they are still in a write buffer.
-    AcksBeforeWrite,
+    AckBeforeWrite,
     /// Serves reads before it has committed an entry of its term.
-    ReadsBeforeOwnCommit,
+    ReadBeforeOwnCommit,
     // kafka
     IgnoresCommits,
     ListsLogEnd,
@@ -103,8 +103,8 @@ pub(crate) enum Bug {
     MissingIsZero,
     AnswersReadsOnly,
     // lww-kv
-    FirstArrivalStays,
-    LastArrivalWins,
+    FirstArrival,
+    LastArrival,
     TieKeepsMine,
     StampsMerges,
     TrustsClock,
@@ -136,7 +136,7 @@ pub(crate) enum Bug {
     OneWaySync,
     DigestOfSum,
     SendsOnMatch,
-    IgnoresPeerState,
+    IgnoresPeers,
 }
 
 /// The bug that a node was built with, if any.

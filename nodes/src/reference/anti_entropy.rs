@@ -198,7 +198,7 @@ impl Node for AntiEntropy {
                     );
                 }
             }
-            "state" if !self.bugs.has(Bug::IgnoresPeerState) => {
+            "state" if !self.bugs.has(Bug::IgnoresPeers) => {
                 let StateMessage { messages, wanted } = message.parse_body()?;
                 let missing = self.merge(ctx, messages);
                 if wanted && !missing.is_empty() {

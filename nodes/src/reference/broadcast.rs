@@ -33,7 +33,7 @@ pub(super) struct Broadcast {
     /// Repeated elements that reads also return. Filled only by injected bugs.
     duplicates: Vec<Element>,
     /// The last element added by a client, with its arrival time in nanoseconds. Used only by
-    /// `Bug::ShowsOnlyLastAdd`.
+    /// `Bug::ShowsOnlyLast`.
     last_add: Option<(Element, u64)>,
     outbox: Outbox<Element>,
 }
@@ -172,7 +172,7 @@ impl Node for Broadcast {
                     Some(id) if self.bugs.has(Bug::KeepsMsgId) => json!(id).into(),
                     _ => element,
                 };
-                if self.bugs.has(Bug::ShowsOnlyLastAdd) {
+                if self.bugs.has(Bug::ShowsOnlyLast) {
                     self.last_add = Some((element.clone(), ctx.now_ns()));
                 }
                 self.accept(ctx, element, "");

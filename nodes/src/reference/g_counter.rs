@@ -67,7 +67,7 @@ impl Counter {
     }
 
     fn add(&mut self, ctx: &mut Context, delta: i64) {
-        let owner = match self.bugs.has(Bug::OneTotalForAll) {
+        let owner = match self.bugs.has(Bug::OneTotal) {
             true => "all".to_owned(),
             false => ctx.node_id().to_owned(),
         };
@@ -162,7 +162,7 @@ impl Node for Counter {
                 {
                     Some(Bug::OvershootsBriefly) => value = value.saturating_mul(2),
                     Some(Bug::HidesLastAdd) => value -= i128::from(self.last_delta),
-                    Some(Bug::HidesPeerUpdates) => {
+                    Some(Bug::HidesPeers) => {
                         value = self.totals.get(ctx.node_id()).copied().unwrap_or_default();
                     }
                     _ => {}

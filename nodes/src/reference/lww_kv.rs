@@ -34,8 +34,8 @@ impl Entry {
     fn supersedes(&self, other: &Self, bugs: InjectedBug) -> bool {
         let order = number::compare(&self.ts, &other.ts);
         match bugs.0 {
-            Some(Bug::FirstArrivalStays) => false,
-            Some(Bug::LastArrivalWins) => true,
+            Some(Bug::FirstArrival) => false,
+            Some(Bug::LastArrival) => true,
             Some(Bug::TieKeepsMine) => order.is_gt(),
             _ => order
                 .then_with(|| compare_by_json(&self.value, &other.value))

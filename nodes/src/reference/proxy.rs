@@ -41,8 +41,8 @@ impl Proxy {
     fn local_response(&self, ctx: &Context, kind: &str, key: &str) -> Option<Value> {
         let cached = self.first_responses.get(key).cloned().map(Value::from);
         match (self.bugs.0?, kind) {
-            (Bug::CachesReads, "read") => cached,
-            (Bug::CachesReads, "ts") if self.requests.is_multiple_of(2) => cached,
+            (Bug::CachedReads, "read") => cached,
+            (Bug::CachedReads, "ts") if self.requests.is_multiple_of(2) => cached,
             (Bug::NoGossip, "ts") => Some(json!({ "ts": self.requests })),
             (Bug::TrustsClock, "ts") => Some(json!({ "ts": ctx.wall_ns() })),
             (Bug::DropsWrites, "write") => Some(json!({})),

@@ -75,7 +75,7 @@ impl Registers {
             self.clock = self.clock.max(version.stamp.0);
             let current = self.versions.get(&key);
             let is_newer = current.is_none_or(|current| current.stamp < version.stamp);
-            if is_newer || self.bugs.has(Bug::LastArrivalWins) {
+            if is_newer || self.bugs.has(Bug::LastArrival) {
                 self.versions.insert(key, version);
             }
         }

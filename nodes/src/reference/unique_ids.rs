@@ -24,10 +24,10 @@ impl UniqueIds {
         self.count += 1;
         let count = self.count;
         match self.bugs.0 {
-            Some(Bug::IdWithoutNode) => format!("{}-{count}", ctx.incarnation()),
-            Some(Bug::IdWithoutIncarnation) => format!("{}-{count}", ctx.node_id()),
-            Some(Bug::IdIsTime) => format!("{}", ctx.wall_ns() / 1_000_000),
-            Some(Bug::IdIsRandom) => format!("{:04}", ctx.rng().random_range(0..10_000)),
+            Some(Bug::NoNode) => format!("{}-{count}", ctx.incarnation()),
+            Some(Bug::RestartsAtOne) => format!("{}-{count}", ctx.node_id()),
+            Some(Bug::Milliseconds) => format!("{}", ctx.wall_ns() / 1_000_000),
+            Some(Bug::FourDigits) => format!("{:04}", ctx.rng().random_range(0..10_000)),
             _ => format!("{}-{}-{count}", ctx.node_id().to_owned(), ctx.incarnation()),
         }
     }

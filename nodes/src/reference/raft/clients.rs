@@ -25,7 +25,7 @@ pub(super) struct ClientRequests {
     /// `OpId`.
     count: u64,
     pending: BTreeMap<OpId, PendingRequest>,
-    /// Cached read responses, by the command's JSON encoding. Used only by `Bug::CachesReads`.
+    /// Cached read responses, by the command's JSON encoding. Used only by `Bug::CachedReads`.
     cache: BTreeMap<String, Response>,
 }
 
@@ -55,7 +55,7 @@ impl Raft {
         let (command, requests) = (parse_command(message)?, &mut self.requests);
         let local = match self.bugs.0 {
             Some(Bug::NoGossip) => Some(self.machine.respond(&command)),
-            Some(Bug::CachesReads) => requests.cache.get(&command.to_string()).cloned(),
+            Some(Bug::CachedReads) => requests.cache.get(&command.to_string()).cloned(),
             _ => None,
         };
         if let Some(Response { kind, fields }) = local {
@@ -142,7 +142,7 @@ impl Raft {
         } else if leader.transfer.is_some() || leader.is_leaving {
             leader.held.push(op);
         } else if leader.proposed.insert(op.id.clone()) || self.bugs.has(Bug::ExecutesTwice) {
-            if self.bugs.has(Bug::AcksBeforeCommit) && op.command["type"] == "write" {
+            if self.bugs.has(Bug::AckBeforeCommit) && op.command["type"] == "write" {
                 let response = Kv::default().respond(&op.command);
                 self.respond(ctx, op.id.clone(), response);
             }
@@ -170,7 +170,7 @@ impl Raft {
             }
             let response = self.sessions.response(id).cloned().unwrap_or_else(|| {
                 let first = self.machine.respond(command);
-                if !self.bugs.has(Bug::AppliesTwice) {
+                if !self.bugs.has(Bug::ApplyEntryTwice) {
                     return first;
                 }
                 let second = self.machine.respond(command);
@@ -200,8 +200,8 @@ impl Raft {
         let confirmed = leader.confirmed_read_seq(&self.log);
         let correct = if has_committed { confirmed } else { 0 };
         let read_seq = match self.bugs.0 {
-            Some(Bug::ReadsWithoutBarrier) => leader.read_seq,
-            Some(Bug::ReadsBeforeOwnCommit) => confirmed,
+            Some(Bug::ReadWithoutBarrier) => leader.read_seq,
+            Some(Bug::ReadBeforeOwnCommit) => confirmed,
             _ => correct,
         };
         let count = leader.reads.partition_point(|read| read.0 <= read_seq);
@@ -234,7 +234,7 @@ impl Raft {
         };
         let Response { kind, fields } = &response;
         ctx.reply_to(&request.client, &request.msg_id, kind, fields);
-        if self.bugs.has(Bug::CachesReads) && kind == "read_ok" {
+        if self.bugs.has(Bug::CachedReads) && kind == "read_ok" {
             let command = request.op.command.to_string();
             self.requests.cache.insert(command, response);
         }

@@ -85,10 +85,10 @@ impl Raft {
         let is_up_to_date = (request.last_log_term, request.last_log_index)
             >= (self.log.last_term(), self.log.last_index());
         let vote_granted = request.term == term
-            && (can_vote || self.bugs.has(Bug::VotesTwice))
+            && (can_vote || self.bugs.has(Bug::VoteTwice))
             && (is_up_to_date || self.bugs.has(Bug::VoteIgnoresLog));
         if vote_granted {
-            if self.bugs.has(Bug::VotesBeforeSync) {
+            if self.bugs.has(Bug::VoteBeforeSync) {
                 ctx.syncs_after_sending = true;
             }
             if !can_vote || !is_up_to_date || ctx.syncs_after_sending {
@@ -118,7 +118,7 @@ impl Raft {
     }
 
     fn count_votes(&mut self, ctx: &mut Context) {
-        let quorum = self.log.majority() - usize::from(self.bugs.has(Bug::WinsWithMinority));
+        let quorum = self.log.majority() - usize::from(self.bugs.has(Bug::WinWithMinority));
         if matches!(&self.role, Role::Candidate(voters) if voters.len() + 1 >= quorum) {
             self.become_leader(ctx);
         }

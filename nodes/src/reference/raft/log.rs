@@ -70,7 +70,7 @@ pub(super) struct Log {
     entries: Vec<Entry>,
     /// The indexes of the configuration entries in `entries`, in ascending order.
     config_indexes: Vec<usize>,
-    /// Records that are applied but not yet stored. Used only by `Bug::AcksBeforeWrite`.
+    /// Records that are applied but not yet stored. Used only by `Bug::AckBeforeWrite`.
     unwritten: Vec<Record>,
     /// The term of the last `Term` record and the index of the last `Entry` record in storage.
     recovered: (u64, usize),
@@ -89,10 +89,10 @@ impl Log {
             Record::Snapshot(_) => {}
         }
         match record {
-            Record::Term(..) if bugs.has(Bug::ForgetsTerm) => {}
+            Record::Term(..) if bugs.has(Bug::ForgetTermOnRestart) => {}
             // Compaction deleted all stored entries, including those after the snapshot. The node
             // still had them in memory, so the gap appears only now.
-            Record::Snapshot(_) if bugs.has(Bug::CompactsPastSnapshot) => {
+            Record::Snapshot(_) if bugs.has(Bug::CompactPastSnapshot) => {
                 self.truncate(self.snapshot_index());
                 self.apply(record);
             }

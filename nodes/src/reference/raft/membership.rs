@@ -28,7 +28,7 @@ impl Raft {
             return;
         };
         let is_safe = (is_previous_committed || self.bugs.has(Bug::TwoChangesInFlight))
-            && (has_committed || self.bugs.has(Bug::ChangesBeforeNoop));
+            && (has_committed || self.bugs.has(Bug::ChangeBeforeNoop));
         let is_handing_over = leader.is_leaving || leader.transfer.is_some();
         if leader.queued_changes == 0 || !is_safe || is_handing_over {
             return;

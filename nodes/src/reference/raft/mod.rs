@@ -46,7 +46,7 @@ const FORWARD_TIMER: &str = "forward";
 const MAINTENANCE_TIMER: &str = "maintenance";
 /// The timer that aborts a leadership transfer.
 const TRANSFER_TIMER: &str = "transfer";
-/// The timer that writes buffered entries. Used only by `Bug::AcksBeforeWrite`.
+/// The timer that writes buffered entries. Used only by `Bug::AckBeforeWrite`.
 const WRITE_TIMER: &str = "write";
 
 /// The interval between heartbeats, and between retries of `append_entries`.
@@ -100,10 +100,10 @@ impl Raft {
             bugs.0,
             Some(
                 Bug::StuckTransfer
-                    | Bug::CompactsPastSnapshot
+                    | Bug::CompactPastSnapshot
                     | Bug::NonvoterCanLead
                     | Bug::TwoChangesInFlight
-                    | Bug::ChangesBeforeNoop
+                    | Bug::ChangeBeforeNoop
             )
         );
         Self {
@@ -143,7 +143,7 @@ impl Raft {
             && term > self.log.term()
         {
             self.log.set_term(ctx, term, None);
-            if !(self.bugs.has(Bug::KeepsLeading) && matches!(self.role, Role::Leader(_))) {
+            if !(self.bugs.has(Bug::KeepLeading) && matches!(self.role, Role::Leader(_))) {
                 self.set_role(ctx, Role::Follower(None));
             }
         }

@@ -18,7 +18,7 @@ use crate::runtime::node::HandlerResult;
 
 /// Maximum number of entries in a message.
 const MAX_BATCH_ENTRIES: usize = 256;
-/// Time for which `Bug::AcksBeforeWrite` buffers entries.
+/// Time for which `Bug::AckBeforeWrite` buffers entries.
 const WRITE_DELAY_NS: u64 = 10_000_000;
 
 #[derive(Serialize, Deserialize)]
@@ -203,7 +203,7 @@ impl Raft {
         // A snapshot covers only committed entries, which every later leader has.
         let matches = index <= self.log.snapshot_index()
             || self.log.term_at(index) == Some(request.prev_log_term);
-        let skips_term = self.bugs.has(Bug::SkipsPrevLogTerm) && index <= self.log.last_index();
+        let skips_term = self.bugs.has(Bug::SkipPrevLogTerm) && index <= self.log.last_index();
         let success = is_current && (matches || skips_term);
         if success {
             if !matches {
@@ -233,7 +233,7 @@ impl Raft {
         let had_unwritten = self.log.has_unwritten();
         for entry in entries {
             index += 1;
-            match self.bugs.has(Bug::AcksBeforeWrite) {
+            match self.bugs.has(Bug::AckBeforeWrite) {
                 true => self.log.put_unwritten(index, entry),
                 false => self.log.put(ctx, index, entry),
             }
@@ -249,7 +249,7 @@ impl Raft {
 
     /// Returns whether to accept a request from the leader of `term`.
     pub(super) fn accept_leader_term(&self, ctx: &mut Context, term: u64) -> bool {
-        if term != self.log.term() && self.bugs.has(Bug::AcceptsStaleLeader) {
+        if term != self.log.term() && self.bugs.has(Bug::AcceptStaleLeader) {
             log_bug(ctx, self.bugs);
             return true;
         }
@@ -300,7 +300,7 @@ impl Raft {
         let correct = committable(self.log.majority(), false);
         self.commit_index = match self.bugs.0 {
             Some(Bug::QuorumOffByOne) => committable(self.log.majority() - 1, false),
-            Some(Bug::CommitsPreviousTerm) => committable(self.log.majority(), true),
+            Some(Bug::CommitPreviousTerm) => committable(self.log.majority(), true),
             _ => correct,
         };
         if self.commit_index != correct {
