@@ -30,7 +30,7 @@ pub mod starters;
 mod state_machine;
 mod stdio;
 
-pub use bugs::{bug_names, rare_raft_bugs};
+pub use bugs::bug_names;
 pub use reference::exercises::exercise_program;
 pub use reference::{BuildNodeError, NODES, NodeDef, RAFT_VARIANTS, build};
 pub use runtime::context::Context;

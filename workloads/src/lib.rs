@@ -43,8 +43,8 @@ pub use client::operations::{RequiredOp, RpcExample};
 pub use client::recorder::OpRecorder;
 pub use event::Event;
 pub use loader::registry::{
-    built_in_workloads, canonical_workload_name, load_workload, resolve_workload, workload_by_name,
-    workload_names,
+    built_in_bug_names, built_in_workloads, canonical_workload_name, load_workload,
+    resolve_workload, workload_by_name, workload_names,
 };
 pub use monitor::Monitor;
 pub use options::RunOptions;

@@ -22,7 +22,7 @@ pub(crate) fn render_page() -> String {
         "# Bug zoo\n\n{GENERATED_NOTICE}\n{intro}\n{example}"
     )];
     for node in NODES {
-        let rows = workload_bugs(node.name).iter().map(bug_row);
+        let rows = workload_bugs(node.name).into_iter().map(bug_row);
         let header = [
             "Bug",
             "Description",
@@ -33,8 +33,24 @@ pub(crate) fn render_page() -> String {
         ];
         sections.push(format!("## {}\n\n{}", node.name, table(&header, rows)));
     }
-    sections.extend([quorum_section(), exercises_section()]);
+    sections.extend([rare_section(), quorum_section(), exercises_section()]);
     sections.join("\n")
+}
+
+/// Renders the section on bugs that a short run is unlikely to find.
+fn rare_section() -> String {
+    let intro =
+        paragraph("It takes a [campaign](../benchmarks.md#finding-raft-bugs) to find these bugs.");
+    let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
+    let rows = bugs.filter(|bug| bug.rare).map(|bug| {
+        vec![
+            inline_code(bug.node),
+            inline_code(bug.name),
+            bug.doc.clone(),
+        ]
+    });
+    let rows = table(&["Node", "Bug", "Description"], rows);
+    format!("## Rare bugs\n\n{intro}\n{rows}")
 }
 
 /// Renders the section on bugs in the HTTP quorum store.

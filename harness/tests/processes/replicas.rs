@@ -49,4 +49,6 @@ fn rejects_unknown_bug_names() {
     let (code, stderr) = run_failing("node quorum-client --bug read-one", &[]);
     assert_eq!(code, 2);
     insta::assert_snapshot!(stderr, @"splitbrain: quorum-client has no bugs to inject");
+    let (code, stderr) = run_failing("node echo --bug no-gossip", &[]);
+    assert_eq!(code, 2, "the bug of another node was accepted: {stderr}");
 }

@@ -177,7 +177,8 @@ fn median_failure_report_is_short() {
         .iter()
         .filter_map(|node| workloads::workload_by_name(node.name).ok());
     let mut lengths = Vec::new();
-    for bug in workloads.flat_map(|workload| &workload.bugs).step_by(step) {
+    let bugs = workloads.flat_map(|workload| &workload.bugs);
+    for bug in bugs.filter(|bug| !bug.rare).step_by(step) {
         let (node, name, count) = (bug.node, bug.name, bug.node_count);
         let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
         let faults = match faults.is_empty() {

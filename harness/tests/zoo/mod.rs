@@ -71,6 +71,22 @@ fn assert_reference_passes(node: &str) {
     }
 }
 
+#[test]
+fn workload_files_list_exactly_the_injectable_bugs() {
+    let mut unlisted = nodes::bug_names().to_vec();
+    for node in nodes::NODES {
+        for bug in &workloads::workload_by_name(node.name)
+            .expect("built in")
+            .bugs
+        {
+            let built = nodes::build(node.name, Some(bug.name), Default::default());
+            assert_eq!(built.err(), None, "{}", node.name);
+            unlisted.retain(|name| *name != bug.name);
+        }
+    }
+    assert_eq!(unlisted, [""; 0]);
+}
+
 fn assert_bugs_caught(node: &str) {
     let bugs = trial::workload_bugs(node);
     assert!(bugs.len() >= 3, "{node} has only {} bugs", bugs.len());

@@ -237,7 +237,10 @@ fn raft_suite_catches_the_original_bugs() {
     let (suite, mut missed) = (suite.expect("a suite"), Vec::new());
     for node in ["raft", "raft-slow"] {
         let timing = calibrate(node, "raft").expect("a timing");
-        for bug in nodes::bug_names("raft").take(9) {
+        for bug in super::trial::workload_bugs("raft")[..9]
+            .iter()
+            .map(|bug| bug.name)
+        {
             let catches = |seed: u64, item: &suite::Item| {
                 let ItemKind::Run(item) = &item.kind else {
                     return false;

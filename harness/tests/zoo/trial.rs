@@ -10,15 +10,10 @@ use workloads::{Bug, RunOptions, workload_by_name};
 /// The number of seeds to try for each bug. At least one must detect it.
 pub(crate) const SEEDS_PER_BUG: u64 = 5;
 
-/// Returns the bugs that the workload file for `node` lists. Asserts that the reference node
-/// implements exactly these bugs.
-pub(crate) fn workload_bugs(node: &str) -> &'static [Bug] {
+/// Returns the bugs that the workload file for `node` lists, except the rare ones.
+pub(crate) fn workload_bugs(node: &str) -> Vec<&'static Bug> {
     let bugs = &workload_by_name(node).expect("built in").bugs;
-    assert!(
-        bugs.iter().map(|bug| bug.name).eq(nodes::bug_names(node)),
-        "{node}"
-    );
-    bugs
+    bugs.iter().filter(|bug| !bug.rare).collect()
 }
 
 /// Returns the options for a ten-second run with two clients per node and 5 ms of mean network

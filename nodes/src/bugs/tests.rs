@@ -11,6 +11,6 @@ fn unknown_names_are_reported() {
     };
     let node = message("ecko", None);
     insta::assert_snapshot!(node.unwrap(), @r#"there is no node named "ecko""#);
-    let bug = message("echo", Some("no-gossip"));
-    insta::assert_snapshot!(bug.unwrap(), @r#"node echo has no bug named "no-gossip""#);
+    let bug = message("echo", Some("no-echo"));
+    insta::assert_snapshot!(bug.unwrap(), @r#"there is no bug named "no-echo""#);
 }

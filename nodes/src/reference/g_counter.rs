@@ -67,12 +67,14 @@ impl Counter {
     }
 
     fn add(&mut self, ctx: &mut Context, delta: i64) {
-        let owner = match self.bugs.has(Bug::OneTotal) {
+        // The bug merges the totals of all nodes in a grow-only counter, and a node's increments
+        // and decrements otherwise.
+        let has_one_total = self.bugs.has(Bug::OneTotal);
+        let owner = match has_one_total && self.is_grow_only {
             true => "all".to_owned(),
             false => ctx.node_id().to_owned(),
         };
-        let uses_net_total = self.bugs.has(Bug::NetTotals);
-        let (owner, delta) = match delta < 0 && !uses_net_total {
+        let (owner, delta) = match delta < 0 && !has_one_total {
             true => (format!("{DECREMENT_PREFIX}{owner}"), -i128::from(delta)),
             false => (owner, i128::from(delta)),
         };

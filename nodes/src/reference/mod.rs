@@ -17,9 +17,11 @@ mod txn_rw_register;
 mod unique_ids;
 mod vector_kv;
 
+use std::str::FromStr;
+
 use protocol::Service;
 
-use crate::bugs::{Bug, InjectedBug, all_bugs};
+use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::instance::{Instance, InstanceConfig};
 use crate::runtime::node::Node;
 use crate::runtime::storage::SyncPolicy;
@@ -186,21 +188,17 @@ pub enum BuildNodeError {
     /// No reference node has this name.
     #[error("there is no node named {0:?}")]
     UnknownNode(String),
-    /// The node has no such bug.
-    #[error("node {node} has no bug named {bug:?}")]
-    UnknownBug {
-        /// The name of the node.
-        node: &'static str,
-        /// The requested bug name.
-        bug: String,
-    },
+    /// No bug has this name.
+    #[error("there is no bug named {0:?}")]
+    UnknownBug(String),
 }
 
-/// Builds the reference node `name`, optionally with the injected bug named `bug`.
+/// Builds the reference node `name`, optionally with the injected bug named `bug`. Only the bugs
+/// that the node's workload file lists have a defined effect.
 ///
 /// # Errors
 ///
-/// Fails if there is no such node, or if the node has no such bug.
+/// Fails if there is no node or no bug with the given name.
 pub fn build(
     name: &str,
     bug: Option<&str>,
@@ -209,10 +207,8 @@ pub fn build(
     let unknown = || BuildNodeError::UnknownNode(name.to_owned());
     let mut defs = NODES.iter().chain(RAFT_VARIANTS);
     let def = defs.find(|n| n.name == name).ok_or_else(unknown)?;
-    let bugs = match bug {
-        None => InjectedBug::default(),
-        Some(bug) => find_bug(def, bug)?,
-    };
+    let parse = |bug: &str| Bug::from_str(bug).map_err(|_| BuildNodeError::UnknownBug(bug.into()));
+    let bugs = InjectedBug(bug.map(parse).transpose()?);
     let config = InstanceConfig {
         storage: match bugs.has(Bug::ForgetsOnKill) {
             true => &[],
@@ -231,15 +227,4 @@ pub fn build(
         _ => SyncPolicy::BeforeSending,
     };
     Ok(instance)
-}
-
-fn find_bug(def: &NodeDef, bug: &str) -> Result<InjectedBug, BuildNodeError> {
-    let is_raft = RAFT_VARIANTS.iter().any(|variant| variant.name == def.name);
-    let node = if is_raft { "raft" } else { def.name };
-    let found = all_bugs().find(|b| (b.0, b.1) == (node, bug));
-    let unknown = || BuildNodeError::UnknownBug {
-        node: def.name,
-        bug: bug.to_owned(),
-    };
-    found.map(|b| InjectedBug(Some(b.2))).ok_or_else(unknown)
 }

@@ -31,10 +31,12 @@ pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
     }
 }
 
-/// Returns the bugs that the workload lists and that a built-in reference node implements.
+/// Returns the bugs that the workload lists and that a built-in reference node implements,
+/// except the rare ones.
 pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'static Bug> + use<> {
     let bugs = resolve_workload(options).map_or(&[][..], |workload| &workload.bugs);
     bugs.iter()
+        .filter(|bug| !bug.rare)
         .filter(|bug| workload_by_name(bug.node).is_ok_and(|own| own.bugs.contains(bug)))
 }
 

@@ -264,3 +264,15 @@ fn extension_inherits_and_overrides_requirements() {
     let inherited = base[1..].iter().map(|requirement| requirement.text);
     assert_eq!(texts, inherited.chain(["Mine."]).collect::<Vec<_>>());
 }
+
+#[test]
+fn bug_names_agree_with_loaded_workloads() {
+    for workload in crate::built_in_workloads() {
+        let loaded = workload.bugs.iter().map(|bug| bug.name);
+        assert!(
+            loaded.eq(crate::built_in_bug_names(workload.name)),
+            "{}",
+            workload.name
+        );
+    }
+}

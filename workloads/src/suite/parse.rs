@@ -172,6 +172,7 @@ fn resolve_requirements(
                 anomalies: Vec::new(),
                 nemesis: Vec::new(),
                 node_count: 1,
+                rare: false,
             }),
         }));
     }

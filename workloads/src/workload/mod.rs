@@ -366,4 +366,8 @@ pub struct Bug {
     /// The minimum number of nodes needed to expose the bug.
     #[serde(default = "number::<1, usize>")]
     pub node_count: usize,
+    /// Whether it takes a long campaign to expose the bug. `check-suite` and the `zoo` of a
+    /// campaign skip such bugs.
+    #[serde(default)]
+    pub rare: bool,
 }

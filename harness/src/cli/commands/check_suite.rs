@@ -284,7 +284,8 @@ fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, CliError> {
     let target_bugs = |target: &MutationTarget| -> &'static [Bug] {
         target.workload.map_or(&[], |workload| &workload.bugs)
     };
-    let names = targets.iter().flat_map(target_bugs).map(|bug| bug.name);
+    let bugs = targets.iter().flat_map(target_bugs);
+    let names = bugs.filter(|bug| !bug.rare).map(|bug| bug.name);
     let mut mutants = Vec::new();
     for name in names.collect::<BTreeSet<_>>() {
         let mut requests = Vec::new();

@@ -153,9 +153,7 @@ fn bug_rows() -> Vec<Row> {
     let quorum = quorum::QUORUM_BUGS
         .iter()
         .map(|b| (quorum::QUORUM_KV, b.name, b.description));
-    let rare = nodes::rare_raft_bugs().map(|(name, description)| ("raft-full", name, description));
     stdio
-        .chain(rare)
         .chain(quorum)
         .map(|(node, name, description)| row(format!("{node} --bug {name}"), description))
         .collect()

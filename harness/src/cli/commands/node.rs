@@ -13,7 +13,7 @@ use nodes::quorum::{HttpError, QUORUM_BUGS, QUORUM_CLIENT, QUORUM_KV, run_client
 use results::Exit;
 use serde_json::{Value, json};
 use workloads::options::unknown_name_message;
-use workloads::{Bug, workload_by_name, workload_names};
+use workloads::{Bug, built_in_bug_names, workload_by_name, workload_names};
 
 use crate::cli::CliError;
 use crate::supervisor::Program;
@@ -35,11 +35,13 @@ pub(crate) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Pro
 
 /// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.
 pub(crate) fn is_reference_bug(bug: &Bug) -> bool {
-    workload_bugs(bug.node).contains(bug)
+    workload_by_name(bug.node).is_ok_and(|workload| workload.bugs.contains(bug))
 }
 
-fn workload_bugs(name: &str) -> &'static [Bug] {
-    workload_by_name(name).map_or(&[], |workload| &workload.bugs)
+/// Returns the name of the workload that the reference node `name` implements.
+fn workload_of(name: &str) -> &str {
+    let is_raft = nodes::RAFT_VARIANTS.iter().any(|node| node.name == name);
+    if is_raft { "raft" } else { name }
 }
 
 /// Runs `splitbrain node`.
@@ -52,6 +54,9 @@ pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
     match name {
         QUORUM_KV => map_http_result(run_replica(bug), name, bug),
         QUORUM_CLIENT if bug.is_none() => map_http_result(run_client(), name, bug),
+        _ if bug.is_some_and(|bug| built_in_bug_names(workload_of(name)).all(|it| it != bug)) => {
+            Err(CliError::usage(unknown_node_message(name, bug)))
+        }
         ACK_ONLY_NODE => run_ack_only_node(),
         _ => match nodes::exercise_program(name) {
             Some(program) => exec_python_node(&program, name, bug),
@@ -74,9 +79,6 @@ fn run_ack_only_node() -> Result<Exit, CliError> {
 }
 
 fn exec_python_node(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
-    if bug.is_some_and(|bug| workload_bugs(name).iter().all(|other| other.name != bug)) {
-        return Err(CliError::usage(unknown_node_message(name, bug)));
-    }
     let error = Command::new("python3")
         .args(["-S", "-c", program])
         .args(bug)
@@ -125,16 +127,14 @@ fn map_http_result(
 
 /// Returns the error message for an unknown node or bug, with suggestions of similar names.
 fn unknown_node_message(name: &str, bug: Option<&str>) -> String {
-    let is_raft = nodes::RAFT_VARIANTS.iter().any(|node| node.name == name);
-    let name = if is_raft { "raft" } else { name };
+    let name = workload_of(name);
     let known = workload_names();
     let known = known.chain([QUORUM_KV, QUORUM_CLIENT, ACK_ONLY_NODE]);
     if !known.clone().any(|n| n == name) {
         return unknown_name_message("node", name, known);
     }
-    let bugs = workload_bugs(name).iter();
     let quorum_bugs = QUORUM_BUGS.iter().filter(|_| name == QUORUM_KV);
-    let bugs = bugs.map(|b| b.name).chain(quorum_bugs.map(|b| b.name));
+    let bugs = built_in_bug_names(name).chain(quorum_bugs.map(|b| b.name));
     match bugs.clone().next() {
         Some(_) => unknown_name_message(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
         None => format!("{name} has no bugs to inject"),

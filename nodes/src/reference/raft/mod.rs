@@ -153,7 +153,9 @@ impl Raft {
 /// Writes `bug: NAME` to stderr. Called whenever the injected bug makes the node act differently
 /// from a correct one, so that tests can locate the cause of a failure.
 fn log_bug(ctx: &mut Context, bugs: InjectedBug) {
-    ctx.log(&format!("bug: {}", bugs.name().unwrap_or_default()));
+    if let Some(bug) = bugs.0 {
+        ctx.log(&format!("bug: {}", <&str>::from(bug)));
+    }
 }
 
 impl Node for Raft {
