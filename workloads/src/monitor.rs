@@ -1,7 +1,7 @@
 //! The `Monitor` trait, for checks that observe all events of a run.
 
 use checker::history::{Invocation, Operation};
-use checker::report::CheckResult;
+use checker::report::{CheckCategory, CheckResult};
 
 use crate::client::generator::RunSetup;
 use crate::event::Event;
@@ -27,6 +27,11 @@ pub(crate) trait MonitorSettings: std::fmt::Debug + Sync {
 pub trait Monitor<R = CheckResult>: Send {
     /// Returns the name of the check in reports, such as `convergence`.
     fn name(&self) -> &'static str;
+
+    /// Returns the aspect of the run that the check examines.
+    fn category(&self) -> CheckCategory {
+        CheckCategory::Workload
+    }
 
     /// Handles the next event. By default, forwards operations to `on_invoke` and `on_complete` and
     /// ignores other events.

@@ -12,12 +12,48 @@ use crate::report::verdict::Verdict;
 /// Named statistics of a check. The map is sorted so that serialized output is deterministic.
 type CheckStats = BTreeMap<String, Value>;
 
+/// The aspect of a run that a check examines.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CheckCategory {
+    /// The programs started, and the test itself worked.
+    Setup,
+    /// No process exited unexpectedly.
+    Crash,
+    /// All messages followed the wire protocol.
+    Protocol,
+    /// The nodes responded to requests.
+    Progress,
+    /// A property that the workload or the scenario requires.
+    #[default]
+    Workload,
+    /// The nodes communicated only through the network.
+    SideChannel,
+    /// Availability, latency and the number of messages.
+    Performance,
+}
+
+impl CheckCategory {
+    /// Returns whether the check tests that the programs work at all, whatever their responses say.
+    #[must_use]
+    pub fn is_basic(self) -> bool {
+        matches!(
+            self,
+            Self::Setup | Self::Crash | Self::Protocol | Self::Progress
+        )
+    }
+}
+
 /// The result of one check.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckResult {
     /// The check's name.
     pub name: String,
+    /// The aspect of the run that the check examines.
+    #[serde(default)]
+    pub category: CheckCategory,
     /// The check's verdict.
     pub verdict: Verdict,
     /// A short explanation of the verdict.
@@ -40,6 +76,7 @@ impl CheckResult {
     pub fn valid(name: &str, summary: impl Into<String>) -> Self {
         Self {
             name: name.to_owned(),
+            category: CheckCategory::Workload,
             verdict: Verdict::Valid,
             summary: summary.into(),
             anomalies: Vec::new(),
@@ -101,6 +138,12 @@ impl CheckResult {
             self.summary = self.summary.replacen(&*summary, &extended, 1);
         }
         *summary = extended;
+    }
+
+    /// Sets the category, which is [`CheckCategory::Workload`] at first.
+    #[must_use]
+    pub fn with_category(self, category: CheckCategory) -> Self {
+        Self { category, ..self }
     }
 
     /// Adds a named statistic, replacing any with the same name.

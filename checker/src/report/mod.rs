@@ -22,8 +22,8 @@ mod wording;
 
 pub use anomaly::{Anomaly, Edge, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
-pub use check_result::CheckResult;
 pub(crate) use check_result::not_tested_summary;
+pub use check_result::{CheckCategory, CheckResult};
 pub use coverage::Coverage;
 pub use dot::to_dot;
 pub use kind::{AnomalyCategory, AnomalyKind};

@@ -1,7 +1,7 @@
 //! `splitbrain/verdict/1`: the result of one run.
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{CheckCategory, CheckResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -144,7 +144,7 @@ impl VerdictDocument {
         let failed = checks
             .iter()
             .filter(|check| check.verdict == verdict && verdict != Verdict::Valid);
-        failed.min_by_key(|check| check.name != "crash")
+        failed.min_by_key(|check| check.category != CheckCategory::Crash)
     }
 
     /// Returns the summary of the check that `primary_failure` selects, or a message that all
@@ -279,7 +279,7 @@ mod tests {
         };
         let checks = [
             invalid("protocol", "half a line"),
-            invalid("crash", "KeyError"),
+            invalid("crash", "KeyError").with_category(CheckCategory::Crash),
         ];
         assert_eq!(VerdictDocument::summarize(&checks), "KeyError");
         assert_eq!(VerdictDocument::summarize(&checks[..1]), "half a line");

@@ -1,6 +1,6 @@
 //! The `limits` check: messages per operation and latencies must not exceed the configured limits.
 
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
 use serde_json::Value;
 
 use super::stats::Stats;
@@ -48,7 +48,7 @@ pub(super) fn check(
             result = result.with_stat(limit.stat_name, measured);
         }
     }
-    Some(result)
+    Some(result.with_category(CheckCategory::Performance))
 }
 
 fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Limit> {

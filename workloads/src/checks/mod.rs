@@ -5,10 +5,8 @@ pub(crate) mod custom_model;
 pub(crate) mod maelstrom;
 pub(crate) mod side_channel;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{CheckCategory, CheckResult};
 
 use crate::client::generator::RunSetup;
 use crate::event::{Event, ProblemCategory};
@@ -42,7 +40,8 @@ use stats::StatsCollector;
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
-use panic_guard::PanicGuard;
+pub use panic_guard::catch_panic;
+use panic_guard::{PanicGuard, panic_result};
 use root_cause::CauseAnalyzer;
 use stale_responses::StaleResponses;
 
@@ -198,7 +197,13 @@ impl RunChecks {
     #[must_use]
     pub fn finish(self) -> RunReport {
         let stats = self.stats.finish();
-        let finish = |check: PanicGuard| check.finish().unwrap_or_else(|unknown| unknown);
+        let finish = |check: PanicGuard| {
+            let category = check.category;
+            check
+                .finish()
+                .unwrap_or_else(|unknown| unknown)
+                .with_category(category)
+        };
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
         for group in self.register.into_iter().chain([self.rules]) {
             checks.extend(group.finish().unwrap_or_else(|unknown| vec![unknown]));
@@ -208,21 +213,21 @@ impl RunChecks {
         checks.extend(self.side_channel.and_then(|monitor| {
             match monitor.finish() {
                 Ok(outcome) => (outcome.is_certain || all_passed || is_valid(&outcome.result))
-                    .then_some(outcome.result),
+                    .then_some(outcome.result.with_category(CheckCategory::SideChannel)),
                 Err(unknown) => Some(unknown),
             }
         }));
-        if let Some(causes) = &self.causes {
-            // A panic while explaining an anomaly must not lose the verdict.
-            let _ = catch_unwind(AssertUnwindSafe(|| causes.explain(&mut checks)));
-        }
-        // Skip `protocol`, `crash` and `progress`, whose failures a stale response cannot explain.
-        for check in checks
-            .iter_mut()
-            .skip(3)
-            .filter(|_| self.adapters.is_none())
+        // A panic while explaining an anomaly must not lose the verdict.
+        if let Some(causes) = &self.causes
+            && let Err(message) = catch_panic(|| causes.explain(&mut checks))
         {
-            self.stale_responses.explain(check);
+            checks.push(panic_result("root-cause", &message));
+        }
+        // A stale response cannot explain the failure of a basic check.
+        for check in &mut checks {
+            if !check.category.is_basic() && self.adapters.is_none() {
+                self.stale_responses.explain(check);
+            }
         }
         for check in &mut checks {
             self.deadline.explain(check);

@@ -1,78 +1,84 @@
 //! Isolates panics in a check, so that the other checks still produce results.
 
-use std::any::Any;
+use std::cell::OnceCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use checker::report::CheckResult;
+use checker::report::{CheckCategory, CheckResult};
 
 use crate::event::Event;
 use crate::monitor::Monitor;
 
-/// A monitor whose panics are caught. After a panic it holds the panic message instead.
+/// A monitor whose panics are caught. A monitor that has panicked is never called again, so its
+/// broken state does not matter.
 pub(super) struct PanicGuard<R = CheckResult> {
     name: &'static str,
-    check: Result<Box<dyn Monitor<R>>, String>,
+    pub(super) category: CheckCategory,
+    check: Box<dyn Monitor<R>>,
+    /// The message of the panic, if there was one.
+    panic: OnceCell<String>,
 }
 
 impl<R> PanicGuard<R> {
     pub(super) fn new(check: Box<dyn Monitor<R>>) -> Self {
         Self {
             name: check.name(),
-            check: Ok(check),
+            category: check.category(),
+            check,
+            panic: OnceCell::new(),
         }
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        self.with_check(|check| check.on_event(event));
+        guard(&self.panic, || self.check.on_event(event)).ok();
     }
 
     pub(super) fn on_interrupt(&mut self) {
-        self.with_check(|check| check.on_interrupt());
+        guard(&self.panic, || self.check.on_interrupt()).ok();
     }
 
     /// Returns whether the check has converged. A check that panicked counts as converged, so that
     /// the run does not wait for it.
     pub(super) fn has_converged(&self) -> bool {
-        let has_converged = |check: &dyn Monitor<R>| {
-            catch_unwind(AssertUnwindSafe(|| check.has_converged())).unwrap_or(true)
-        };
-        self.check
-            .as_ref()
-            .map_or(true, |check| has_converged(check.as_ref()))
+        guard(&self.panic, || self.check.has_converged()).unwrap_or(true)
     }
 
     pub(super) fn is_violated(&self) -> bool {
-        self.check.as_ref().is_ok_and(|check| check.is_violated())
-    }
-
-    fn with_check(&mut self, action: impl FnOnce(&mut dyn Monitor<R>)) {
-        let Ok(check) = &mut self.check else { return };
-        // A check that has panicked is never touched again, so its broken state does not matter.
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| action(check.as_mut()))) {
-            self.check = Err(panic_message(panic.as_ref()));
-        }
+        guard(&self.panic, || self.check.is_violated()).unwrap_or(false)
     }
 
     /// Returns the result of the check, or an `unknown` result with the panic message as the error.
-    pub(super) fn finish(self) -> Result<R, CheckResult> {
-        let result = self.check.and_then(|mut check| {
-            catch_unwind(AssertUnwindSafe(|| check.finish()))
-                .map_err(|panic| panic_message(panic.as_ref()))
-        });
-        result.map_err(|reason| {
-            CheckResult::unknown(
-                self.name,
-                format!(
-                    "Internal error: the check panicked ({reason}). This is a bug in Splitbrain."
-                ),
-            )
-        })
+    pub(super) fn finish(mut self) -> Result<R, CheckResult> {
+        guard(&self.panic, || self.check.finish())
+            .map_err(|message| panic_result(self.name, message).with_category(self.category))
     }
 }
 
-fn panic_message(panic: &(dyn Any + Send)) -> String {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("no panic message")
-        .to_owned()
+/// Runs `action` unless `panic` holds the message of an earlier panic. Stores that of a new one.
+fn guard<T>(panic: &OnceCell<String>, action: impl FnOnce() -> T) -> Result<T, &String> {
+    match panic.get() {
+        Some(message) => Err(message),
+        None => catch_panic(action).map_err(|message| panic.get_or_init(|| message)),
+    }
+}
+
+/// Returns the `unknown` result of the check `name`, which panicked with `message`.
+pub(super) fn panic_result(name: &str, message: &str) -> CheckResult {
+    CheckResult::unknown(
+        name,
+        format!("Internal error: the check panicked ({message}). This is a bug in Splitbrain."),
+    )
+}
+
+/// Runs `action`. The caller must not rely on any state that a panic may have left incomplete.
+///
+/// # Errors
+///
+/// Returns the message of the panic if `action` panics.
+pub fn catch_panic<T>(action: impl FnOnce() -> T) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(action)).map_err(|panic| {
+        let text = panic.downcast_ref::<&str>().copied();
+        text.or_else(|| panic.downcast_ref::<String>().map(String::as_str))
+            .unwrap_or("no panic message")
+            .to_owned()
+    })
 }

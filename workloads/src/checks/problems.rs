@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::report::{Anomaly, AnomalyCollector, CheckResult, display_text};
+use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, display_text};
 
 use crate::event::{Event, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent};
 use crate::monitor::Monitor;
@@ -149,6 +149,15 @@ impl ProblemCheck {
 impl Monitor for ProblemCheck {
     fn name(&self) -> &'static str {
         self.name
+    }
+
+    fn category(&self) -> CheckCategory {
+        match self.log.category {
+            ProblemCategory::Start => CheckCategory::Setup,
+            ProblemCategory::Crash => CheckCategory::Crash,
+            ProblemCategory::Progress => CheckCategory::Progress,
+            ProblemCategory::Protocol | ProblemCategory::Note => CheckCategory::Protocol,
+        }
     }
 
     fn on_event(&mut self, event: &Event) {

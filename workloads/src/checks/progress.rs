@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
 use checker::history::{OpError, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
 
 use super::problems::ProblemLog;
 use crate::client::operations::RequiredOp;
@@ -293,6 +293,10 @@ impl FinalTally {
 impl Monitor for ProgressCheck {
     fn name(&self) -> &'static str {
         Self::NAME
+    }
+
+    fn category(&self) -> CheckCategory {
+        CheckCategory::Progress
     }
 
     fn on_event(&mut self, event: &Event) {

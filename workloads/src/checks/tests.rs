@@ -88,6 +88,14 @@ fn valid_run_passes_all_checks_in_fixed_order() {
     let report = check_events(&events(echo_history()));
     let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
     assert_eq!(names, ["protocol", "crash", "progress", "echo"]);
+    let categories: Vec<_> = report.checks.iter().map(|c| c.category).collect();
+    let expected = [
+        CheckCategory::Protocol,
+        CheckCategory::Crash,
+        CheckCategory::Progress,
+        CheckCategory::Workload,
+    ];
+    assert_eq!(categories, expected);
     let verdict = Verdict::merge(report.checks.iter().map(|c| c.verdict));
     assert_eq!(verdict, Verdict::Valid);
 }
@@ -347,7 +355,7 @@ fn unmeasured_limit_is_unknown() {
     assert_eq!(find_check(&report, "limits").verdict, Verdict::Unknown);
 }
 
-/// A monitor that panics on the first completion.
+/// A monitor that panics on the first completion, and when it is asked whether it has converged.
 struct PanickingMonitor;
 
 impl Monitor for PanickingMonitor {
@@ -357,6 +365,10 @@ impl Monitor for PanickingMonitor {
 
     fn on_complete(&mut self, _: &Operation) {
         panic!("divided by zero");
+    }
+
+    fn has_converged(&self) -> bool {
+        panic!("no final reads");
     }
 
     fn finish(&mut self) -> CheckResult {
@@ -377,6 +389,14 @@ fn panicking_check_is_unknown() {
         "{}",
         result.summary
     );
+}
+
+#[test]
+fn panic_in_a_query_is_reported() {
+    let guarded = PanicGuard::new(Box::new(PanickingMonitor));
+    assert!(guarded.has_converged());
+    let result = guarded.finish().expect_err("it panicked");
+    assert!(result.summary.contains("no final reads"), "{result:?}");
 }
 
 #[test]

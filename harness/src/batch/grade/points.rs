@@ -1,7 +1,7 @@
 //! Converts results to rows of the grade table: verdict, points and a note.
 
 use checker::Verdict;
-use checker::report::AnomalyKind;
+use checker::report::{AnomalyKind, CheckCategory};
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch, NodeReport};
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
@@ -14,8 +14,6 @@ use workloads::checks::cluster_score;
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
-/// The checks that every workload has. Failing only these does not count as an expected failure.
-const GENERIC_CHECKS: &[&str] = &["protocol", "crash", "progress"];
 
 /// Scores a transcript item from its run, or from the error that prevented the run.
 pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
@@ -100,7 +98,7 @@ fn failure_cause(run: &VerdictDocument) -> String {
         .nodes
         .iter()
         .find(is_named)
-        .filter(|_| check.name == "crash");
+        .filter(|_| check.category == CheckCategory::Crash);
     let location = crashed.and_then(|node| crash_location(&node.stderr_tail));
     location.unwrap_or_else(|| format!("{}: {}", run.workload, anomaly.kind))
 }
@@ -165,9 +163,10 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
             other => (other, run.summary.clone()),
         };
     }
-    let failed_workload_check = run.checks.iter().any(|check| {
-        check.verdict == Verdict::Invalid && !GENERIC_CHECKS.contains(&check.name.as_str())
-    });
+    let failed_workload_check = run
+        .checks
+        .iter()
+        .any(|check| check.verdict == Verdict::Invalid && !check.category.is_basic());
     match run.verdict {
         Verdict::Valid => (
             Verdict::Invalid,

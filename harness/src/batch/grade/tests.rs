@@ -2,7 +2,7 @@
 
 use super::*;
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{CheckCategory, CheckResult};
 use results::VerdictDocument;
 use results::document::{DeterminismLevel, Evidence, Stats, TimeMode};
 use tokio::sync::mpsc;
@@ -27,6 +27,10 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         replay: String::new(),
         options: serde_json::Value::Null,
         checks: vec![CheckResult {
+            category: match check {
+                "crash" => CheckCategory::Crash,
+                _ => CheckCategory::Workload,
+            },
             verdict,
             ..CheckResult::valid(check, "")
         }],

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::Verdict;
 use checker::formatting::{format_list, pluralize};
 use checker::history::Operation;
-use checker::report::{CheckResult, Step};
+use checker::report::{CheckCategory, CheckResult, Step};
 
 use crate::event::{
     Event, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemCategory,
@@ -181,6 +181,7 @@ impl AdapterMonitor {
         }
         sentences.push(self.outcomes.summary(during_faults));
         let result = CheckResult::valid(COVERAGE, sentences.join(" "))
+            .with_category(CheckCategory::Setup)
             .with_stat("faults", faults)
             .with_stat("ok_during_faults", during)
             .with_stat("adapter_restarts", self.replacements);
@@ -193,8 +194,10 @@ impl AdapterMonitor {
     pub(super) fn complete(self, results: &mut Vec<CheckResult>) {
         if let Some(failure) = self.find_failure(results) {
             // A crash of the server is certain, and may be the reason why the adapter failed.
-            results.retain(|check| check.name == "crash" && !check.anomalies.is_empty());
-            results.push(CheckResult::unknown(SETUP, failure));
+            results.retain(|check| {
+                check.category == CheckCategory::Crash && !check.anomalies.is_empty()
+            });
+            results.push(CheckResult::unknown(SETUP, failure).with_category(CheckCategory::Setup));
             return;
         }
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
@@ -209,7 +212,10 @@ impl AdapterMonitor {
                 .extend(texts.map(|text| Step { text, edge: None }));
         }
         let summary = "The cluster formed, and served the adapters.";
-        results.insert(0, CheckResult::valid(SETUP, summary));
+        results.insert(
+            0,
+            CheckResult::valid(SETUP, summary).with_category(CheckCategory::Setup),
+        );
         results.push(self.coverage());
     }
 }

@@ -12,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use checker::history::Operation;
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, CheckCategory, CheckResult};
 
 use crate::checks::maelstrom;
 use crate::event::Event;
@@ -199,6 +199,10 @@ impl Monitor for PerKindMonitor {
         AVAILABILITY
     }
 
+    fn category(&self) -> CheckCategory {
+        CheckCategory::Performance
+    }
+
     fn on_event(&mut self, event: &Event) {
         match event {
             Event::Invoke(op) => self.scope.on_invoke(op),
@@ -235,6 +239,10 @@ struct OverallMonitor {
 impl Monitor for OverallMonitor {
     fn name(&self) -> &'static str {
         AVAILABILITY
+    }
+
+    fn category(&self) -> CheckCategory {
+        CheckCategory::Performance
     }
 
     fn on_complete(&mut self, op: &Operation) {

@@ -15,7 +15,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
 use protocol::Service;
 use rustc_hash::FxHashMap;
 
@@ -251,6 +251,10 @@ impl SideChannelMonitor {
 impl Monitor<SideChannelResult> for SideChannelMonitor {
     fn name(&self) -> &'static str {
         SIDE_CHANNEL
+    }
+
+    fn category(&self) -> CheckCategory {
+        CheckCategory::SideChannel
     }
 
     fn on_event(&mut self, event: &Event) {
