@@ -16,6 +16,8 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 use tracing::level_filters::LevelFilter;
 
+use crate::supervisor::task_output;
+
 /// A pool that runs each job in its own worker process, with a limit on concurrency.
 ///
 /// The caller identifies each job by a tag of type `T`. `R` is the type of a job's result.
@@ -114,7 +116,7 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
     /// Waits for the next job to finish and returns its tag and result. Returns `None` if no job is
     /// running.
     pub async fn join_next(&mut self) -> Option<(T, Result<R, String>)> {
-        let (pid, tag, result) = self.workers.join_next().await?.ok()?;
+        let (pid, tag, result) = task_output(self.workers.join_next().await?)?;
         self.running.remove(&pid);
         Some((tag, result))
     }

@@ -54,3 +54,25 @@ impl From<std::io::Error> for CliError {
         Self::new(Exit::Io, error.to_string())
     }
 }
+
+/// Runs a command, and turns a panic into an internal error.
+pub(super) fn catch_internal(
+    command: impl FnOnce() -> Result<Exit, CliError>,
+) -> Result<Exit, CliError> {
+    workloads::checks::catch_panic(command).unwrap_or_else(|message| {
+        let message = format!("internal error: {message}. This is a bug in Splitbrain.");
+        Err(CliError::new(Exit::Internal, message))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn panic_is_an_internal_error() {
+        let error = catch_internal(|| panic!("no node {}", 7)).expect_err("it panicked");
+        assert_eq!(error.exit, Exit::Internal);
+        assert!(error.message.contains("no node 7"), "{error:?}");
+    }
+}

@@ -63,7 +63,7 @@ pub fn main() -> ExitCode {
     if !matches!(cli.command, Command::Node { .. } | Command::Variant(_)) {
         logging::init();
     }
-    let exit = match run(&cli) {
+    let exit = match error::catch_internal(|| run(&cli)) {
         Ok(exit) => exit,
         Err(CliError { exit, message }) => {
             anstream::eprintln!(

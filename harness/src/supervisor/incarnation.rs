@@ -8,6 +8,7 @@ use super::process_table::ProcessTable;
 use super::process_tree::{ProcessTree, sweep_until_gone};
 use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
+use super::task::task_output;
 use super::{ResourceLimit, SharedState, child, exceeds_disk_limit, lock};
 use crate::supervisor::os::MARKER_ENV_VAR;
 use crate::supervisor::sandbox_policy::{disk_limit_bytes, program_environment};
@@ -188,8 +189,7 @@ pub(super) async fn run(
     previous: Option<JoinHandle<()>>,
 ) {
     if let Some(previous) = previous {
-        // If that task panicked, the runtime reports it and `KillOnDrop` kills the processes.
-        let _ = previous.await;
+        task_output(previous.await);
     }
     let Some((mut child, pid)) = spawn_serially(&incarnation, &shared, &sender).await else {
         return;
@@ -209,6 +209,7 @@ pub(super) async fn run(
     let exit = wait_for_exit(&incarnation, &shared, &sender, &mut child).await;
     debug!(node, pid, ?exit, "process exited");
     feeder.abort();
+    task_output(feeder.await);
     incarnation.sweep_until_gone(&shared.tables).await;
     sender.send(NodeEventKind::Exited(exit)).await;
 }

@@ -36,6 +36,7 @@ mod start_error;
 mod stderr_log;
 mod stop_reason;
 mod streams;
+mod task;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -55,6 +56,7 @@ pub(crate) use shebang::shebang_interpreters;
 pub use start_error::StartError;
 pub(crate) use stderr_log::StderrLog;
 pub use stop_reason::StopReason;
+pub(crate) use task::task_output;
 
 use event::EventSender;
 use incarnation::Incarnation;
@@ -273,9 +275,7 @@ impl Supervisor {
         }
         for node in &mut self.nodes {
             if let Some(task) = node.task.take() {
-                // If the task panicked, the runtime reports it and `KillOnDrop` kills the
-                // processes.
-                let _ = task.await;
+                task_output(task.await);
             }
         }
     }

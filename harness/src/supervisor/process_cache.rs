@@ -9,6 +9,7 @@
 )]
 
 use super::process_table::ProcessTable;
+use super::task::task_output;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
@@ -37,11 +38,9 @@ impl ProcessTableCache {
             return Arc::clone(table);
         }
         let read_at = Instant::now();
-        // The task fails only during runtime shutdown, when an empty table is harmless.
-        let table = tokio::task::spawn_blocking(ProcessTable::read)
-            .await
-            .unwrap_or_default();
-        let table = Arc::new(table);
+        let table = task_output(tokio::task::spawn_blocking(ProcessTable::read).await);
+        // The task is cancelled only during runtime shutdown, when an empty table is harmless.
+        let table = Arc::new(table.unwrap_or_default());
         *latest = Some((read_at, Arc::clone(&table)));
         table
     }

@@ -18,6 +18,7 @@ use workloads::scenario::Scenario;
 use super::ports::PortReservation;
 use super::relay::Relay;
 use crate::plan::{Plan, ipv4_address};
+use crate::supervisor::task_output;
 
 /// Interval between attempts to connect to a starting server, or to accept after an error.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
@@ -91,13 +92,19 @@ impl Proxy {
 
     /// Returns the address at which `node` reaches `peer`.
     pub(crate) fn address(&self, node: usize, peer: usize) -> SocketAddr {
-        let port = self.links.get(&(node, peer)).copied();
-        (Ipv4Addr::LOCALHOST, port.unwrap_or_default()).into()
+        let port = self.links.get(&(node, peer));
+        (
+            Ipv4Addr::LOCALHOST,
+            *port.expect("the plan links the node to this peer"),
+        )
+            .into()
     }
 
     /// Waits for the next event, and returns it with its node. Cancel-safe.
     pub(super) async fn next_event(&mut self) -> (usize, SocketEvent) {
-        while self.tasks.try_join_next().is_some() {}
+        while let Some(joined) = self.tasks.try_join_next() {
+            task_output(joined);
+        }
         tokio::select! {
             Some(event) = self.events.recv() => event,
             Some((node, to, stream)) = self.incoming.recv() => {

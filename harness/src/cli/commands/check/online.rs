@@ -1,8 +1,10 @@
 //! `check --stop-on-violation`: checks a history incrementally while it is being read.
 
 use std::io;
+use std::panic::resume_unwind;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
+use std::thread::JoinHandle;
 
 use checker::history::{History, HistoryReader, ParsedHistory};
 use checker::linearizability::OnlineChecker;
@@ -17,6 +19,9 @@ use crate::cli::CliError;
 const BLOCK_BYTES: usize = 1 << 16;
 /// The capacity of the channel from the reader thread, in blocks.
 const MAX_QUEUED_BLOCKS: usize = 64;
+
+/// The result of one read.
+type Block = io::Result<Vec<u8>>;
 
 /// The history read up to the first violation or the end of the input, and the violation, if any.
 pub(super) struct ReadOutcome {
@@ -33,7 +38,7 @@ pub(super) fn read_until_violation(
     model: ModelKind,
     limits: &CheckLimits,
 ) -> Result<ReadOutcome, CliError> {
-    let blocks = spawn_reader(&args.file)?;
+    let (blocks, thread) = spawn_reader(&args.file)?;
     let mut stream = StreamChecker {
         args,
         model,
@@ -51,6 +56,8 @@ pub(super) fn read_until_violation(
             block => block.ok(),
         };
         let Some(block) = block else {
+            // A panic also closes the channel, and must not pass for the end of the history.
+            thread.join().unwrap_or_else(|panic| resume_unwind(panic));
             return Ok(stream.finish(None));
         };
         let block = block.map_err(|error| input::read_error(&args.file, error))?;
@@ -125,16 +132,16 @@ impl StreamChecker<'_> {
 
 /// Spawns a thread that reads `file` in blocks, so that checking can continue while the read is
 /// blocked.
-fn spawn_reader(file: &Path) -> Result<Receiver<io::Result<Vec<u8>>>, CliError> {
+fn spawn_reader(file: &Path) -> Result<(Receiver<Block>, JoinHandle<()>), CliError> {
     let input = input::open(file)?;
     let (sender, receiver) = sync_channel(MAX_QUEUED_BLOCKS);
-    std::thread::Builder::new()
+    let thread = std::thread::Builder::new()
         .name("history".to_owned())
         .spawn(move || forward_blocks(input, &sender))?;
-    Ok(receiver)
+    Ok((receiver, thread))
 }
 
-fn forward_blocks(mut input: impl io::Read, sender: &SyncSender<io::Result<Vec<u8>>>) {
+fn forward_blocks(mut input: impl io::Read, sender: &SyncSender<Block>) {
     loop {
         let mut block = vec![0; BLOCK_BYTES];
         let block = match input.read(&mut block) {

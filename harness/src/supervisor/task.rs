@@ -1,0 +1,35 @@
+//! Propagates the panics of Tokio tasks, which the runtime would only print.
+
+use tokio::task::JoinError;
+
+/// Returns the output of a finished task, or `None` if it was cancelled.
+///
+/// # Panics
+///
+/// Resumes the panic of the task. A run that continued without the task would blame the program for
+/// the messages that are then lost.
+pub(crate) fn task_output<T>(joined: Result<T, JoinError>) -> Option<T> {
+    match joined.map_err(JoinError::try_into_panic) {
+        Ok(output) => Some(output),
+        Err(Ok(panic)) => std::panic::resume_unwind(panic),
+        Err(Err(_cancelled)) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    #[should_panic(expected = "broken pipe reader")]
+    async fn panic_is_resumed() {
+        task_output(tokio::spawn(async { panic!("broken pipe reader") }).await);
+    }
+
+    #[tokio::test]
+    async fn cancelled_task_has_no_output() {
+        let task = tokio::spawn(std::future::pending::<()>());
+        task.abort();
+        assert_eq!(task_output(task.await), None);
+    }
+}
