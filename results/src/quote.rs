@@ -76,9 +76,8 @@ pub fn shell_quote(word: &str) -> String {
     if !word.is_empty() && word.chars().all(is_safe) {
         return word.to_owned();
     }
-    // Quoting cannot fail if NUL bytes are allowed.
     let quoted = shlex::Quoter::new().allow_nul(true).quote(word);
-    quoted.unwrap_or_default().into_owned()
+    quoted.expect("NUL bytes are allowed").into_owned()
 }
 
 /// Removes ANSI escape sequences, and ASCII control characters other than whitespace.

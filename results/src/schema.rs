@@ -50,7 +50,7 @@ fn generate_schema<T: JsonSchema>(id: &str) -> String {
     if let Some(field) = schema.pointer_mut("/properties/schema") {
         field["const"] = Value::from(id);
     }
-    let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();
+    let mut text = serde_json::to_string_pretty(&schema).expect("schemas are serializable");
     text.push('\n');
     text
 }

@@ -71,9 +71,8 @@ where
     M: Model<Op: Debug + Send + Sync, State: Debug + Send> + Sync,
 {
     let history = build_history(ops, key);
-    // `NativeObject` supports every operation.
     let mut report = check_linearizability(&NativeObject { model, ops }, &history, budget, false)
-        .unwrap_or_default();
+        .expect("`NativeObject` supports every operation");
     let index = |op: u32| history.ops[op as usize].call_line;
     for violation in &mut report.violations {
         *violation = violation.clone().map_ops(index);

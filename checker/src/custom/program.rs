@@ -131,9 +131,8 @@ impl ProgramModel {
             is_timed_out: &is_stopped,
             ..*budget
         };
-        // A session supports every operation.
         let mut report = check_linearizability(&session, history, &budget, with_linearizations)
-            .unwrap_or_default();
+            .expect("a session supports every operation");
         let exhausted = session
             .exhausted
             .get()

@@ -51,7 +51,7 @@ fn run_wrapped(program: &Program, wrapper: &[&str], seed: &str) -> RunOutput {
 fn journal_hash(outcome: &RunOutput) -> &str {
     outcome.document["journal_hash"]
         .as_str()
-        .unwrap_or_default()
+        .expect("the verdict has a journal hash")
 }
 
 fn is_root() -> bool {

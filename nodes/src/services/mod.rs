@@ -92,7 +92,7 @@ fn build_reply(command: &Value, (result, newest): CommandOutcome) -> ServiceRepl
     fields["type"] = json!(kind);
     fields["in_reply_to"] = command["msg_id"].clone();
     ServiceReply {
-        body: serde_json::value::to_raw_value(&fields).unwrap_or_default(),
+        body: serde_json::value::to_raw_value(&fields).expect("JSON values are serializable"),
         newest,
     }
 }

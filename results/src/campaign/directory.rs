@@ -152,7 +152,7 @@ impl CampaignDir<'_> {
 }
 
 fn to_json_line(record: &RunRecord) -> Vec<u8> {
-    let mut line = serde_json::to_vec(record).unwrap_or_default();
+    let mut line = serde_json::to_vec(record).expect("records are serializable");
     line.push(b'\n');
     line
 }

@@ -93,7 +93,7 @@ impl Request {
     pub fn to_raw(&self, msg_id: u64) -> Box<RawValue> {
         let mut body = self.body.clone();
         body.insert("msg_id".to_owned(), msg_id.into());
-        serde_json::value::to_raw_value(&body).unwrap_or_default()
+        serde_json::value::to_raw_value(&body).expect("JSON values are serializable")
     }
 }
 

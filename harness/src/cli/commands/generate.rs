@@ -71,7 +71,7 @@ pub(crate) fn run(kind: GenerateKind, mut root: Command) -> Result<Exit, CliErro
 }
 
 fn schema(name: SchemaName) -> String {
-    let published = |name| schema_by_name(name).unwrap_or_default();
+    let published = |name| schema_by_name(name).expect("every result document has a schema");
     match name {
         SchemaName::Verdict => published("verdict"),
         SchemaName::Tests => published("tests"),

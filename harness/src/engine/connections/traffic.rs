@@ -99,7 +99,7 @@ impl Engine<'_> {
         body: &Value,
         is_internal: bool,
     ) -> Message {
-        let body = serde_json::value::to_raw_value(body).unwrap_or_default();
+        let body = serde_json::value::to_raw_value(body).expect("JSON values are serializable");
         let message = self
             .recorder
             .new_message(src, dest, body.into(), is_internal);

@@ -179,7 +179,7 @@ impl Shrinker {
 }
 
 fn plan_hash(plan: &Plan) -> [u8; 32] {
-    let text = serde_json::to_vec(plan).unwrap_or_default();
+    let text = serde_json::to_vec(plan).expect("plans are serializable");
     *blake3::hash(&text).as_bytes()
 }
 

@@ -104,7 +104,7 @@ pub async fn run_transcript(
         reason: &mut cause,
     };
     let (nodes, outcome) = host.drive(&spec, &mut |_| {}, stop).await?;
-    let (output, end) = outcome.script.unwrap_or_default();
+    let (output, end) = outcome.script.expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
     if cause.is_none() && result.verdict == Verdict::Invalid {
         cause = StopReason::detect_full_disk(host.work_dir().unwrap_or(dir));

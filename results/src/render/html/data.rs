@@ -131,7 +131,7 @@ pub(super) fn encode_trace(trace: &Trace) -> String {
         zipped
             .write_all(&out.0)
             .and_then(|()| zipped.finish())
-            .unwrap_or_default(),
+            .expect("writing to memory cannot fail"),
     )
 }
 

@@ -120,8 +120,9 @@ impl SetTracker {
             true => self.attempted.clone(),
             false => node.possible.clone(),
         };
+        let certain = self.pending.remove(&invocation.process);
         let bounds = SetBounds {
-            certain: self.pending.remove(&invocation.process).unwrap_or_default(),
+            certain: certain.expect("every operation is invoked before it completes"),
             possible,
         };
         if op.is_fail() {

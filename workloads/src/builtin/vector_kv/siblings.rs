@@ -76,7 +76,7 @@ impl SiblingsCheck {
         let before = self
             .pending
             .remove(&op.invocation.process)
-            .unwrap_or_default();
+            .expect("every operation is invoked before it completes");
         let key = self.keys.entry(key_name(&op.invocation)).or_default();
         if op.invocation.f == "kv_resolve" {
             if op.is_ok() {
@@ -116,7 +116,7 @@ impl SiblingsCheck {
         let before = self
             .pending
             .remove(&op.invocation.process)
-            .unwrap_or_default();
+            .expect("every operation is invoked before it completes");
         let key = self.keys.entry(key_name(&op.invocation)).or_default();
         let index = op.invocation.index;
         let Some(siblings) = returned_siblings(op) else {

@@ -128,10 +128,11 @@ impl Iterator for ReadBoundsIter<'_> {
                     self.completed_at_call.insert(event.op, self.completed);
                 }
                 (CounterOp::Read(found), true) => {
+                    let definite = self.completed_at_call.remove(&event.op);
                     return Some(ReadBounds {
                         op: event.op,
                         value: found.into(),
-                        definite: self.completed_at_call.remove(&event.op).unwrap_or_default(),
+                        definite: definite.expect("a read is called before it returns"),
                         possible: self.invoked,
                     });
                 }
