@@ -22,16 +22,9 @@ pub fn compare(a: &Number, b: &Number) -> Ordering {
 #[must_use]
 pub fn to_u64(value: &Value) -> Option<u64> {
     let number = value.as_number()?;
-    number.as_u64().or_else(|| {
-        let truncated = number.as_f64()?.trunc();
-        // Above 2^53, the float may have been rounded to another integer, so verify it exactly.
-        let candidate = (0.0..1.8e19)
-            .contains(&truncated)
-            .then_some(truncated as u64)?;
-        compare(number, &candidate.into())
-            .is_eq()
-            .then_some(candidate)
-    })
+    number
+        .as_u64()
+        .or_else(|| Decimal::parse(number.as_str()).to_u64())
 }
 
 /// Returns `true` if `value` is a number written with a decimal point or an exponent, such as
@@ -95,6 +88,14 @@ impl Decimal {
             exponent: if zero { 0 } else { exponent },
             digits,
         }
+    }
+
+    fn to_u64(&self) -> Option<u64> {
+        let zeros = self.exponent.checked_sub(self.digits.len() as i64)?;
+        let scale = 10u64.checked_pow(zeros.try_into().ok()?)?;
+        let push = |sum: u64, digit: &u8| sum.checked_mul(10)?.checked_add(u64::from(digit - b'0'));
+        let magnitude = self.digits.iter().try_fold(0, push)?.checked_mul(scale)?;
+        (!self.negative).then_some(magnitude)
     }
 
     fn compare(&self, other: &Self) -> Ordering {
@@ -177,6 +178,7 @@ mod tests {
         assert_eq!(parse_u64("3"), Some(3));
         assert_eq!(parse_u64("3.0"), Some(3));
         assert_eq!(parse_u64("2e2"), Some(200));
+        assert_eq!(parse_u64("9007199254740993.0"), Some(9_007_199_254_740_993));
         for text in ["3.5", "-1", "\"3\"", "null", "1e99"] {
             assert_eq!(parse_u64(text), None, "{text}");
         }

@@ -119,6 +119,20 @@ fn permutations(count: usize, len: usize) -> Vec<Vec<usize>> {
 }
 
 proptest! {
+    /// Patterns use the decimal parsers of both `protocol` and `checker`.
+    #[test]
+    fn decimal_parsers_agree(
+        texts in [r"-?(0|[1-9][01]{0,19})(\.[01]{1,3})?([eE][+-]?[0-3])?"; 2],
+    ) {
+        let [a, b] = texts.map(|text| serde_json::from_str::<Value>(&text).unwrap());
+        let canonical = checker::canonical_json(&a);
+        prop_assert!(protocol::number::json_eq(&a, &serde_json::from_str(&canonical).unwrap()));
+        let is_equal = canonical == checker::canonical_json(&b);
+        prop_assert_eq!(protocol::number::json_eq(&a, &b), is_equal);
+        let integer = checker::json_integer(&a).and_then(|n| u64::try_from(n).ok());
+        prop_assert_eq!(protocol::number::to_u64(&a), integer);
+    }
+
     #[test]
     fn list_matching_agrees_with_brute_force(
         items in prop::collection::vec(0..5usize, 2..4),
