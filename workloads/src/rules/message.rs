@@ -64,6 +64,11 @@ impl<'a> RawFields<'a> {
             .unwrap_or_default()
     }
 
+    /// Returns the name and the raw JSON of each field.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &'a str)> {
+        self.0.iter().map(|(name, json)| (&*name.0, json.get()))
+    }
+
     /// Returns the raw JSON of a field. If the name occurs more than once, the last value wins.
     pub(crate) fn get(&self, name: &str) -> Option<&'a str> {
         self.get_raw(name).map(RawValue::get)

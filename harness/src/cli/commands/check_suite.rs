@@ -135,7 +135,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
     let correct = request(correct_program(args, &suite)?, args.dir.clone())?;
     let mut broken = Vec::new();
     for command in &args.broken {
-        let (program, dir) = parse_broken_arg(command, args.dir.clone());
+        let (program, dir) = parse_broken_arg(command, args.dir.clone())?;
         broken.push((command.as_str(), request(program, dir)?));
     }
     let check = SuiteCheck {
@@ -269,12 +269,18 @@ fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Progra
 
 /// Parses a `--broken` value, which is a directory, a file or a command line. Returns the program
 /// and the directory of programs.
-fn parse_broken_arg(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Option<PathBuf>) {
-    let words = shlex::split(command).unwrap_or_default();
-    match (Path::new(command), words.split_first()) {
-        (path, _) if path.is_dir() => (None, Some(path.to_owned())),
-        (path, Some((bin, rest))) if !path.is_file() => (Some(Program::new(bin, rest)), dir),
-        (path, _) => (Some(Program::new(path, &[])), dir),
+fn parse_broken_arg(
+    command: &str,
+    dir: Option<PathBuf>,
+) -> Result<(Option<Program>, Option<PathBuf>), CliError> {
+    let path = Path::new(command);
+    match shlex::split(command).as_deref() {
+        _ if path.is_dir() => Ok((None, Some(path.to_owned()))),
+        _ if path.is_file() => Ok((Some(Program::new(path, &[])), dir)),
+        Some([bin, rest @ ..]) => Ok((Some(Program::new(bin, rest)), dir)),
+        _ => Err(CliError::usage(format!(
+            "invalid --broken value `{command}`: expected a path, or a command with balanced quotes"
+        ))),
     }
 }
 
@@ -323,7 +329,9 @@ mod tests {
 
     #[test]
     fn broken_command_is_split_like_a_shell_command() {
-        let (program, _) = parse_broken_arg("python3 'my node.py' -v", None);
+        let (program, _) = parse_broken_arg("python3 'my node.py' -v", None).unwrap();
         assert_eq!(program.unwrap().args, ["my node.py", "-v"]);
+        let error = parse_broken_arg("python3 'my node.py", None).unwrap_err();
+        assert_eq!(error.exit, Exit::Usage);
     }
 }

@@ -127,10 +127,7 @@ impl Project {
 
     /// Returns the start of a file, or an empty string if it is not a readable regular file.
     pub(super) fn read(&self, path: &Path) -> String {
-        let mut bytes = Vec::new();
-        let file = open_regular_file(&self.root.join(path), u64::MAX);
-        let _ = file.and_then(|file| file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
-        String::from_utf8_lossy(&bytes).into_owned()
+        read_source(&self.root.join(path))
     }
 
     /// Returns the relative path of the nearest ancestor of `file` that contains `manifest`.
@@ -273,6 +270,15 @@ impl SourceFile {
 pub(super) fn python_top_level_imports(text: &str) -> impl Iterator<Item = &str> {
     let statements = regex!(r"(?m)^[ \t]*(?:from|import) +(\w+)").captures_iter(text);
     statements.filter_map(|found| Some(found.get(1)?.as_str()))
+}
+
+/// Reads the start of a source file, which need not be UTF-8. A file that cannot be read is empty
+/// here, and the compiler or interpreter reports the error.
+pub(super) fn read_source(path: &Path) -> String {
+    let mut bytes = Vec::new();
+    let file = open_regular_file(path, u64::MAX);
+    let _ = file.and_then(|file| file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
+    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Returns the package that a Java source file declares.

@@ -118,6 +118,25 @@ fn nested_folders_are_skipped_but_packages_are_not() {
 }
 
 #[test]
+fn java_file_in_latin_1_has_its_package_and_class_name() {
+    let temp = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| {
+        let file = temp.path().join(name);
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(&file, [b"// Ren\xe9\n", text.as_bytes()].concat()).unwrap();
+        file
+    };
+    let packaged = write("hw1/edu/Node.java", &format!("package edu;\n{JAVA}"));
+    let (_, entry) = upload::project_of(&packaged, language::Language::Java);
+    assert_eq!(entry, Path::new("edu/Node.java"));
+
+    write("in/rene.java", JAVA);
+    let workspace = stage(&temp.path().join("in")).unwrap();
+    let recipe = workspace.detect("g-counter", &BuildOptions::default());
+    assert_eq!(recipe.unwrap().entry, Path::new("Node.java"));
+}
+
+#[test]
 fn doubtful_projects_are_left_to_the_teacher() {
     let projects: &[(Files<'_>, _)] = &[
         (&[("a.py", READS), ("b.py", READS)], AmbiguousProgram),

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use walkdir::{DirEntry, WalkDir};
 
 use super::language::Language;
-use super::project::java_package;
+use super::project::{java_package, read_source};
 use super::stage::{MAX_BYTES, MAX_ENTRIES, is_clutter};
 use crate::supervisor::sandbox_policy::is_shared;
 
@@ -126,7 +126,7 @@ pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathB
     if let Some(root) = manifest_root(&dir, language) {
         return (vec![Upload::new(root)], relative(&file, root));
     }
-    let text = std::fs::read_to_string(&file).unwrap_or_default();
+    let text = read_source(file.canonicalize().as_ref().unwrap_or(&file));
     let package_depth = java_package(&text).map_or(0, |name| name.split('.').count());
     let root = match language {
         Language::Java => dir.ancestors().nth(package_depth).unwrap_or(&dir),

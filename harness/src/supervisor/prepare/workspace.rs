@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
 use super::language::Language;
-use super::project::{Project, java_public_class};
+use super::project::{Project, java_public_class, read_source};
 use super::recipe::{OUTPUT_DIR, Recipe};
 use super::stage::{MAX_BYTES, MAX_ENTRIES, Stager};
 use super::upload::Upload;
@@ -313,7 +313,7 @@ fn lone_archive(dir: &Path) -> Option<PathBuf> {
 fn match_java_file_name(dir: &Path) -> io::Result<()> {
     if let [file] = &significant_entries(dir)[..]
         && Language::from_extension(file) == Some(Language::Java)
-        && let Some(class) = java_public_class(&fs::read_to_string(file).unwrap_or_default())
+        && let Some(class) = java_public_class(&read_source(file))
     {
         fs::rename(file, dir.join(format!("{class}.java")))?;
     }

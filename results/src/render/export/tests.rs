@@ -105,6 +105,19 @@ fn csv_escapes_hostile_text() {
     assert!(rows.len() == 2 && rows[0][0].starts_with("'=1,\"x\""));
 }
 
+/// The submissions in an edited class file may have different numbers of items.
+#[test]
+fn csv_keeps_rows_of_unequal_length_apart() {
+    let mut report = hostile_report(3);
+    report.cases[1].parts.push(Some(1));
+    let csv = report.to_csv();
+    let mut reader = csv::ReaderBuilder::new()
+        .flexible(true)
+        .from_reader(&csv[..]);
+    let lengths: Vec<_> = reader.records().map(|row| row.unwrap().len()).collect();
+    assert_eq!(lengths, [5, 6, 5]);
+}
+
 #[test]
 fn markdown_is_escaped_and_size_limited() {
     assert!(hostile_report(20_000).to_markdown(1 << 20).len() <= 1 << 20);

@@ -18,6 +18,7 @@ impl TestReport {
         // unquoted cells at semicolons.
         let mut writer = csv::WriterBuilder::new()
             .comment(Some(b';'))
+            .flexible(true)
             .from_writer(Vec::new());
         let mut write = |first: [&str; 4], rest: Vec<String>| {
             let cells = first.into_iter().chain(rest.iter().map(String::as_str));
@@ -26,8 +27,9 @@ impl TestReport {
                 // A spreadsheet that splits at semicolons honors only quotes that start a line.
                 _ => Vec::from_iter(cell.split(';').map(escape_formula)).join(";"),
             });
-            // Writing to memory cannot fail.
-            let _ = writer.write_record(cells);
+            writer
+                .write_record(cells)
+                .expect("writing to memory cannot fail");
         };
         let name = if self.item_ids.is_some() {
             "submission"
@@ -55,7 +57,7 @@ impl TestReport {
                 rest,
             );
         }
-        writer.into_inner().unwrap_or_default()
+        writer.into_inner().expect("writing to memory cannot fail")
     }
 
     /// Renders a Markdown table of the cases, followed by the first failures with sequence

@@ -21,6 +21,7 @@ use serde_json::Value;
 use crate::client::generator::RunSetup;
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory};
+use crate::rules::RawFields;
 
 /// The exercise monitors, keyed by the names that workload files use.
 pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
@@ -186,8 +187,15 @@ fn message_anomaly(message: &MessageEvent, earlier: Option<u64>, summary: String
     }
 }
 
+/// Parses a message body. A field that is nested too deeply or has a lone surrogate is kept as a
+/// string of JSON, so that it cannot hide the other fields from the check.
 fn parse_body(body: &RawValue) -> Value {
-    serde_json::from_str(body.get()).unwrap_or_default()
+    let parse = |json: &str| serde_json::from_str(json).unwrap_or_else(|_| Value::from(json));
+    let fields = RawFields::from_body(body);
+    fields
+        .iter()
+        .map(|(name, json)| (name, parse(json)))
+        .collect()
 }
 
 fn ns_to_secs(ns: u64) -> f64 {
@@ -296,5 +304,17 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
         std::mem::take(&mut self.run.anomalies)
             .into_result(C::NAME, C::PASS_SUMMARY)
             .require_coverage(self.run.tested, C::UNTESTED_REASON)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unparsable_field_does_not_hide_the_others() {
+        let text = r#"{"type":"undo","step":2,"reason":"\ud83d"}"#;
+        let body = parse_body(serde_json::from_str(text).unwrap());
+        assert_eq!((&body["type"], &body["step"]), (&"undo".into(), &2.into()));
     }
 }
