@@ -2,7 +2,7 @@
 
 /// One invocation of `splitbrain test`. Defaults to a short run on three nodes.
 pub(crate) struct TestCase {
-    /// The program's path, relative to `tests/students`.
+    /// The name of the program: a key of `patches.toml`, or a path relative to `tests/students`.
     pub(crate) program: &'static str,
     pub(crate) workload: &'static str,
     /// Flags that override the defaults.

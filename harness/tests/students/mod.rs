@@ -6,3 +6,4 @@ mod case;
 mod correct;
 mod report_length;
 mod run;
+mod source;

@@ -1,12 +1,14 @@
 //! Runs test cases with the `splitbrain` binary. Several run in parallel, because they spend most
 //! of their time waiting.
 
-use std::path::PathBuf;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::Value;
 
 use super::case::{ExpectedAnomaly, TestCase};
+use super::source::source_code;
 use crate::support::{CommandExt, Output, require_python, splitbrain};
 
 const WORKER_COUNT: usize = 4;
@@ -115,15 +117,14 @@ pub(crate) fn grade(suite: &str, program: &str) -> (Option<i32>, Value) {
 
 fn run_program(command: &[&str], program: &str, flags: &[&str]) -> Output {
     let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("node.py");
+    fs::write(&path, source_code(program)).expect("write failed");
+    fs::set_permissions(&path, PermissionsExt::from_mode(0o755)).expect("chmod failed");
     splitbrain()
         .current_dir(dir.path())
         .args(command)
         .args(["--quiet", "--format", "json", "--bin"])
-        .arg(programs_dir().join(program))
+        .arg(path)
         .args(flags)
         .capture()
-}
-
-fn programs_dir() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/students")
 }
