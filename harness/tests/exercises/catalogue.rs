@@ -1,5 +1,5 @@
-//! Tests a catalog of example workload files. Each correct program must pass under faults, and each
-//! bug must fail its expected check.
+//! Tests workload files with syntax or models that no built-in exercise uses. Each correct program
+//! must pass under faults, and each bug must fail its expected check.
 
 use super::{failed_checks, is_caught};
 use crate::support::test_env::TestEnv;
@@ -7,27 +7,19 @@ use crate::support::test_env::TestEnv;
 const CATALOG_DIR: &str = "$ROOT/harness/tests/exercises/catalogue";
 
 #[test]
-#[ignore = "slow"]
 fn correct_programs_pass_and_bugs_fail_expected_checks() {
     let Some(env) = TestEnv::new() else { return };
-    let table = env
-        .run_shell(&format!("grep -v '^#' {CATALOG_DIR}/cases.txt"))
-        .stdout;
-    let (mut failures, mut programs) = (Vec::new(), 0);
-    for row in String::from_utf8_lossy(&table).lines() {
+    let table = include_str!("catalogue/cases.txt");
+    let mut failures = Vec::new();
+    for row in table.lines().filter(|row| !row.starts_with('#')) {
         let words: Vec<&str> = row.split_whitespace().collect();
         let [file, program, nodes, faults, rest @ ..] = &words[..] else {
             panic!("{row}")
         };
         let (flags, bugs): (Vec<&str>, Vec<&str>) =
             rest.iter().partition(|word| word.starts_with("--"));
-        let timeout = if row.contains("--timeout") {
-            ""
-        } else {
-            "--timeout 500"
-        };
         let flags = format!(
-            "--node-count {nodes} --time-limit 5 --recovery 3 {timeout} {}",
+            "--node-count {nodes} --time-limit 5 --recovery 3 --timeout 500 {}",
             flags.join(" ")
         );
         let run = format!(
@@ -42,10 +34,8 @@ fn correct_programs_pass_and_bugs_fail_expected_checks() {
                 failures.push(format!("{file}: {bug} is not caught by {check}"));
             }
         }
-        programs += 1 + bugs.len();
     }
     assert!(failures.is_empty(), "{failures:#?}");
-    assert_eq!(programs, 32 + 42);
 }
 
 #[test]
