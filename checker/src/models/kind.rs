@@ -179,12 +179,12 @@ mod tests {
 
     #[test]
     fn names_and_descriptions_are_unique() {
-        let entries: std::collections::BTreeSet<(&str, &str)> = ModelKind::ALL
-            .iter()
-            .map(|model| (model.as_str(), model.description()))
-            .collect();
-        assert_eq!(entries.len(), ModelKind::ALL.len());
-        assert!(entries.contains(&("fifo-queue", "A first-in, first-out queue")));
+        for text in [ModelKind::as_str, ModelKind::description] {
+            let mut seen = std::collections::BTreeSet::new();
+            for &model in ModelKind::ALL {
+                assert!(seen.insert(text(model)), "{model:?}: {}", text(model));
+            }
+        }
     }
 
     #[test]
