@@ -9,5 +9,23 @@ pub(crate) mod kafka;
 pub(crate) mod lin_tso;
 pub(crate) mod lww_kv;
 pub(crate) mod raft;
+#[cfg(test)]
+mod tests;
 pub(crate) mod txn;
 pub(crate) mod vector_kv;
+
+use crate::monitor::MonitorFactory;
+
+/// The monitors of each workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[&[(&str, MonitorFactory)]] = &[
+    echo::MONITORS,
+    txn::convergence::MONITORS,
+    lin_tso::MONITORS,
+    kafka::MONITORS,
+    lww_kv::MONITORS,
+    vector_kv::MONITORS,
+    anti_entropy::MONITORS,
+    raft::MONITORS,
+    cas::MONITORS,
+    exercises::MONITORS,
+];

@@ -3,7 +3,7 @@
 use checker::{Guarantee, Level, ModelKind};
 
 use super::raw::WorkloadFile;
-use crate::builtin::{anti_entropy, echo, kafka, lin_tso, lww_kv, raft, txn, vector_kv};
+use crate::builtin::{MONITORS, raft};
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
 use crate::rules::parse_allowlist_rule;
@@ -77,18 +77,6 @@ pub(super) fn apply_check_tables(
     checks: &mut Vec<CheckDef>,
 ) {
     let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
-    let monitors = [
-        echo::MONITORS,
-        txn::convergence::MONITORS,
-        lin_tso::MONITORS,
-        kafka::MONITORS,
-        lww_kv::MONITORS,
-        vector_kv::MONITORS,
-        anti_entropy::MONITORS,
-        raft::MONITORS,
-        crate::builtin::cas::MONITORS,
-        crate::builtin::exercises::MONITORS,
-    ];
     for (name, check) in file.tables_in_order("check", &raw.check) {
         let at = &mut file.cursor(&format!("check.{name}"));
         let (name, doc) = (leak_single_line(name), leak_single_line(&check.doc));
@@ -100,7 +88,7 @@ pub(super) fn apply_check_tables(
             }
             (None, Some(monitor)) => {
                 let kind = at
-                    .lookup("monitor", monitor, &monitors.concat())
+                    .lookup("monitor", monitor, &MONITORS.concat())
                     .map(CheckKind::Monitor);
                 checks.extend(kind.map(|kind| CheckDef { name, doc, kind }));
             }
