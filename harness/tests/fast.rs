@@ -4,9 +4,6 @@
 
 mod check;
 mod generated_docs;
-mod processes;
-mod replay;
-mod students;
 mod support;
 mod tidy;
 mod zoo;

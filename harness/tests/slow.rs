@@ -4,5 +4,8 @@
 mod cluster;
 mod exact;
 mod exercises;
+mod processes;
+mod replay;
+mod students;
 mod support;
 mod verdicts;

@@ -236,4 +236,25 @@ fn make_executable(_: &Path) -> io::Result<()> {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use super::*;
+
+    #[test]
+    fn substitutes_all_placeholders() {
+        let messages = r#"  request: {"type":"echo","echo":"hi"}"#;
+        let docs = WorkloadDocs {
+            messages,
+            description: messages,
+        };
+        for language in LANGUAGES {
+            for file in language.files.iter().map(|file| file.text).chain([README]) {
+                let text = render_template(file, language, "echo", docs);
+                assert!(!text.contains("{{"), "{text}");
+            }
+            let source = render_template(language.files[0].text, language, "echo", docs);
+            assert!(source.contains(messages));
+            let readme = render_template(README, language, "echo", docs);
+            assert!(readme.contains(&format!("splitbrain grade echo --bin {}", language.bin)));
+        }
+    }
+}

@@ -14,3 +14,4 @@ mod signals;
 mod skew;
 mod skip_list;
 mod tolerance;
+mod zoo;

@@ -7,6 +7,7 @@
 
 pub(crate) mod skip;
 pub(crate) mod test_env;
+pub(crate) mod trial;
 
 use std::fmt;
 use std::process::{Child, Command, Stdio};

@@ -14,7 +14,7 @@ use workloads::{
 };
 
 use super::case_count;
-use super::trial::trial_options;
+use crate::support::trial::trial_options;
 
 /// Feeds instantly completing operations to the checks of a `kafka` run.
 struct CheckDriver {

@@ -3,7 +3,7 @@
 use checker::Verdict;
 use workloads::RunOptions;
 
-use super::trial::{overall_verdict, run_trial, trial_options};
+use crate::support::trial::{overall_verdict, run_trial, trial_options};
 
 /// Bugs that Maelstrom does not detect, as (workload, bug).
 const MISSED_BY_MAELSTROM: [(&str, &str); 11] = [
@@ -23,7 +23,7 @@ const MISSED_BY_MAELSTROM: [(&str, &str); 11] = [
 /// Runs a buggy node. Returns the verdict, and whether the report notes that Maelstrom would pass
 /// the run.
 fn run_bug(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
-    let bugs = super::trial::workload_bugs(workload);
+    let bugs = crate::support::trial::workload_bugs(workload);
     let bug = bugs.iter().find(|other| other.name == bug).expect(bug);
     let options = RunOptions {
         lenient,

@@ -1,12 +1,11 @@
 //! Tests the bug zoo: over many seeds, every deliberately buggy node must be detected and every
 //! correct node must pass.
 //!
-//! Most tests run the nodes in process with a simulated clock, so hundreds of runs take seconds.
-//! The `processes` module runs the same nodes as real processes in virtual time.
+//! The nodes run in process with a simulated clock. `tests/processes/zoo.rs` runs the same nodes as
+//! real processes in virtual time.
 
 mod kafka_checks;
 mod maelstrom;
-mod processes;
 mod raft_membership;
 mod raft_model;
 mod raft_rules;
@@ -14,7 +13,6 @@ mod raft_table;
 mod scale;
 mod swarm;
 mod transactions;
-pub(crate) mod trial;
 
 use checker::Verdict;
 use harness::run::simulate;
@@ -23,7 +21,7 @@ use workloads::checks::RunReport;
 use workloads::options::Fault;
 use workloads::random::Seed;
 
-use trial::{SEEDS_PER_BUG, detects_bug, run_trial, trial_options};
+use crate::support::trial::{self, SEEDS_PER_BUG, detects_bug, run_trial, trial_options};
 
 /// Returns the number of random cases to run: `default`, or `PROPTEST_CASES` if that is larger.
 fn case_count(default: usize) -> usize {

@@ -8,7 +8,7 @@ use workloads::checks::RunChecks;
 use workloads::{Event, RunSetup, Workload, workload_by_name};
 
 use super::raft_model::{RaftBug, generate_events};
-use super::trial::trial_options;
+use crate::support::trial::trial_options;
 
 fn check_raft(node_count: usize, events: &[Event]) -> CheckResult {
     let workload = workload_by_name("raft").expect("built in");

@@ -4,7 +4,7 @@ use checker::Verdict;
 use workloads::RunOptions;
 use workloads::options::{Concurrency, Fault};
 
-use super::trial::{overall_verdict, run_trial, trial_options};
+use crate::support::trial::{overall_verdict, run_trial, trial_options};
 
 #[test]
 fn thousand_nodes_converge_after_partition() {

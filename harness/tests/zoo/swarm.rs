@@ -12,6 +12,7 @@ use workloads::suite::{self, ItemKind};
 use workloads::{Event, RunOptions, workload_by_name};
 
 use super::unexpected_verdicts;
+use crate::support::trial::workload_bugs;
 
 fn raft_options() -> RunOptions {
     let defaults = workload_by_name("raft").expect("built in").options.clone();
@@ -237,10 +238,7 @@ fn raft_suite_catches_the_original_bugs() {
     let (suite, mut missed) = (suite.expect("a suite"), Vec::new());
     for node in ["raft", "raft-slow"] {
         let timing = calibrate(node, "raft").expect("a timing");
-        for bug in super::trial::workload_bugs("raft")[..9]
-            .iter()
-            .map(|bug| bug.name)
-        {
+        for bug in workload_bugs("raft")[..9].iter().map(|bug| bug.name) {
             let catches = |seed: u64, item: &suite::Item| {
                 let ItemKind::Run(item) = &item.kind else {
                     return false;

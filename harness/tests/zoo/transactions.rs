@@ -6,7 +6,7 @@ use checker::Level::{CursorStability, ReadAtomic, ReadCommitted, StrictSerializa
 use workloads::RunOptions;
 use workloads::options::{Availability, ConsistencyModels, Fault};
 
-use super::trial::{run_trial, trial_options};
+use crate::support::trial::{run_trial, trial_options};
 
 #[test]
 fn parses_comma_separated_models_and_aliases() {

@@ -1,4 +1,5 @@
-//! Tests the reference nodes without the harness.
+//! Tests the reference nodes and the starters without the harness.
 
 mod raft;
+mod starters;
 mod transcripts;

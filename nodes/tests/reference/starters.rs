@@ -3,10 +3,12 @@
 #[path = "../../../harness/tests/support/skip.rs"]
 mod skip;
 
-use super::*;
-use serde_json::{Value, json};
-use std::io::Write;
+use std::io::{self, Write};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
+
+use nodes::starters::{WorkloadDocs, find_language, write};
+use serde_json::{Value, json};
 
 const MESSAGES: &str = r#"Answers with what was sent.
   request: {"type":"echo","echo":"hi"}
@@ -44,7 +46,13 @@ impl Drop for TempDir {
 
 fn write_starter(name: &str) -> TempDir {
     let temp_dir = TempDir::new(name);
-    let files = write(find_language(name).unwrap(), "echo", DOCS, &temp_dir.0).unwrap();
+    let files = write(
+        find_language(name).expect("a known language"),
+        "echo",
+        DOCS,
+        &temp_dir.0,
+    )
+    .expect("failed to write the starter");
     assert!(files.iter().all(|file| file.is_file()));
     temp_dir
 }
@@ -60,21 +68,21 @@ fn check_command(command: &mut Command) {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .unwrap();
+        .expect("failed to start the node");
     child
         .stdin
         .take()
-        .unwrap()
+        .expect("a pipe")
         .write_all(INPUT.as_bytes())
-        .unwrap();
-    let output = child.wait_with_output().unwrap();
-    let log = String::from_utf8(output.stderr).unwrap();
+        .expect("failed to write to the node");
+    let output = child.wait_with_output().expect("failed to wait");
+    let log = String::from_utf8(output.stderr).expect("UTF-8");
     assert!(output.status.success(), "{log}");
     assert!(log.contains("Initialized n0, cluster: "), "{log}");
     let lines: Vec<Value> = String::from_utf8(output.stdout)
-        .unwrap()
+        .expect("UTF-8")
         .lines()
-        .map(|line| serde_json::from_str(line).unwrap())
+        .map(|line| serde_json::from_str(line).expect("JSON"))
         .collect();
     assert_eq!(
         lines.len(),
@@ -147,27 +155,19 @@ fn build(dir: &TempDir, program: &str, args: &[&str]) {
         .env_remove("CARGO_TARGET_DIR")
         .current_dir(&dir.0)
         .status();
-    assert!(status.unwrap().success());
+    assert!(status.expect("failed to build").success());
 }
 
 #[test]
 fn does_not_overwrite_existing_files() {
     let dir = write_starter("rust");
-    let error = write(find_language("go").unwrap(), "echo", DOCS, &dir.0).expect_err("README.md");
+    let error = write(
+        find_language("go").expect("a known language"),
+        "echo",
+        DOCS,
+        &dir.0,
+    )
+    .expect_err("README.md");
     assert_eq!(error.kind(), io::ErrorKind::AlreadyExists);
     assert!(!dir.0.join("main.go").exists(), "nothing was written");
-}
-
-#[test]
-fn substitutes_all_placeholders() {
-    for language in LANGUAGES {
-        for file in language.files.iter().map(|file| file.text).chain([README]) {
-            let text = render_template(file, language, "echo", DOCS);
-            assert!(!text.contains("{{"), "{text}");
-        }
-        let source = render_template(language.files[0].text, language, "echo", DOCS);
-        assert!(source.contains(r#"  request: {"type":"echo","echo":"hi"}"#));
-        let readme = render_template(README, language, "echo", DOCS);
-        assert!(readme.contains(&format!("splitbrain grade echo --bin {}", language.bin)));
-    }
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use workloads::options::{Fault, Topology};
 use workloads::{Bug, RunOptions};
 
-use super::trial::trial_options;
+use crate::support::trial::trial_options;
 use crate::support::{BINARY, CommandExt, is_nightly, skip, splitbrain};
 
 /// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
@@ -98,7 +98,7 @@ fn broken_nodes_are_caught_as_processes() {
     let mut undetected = Vec::new();
     for bug in NODES
         .iter()
-        .flat_map(|node| super::trial::workload_bugs(node.name))
+        .flat_map(|node| crate::support::trial::workload_bugs(node.name))
     {
         let mut documents =
             (0..MAX_SEEDS).map(|seed| run(Some(bug.name), seed, &options_for_bug(bug)));
