@@ -5,7 +5,10 @@ use nodes::quorum::{QUORUM_BUGS, QUORUM_KV, QuorumBug};
 use workloads::{Bug, built_in_workloads};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
-use crate::support::trial::{SEEDS_PER_BUG, detects_bug, workload_bugs};
+use crate::support::trial::{detects_bug, workload_bugs};
+
+/// The number of runs with which the page measures how often a bug is detected.
+const SEEDS_PER_BUG: u64 = 5;
 
 /// Renders `reference/zoo.md`.
 pub(crate) fn render_page() -> String {

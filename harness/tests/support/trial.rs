@@ -7,9 +7,6 @@ use workloads::options::{Concurrency, Fault, LatencyDist};
 use workloads::random::Seed;
 use workloads::{Bug, RunOptions, workload_by_name};
 
-/// The number of seeds to try for each bug. At least one must detect it.
-pub(crate) const SEEDS_PER_BUG: u64 = 5;
-
 /// Returns the bugs that the workload file for `node` lists, except the rare ones.
 pub(crate) fn workload_bugs(node: &str) -> Vec<&'static Bug> {
     let bugs = &workload_by_name(node).expect("built in").bugs;

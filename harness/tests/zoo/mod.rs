@@ -4,6 +4,7 @@
 //! The nodes run in process with a simulated clock. `tests/processes/zoo.rs` runs the same nodes as
 //! real processes in virtual time.
 
+mod bugs;
 mod kafka_checks;
 mod maelstrom;
 mod raft_membership;
@@ -21,7 +22,8 @@ use workloads::checks::RunReport;
 use workloads::options::Fault;
 use workloads::random::Seed;
 
-use crate::support::trial::{self, SEEDS_PER_BUG, detects_bug, run_trial, trial_options};
+use crate::support::is_nightly;
+use crate::support::trial::{run_trial, trial_options};
 
 /// Returns the number of random cases to run: `default`, or `PROPTEST_CASES` if that is larger.
 fn case_count(default: usize) -> usize {
@@ -35,15 +37,24 @@ fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
         .collect()
 }
 
-/// Returns the fault sets to test: each applicable fault alone, no faults, and all of them
-/// together.
-fn fault_sets(node_count: usize) -> Vec<Vec<Fault>> {
-    let is_applicable = |f: &Fault| f.targets_nodes() || node_count > 1;
-    let all: Vec<Fault> = Fault::ALL.iter().copied().filter(is_applicable).collect();
-    let mut sets: Vec<Vec<Fault>> = all.iter().map(|f| vec![*f]).collect();
-    sets.push(Vec::new());
-    sets.push(all);
-    sets
+/// Returns the runs to test as `(node count, faults)`. The fault sets are each fault alone, no
+/// faults, and all applicable faults together.
+///
+/// At night, every set is combined with every node count. Otherwise, that is done only for the set
+/// of all faults, and the other sets take turns on the clusters with several nodes.
+fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
+    let clusters = Vec::from_iter(node_counts.iter().copied().filter(|count| *count > 1));
+    let mut runs = Vec::new();
+    for &node_count in node_counts {
+        let is_applicable = |f: &Fault| f.targets_nodes() || node_count > 1;
+        let all: Vec<Fault> = Fault::ALL.iter().copied().filter(is_applicable).collect();
+        let sets = all.iter().map(|fault| vec![*fault]).chain([Vec::new()]);
+        let turns = sets.zip(clusters.iter().cycle());
+        let selected = turns.filter(|(_, turn)| is_nightly() || **turn == node_count);
+        runs.extend(selected.map(|(faults, _)| (node_count, faults)));
+        runs.push((node_count, all));
+    }
+    runs
 }
 
 fn assert_reference_passes(node: &str) {
@@ -54,17 +65,15 @@ fn assert_reference_passes(node: &str) {
         "lin-kv" => &[1, 4],
         _ => &[1, 2, 3, 5],
     };
-    let seeds = if crate::support::is_nightly() { 8 } else { 1 };
-    for &node_count in node_counts {
-        for faults in fault_sets(node_count) {
-            for seed in 0..seeds {
-                let report = run_trial(node, None, seed, trial_options(node, node_count, &faults));
-                let failures = unexpected_verdicts(&report);
-                assert!(
-                    failures.is_empty(),
-                    "{node}, {node_count} nodes, {faults:?}, seed {seed}: {failures:#?}"
-                );
-            }
+    let seeds = if is_nightly() { 8 } else { 1 };
+    for (node_count, faults) in configurations(node_counts) {
+        for seed in 0..seeds {
+            let report = run_trial(node, None, seed, trial_options(node, node_count, &faults));
+            let failures = unexpected_verdicts(&report);
+            assert!(
+                failures.is_empty(),
+                "{node}, {node_count} nodes, {faults:?}, seed {seed}: {failures:#?}"
+            );
         }
     }
 }
@@ -85,20 +94,6 @@ fn workload_files_list_exactly_the_injectable_bugs() {
     assert_eq!(unlisted, [""; 0]);
 }
 
-fn assert_bugs_caught(node: &str) {
-    let bugs = trial::workload_bugs(node);
-    assert!(bugs.len() >= 3, "{node} has only {} bugs", bugs.len());
-    let undetected: Vec<&str> = bugs
-        .iter()
-        .filter(|b| !(0..SEEDS_PER_BUG).any(|seed| detects_bug(b, seed)))
-        .map(|b| b.name)
-        .collect();
-    assert!(
-        undetected.is_empty(),
-        "{node}: not caught by {SEEDS_PER_BUG} seeds: {undetected:?}"
-    );
-}
-
 macro_rules! zoo {
     ($($test:ident = $node:literal,)+) => {
         $(mod $test {
@@ -109,7 +104,7 @@ macro_rules! zoo {
 
             #[test]
             fn every_bug_is_caught() {
-                super::assert_bugs_caught($node);
+                super::bugs::assert_bugs_caught($node);
             }
         })+
 
