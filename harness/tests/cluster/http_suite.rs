@@ -8,7 +8,7 @@ use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
 use workloads::suite::{ItemKind, built_in};
 
-use crate::support::{BINARY, CommandExt, is_nightly, skip, splitbrain};
+use crate::support::{BINARY, CommandExt, host, is_nightly, skip, splitbrain};
 
 /// Writes a copy of the suite that has only these items, and returns its path.
 fn write_suite(dir: &Path, items: &[&str]) -> std::path::PathBuf {
@@ -98,8 +98,8 @@ fn suite_totals_100_points_and_has_listed_items() {
 
 #[test]
 fn each_bug_is_caught_by_its_items_in_the_first_run() {
-    if !vtime::IS_SUPPORTED {
-        return skip::report("this build has no virtual time");
+    if !host::require_virtual_time() {
+        return;
     }
     // Two threads keep the test fast without overloading the machine.
     let (first, second) = QUORUM_BUGS.split_at(QUORUM_BUGS.len() / 2);

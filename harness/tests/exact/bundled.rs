@@ -7,8 +7,9 @@ use nodes::NODES;
 use nodes::starters::{LANGUAGES, Language};
 
 use super::programs::{Executable, assert_success, find_tool};
-use super::run::{check_virtual_time, first_difference, run};
+use super::run::{first_difference, run};
 use super::{check_determinism, scratch_dir};
+use crate::support::host::require_exact_replay;
 use crate::support::{BINARY, skip, splitbrain};
 
 const SHORT_RUN_FLAGS: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=5"];
@@ -19,8 +20,8 @@ fn flags<'a>(workload: &'a str, extra: &[&'a str]) -> Vec<&'a str> {
 
 #[test]
 fn reference_nodes_are_deterministic() {
-    if let Err(reason) = check_virtual_time() {
-        return skip::report(&reason);
+    if !require_exact_replay() {
+        return;
     }
     let mut failures = Vec::new();
     for node in NODES {
@@ -50,8 +51,8 @@ fn reference_nodes_are_deterministic() {
 #[test]
 #[ignore = "slow"]
 fn starters_are_deterministic() {
-    if let Err(reason) = check_virtual_time() {
-        return skip::report(&reason);
+    if !require_exact_replay() {
+        return;
     }
     let root = scratch_dir("starters");
     // `splitbrain new` refuses to overwrite files left by an earlier run.

@@ -6,8 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 use super::programs::{Executable, assert_success, find_tool};
-use super::run::{check_virtual_time, run};
+use super::run::run;
 use super::scratch_dir;
+use crate::support::host::require_exact_replay;
 use crate::support::{skip, splitbrain};
 
 const RAFT_SOURCES: [(&str, &str); 2] = [
@@ -73,8 +74,8 @@ fn build(dir: &Path, original: &str, replacement: &str) -> Executable {
 }
 
 fn can_run() -> bool {
-    let available = check_virtual_time().and_then(|()| find_tool("go", &["version"]).map(drop));
-    available.map_err(|reason| skip::report(&reason)).is_ok()
+    let go = find_tool("go", &["version"]);
+    require_exact_replay() && go.map_err(|reason| skip::report(&reason)).is_ok()
 }
 
 #[test]

@@ -17,9 +17,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use crate::support::host::require_exact_replay;
 use crate::support::skip;
 use programs::{Executable, PROGRAMS};
-use run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
+use run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
 
 /// Returns a per-test directory for compiled programs and recorded runs.
 fn scratch_dir(test: &str) -> PathBuf {
@@ -69,10 +70,13 @@ impl Executable {
 
 /// Asserts that all programs in `language` are deterministic in virtual time.
 fn assert_deterministic(language: &str) {
+    if !require_exact_replay() {
+        return;
+    }
     let scratch = scratch_dir(language);
     let mut failures = Vec::new();
     for program in PROGRAMS.iter().filter(|p| p.language == language) {
-        match check_virtual_time().and_then(|()| program.prepare(&scratch, false)) {
+        match program.prepare(&scratch, false) {
             Ok(mut ready) => {
                 if language == "Java" {
                     ready = ready.wrap_in_script(&scratch);
@@ -134,10 +138,13 @@ fn java_is_deterministic() {
 /// so concurrent runs could collide.
 #[test]
 fn concurrent_java_runs_do_not_interfere() {
+    if !require_exact_replay() {
+        return;
+    }
     let scratch = scratch_dir("at-once");
     let java = PROGRAMS.iter().find(|p| p.language == "Java");
     let java = java.expect("a program on a Java runtime");
-    let ready = match check_virtual_time().and_then(|()| java.prepare(&scratch, false)) {
+    let ready = match java.prepare(&scratch, false) {
         Ok(ready) => ready.wrap_in_script(&scratch),
         Err(reason) => return skip::report(&reason),
     };

@@ -6,9 +6,10 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use super::programs::{Executable, PROGRAMS, Program};
-use super::run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
+use super::run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
 use super::scratch_dir;
 use super::table::{Measurements, Row};
+use crate::support::host::require_exact_replay;
 use crate::support::skip;
 
 /// Flags for timing one virtual minute of three mostly idle nodes.
@@ -28,6 +29,9 @@ fn a_thousand_repeats_are_identical() {
     let Some(repeats) = env_var("REPEATS") else {
         return skip::report("it takes minutes, and `make exact` does it");
     };
+    if !require_exact_replay() {
+        return;
+    }
     let repeats = repeats.parse().expect("REPEATS is a number");
     let mut measurements = Measurements {
         machine: env_var("MACHINE").unwrap_or_default(),
@@ -65,7 +69,6 @@ fn measure_program(
     failures: &mut Vec<String>,
 ) -> Result<Row, String> {
     let scratch = scratch_dir("repeats");
-    check_virtual_time()?;
     let executable = program.prepare(&scratch, false)?;
     let quiet = program.prepare(&scratch, true)?;
     let dir = scratch.join("runs").join(program.name());

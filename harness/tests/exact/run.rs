@@ -2,14 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::time::Instant;
 
 use results::RunDir;
 use serde_json::Value;
 
 use super::programs::Executable;
-use crate::support::{BINARY, CommandExt, splitbrain};
+use crate::support::{CommandExt, splitbrain};
 
 /// Flags for a run with every fault that a broadcast node must tolerate.
 pub(crate) const FAULT_RUN_FLAGS: &[&str] = &[
@@ -20,27 +19,6 @@ pub(crate) const FAULT_RUN_FLAGS: &[&str] = &[
     "--nemesis=partition,loss,kill,pause",
     "--nemesis-interval=2",
 ];
-
-/// Checks that this machine supports virtual time, and returns the reason if it does not. The
-/// result is cached.
-pub(crate) fn check_virtual_time() -> Result<(), String> {
-    static RESULT: OnceLock<Result<(), String>> = OnceLock::new();
-    let probe = || {
-        // Every test process runs this probe, so each needs its own directory.
-        let scratch = tempfile::tempdir().expect("a directory");
-        let executable = Executable {
-            bin: BINARY.into(),
-            args: vec!["node".to_owned(), "echo".to_owned()],
-        };
-        let flags = ["--workload=echo", "--node-count=1", "--time-limit=0.1"];
-        let outcome = run(&executable, &flags, 1, &scratch.path().join("run"));
-        let refused = outcome.document.is_null() && outcome.stderr.contains("virtual");
-        (!refused)
-            .then_some(())
-            .ok_or(outcome.stderr.trim().replace('\n', " "))
-    };
-    RESULT.get_or_init(probe).clone()
-}
 
 /// The JSON result, run directory and duration of a finished run.
 pub(crate) struct RunOutput {

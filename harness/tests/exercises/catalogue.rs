@@ -8,7 +8,9 @@ const CATALOG_DIR: &str = "$ROOT/harness/tests/exercises/catalogue";
 
 #[test]
 fn correct_programs_pass_and_bugs_fail_expected_checks() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     let table = include_str!("catalogue/cases.txt");
     let mut failures = Vec::new();
     for row in table.lines().filter(|row| !row.starts_with('#')) {

@@ -8,22 +8,14 @@ use super::TestEnv;
 
 const SHORT_RUN: &str = "--time-limit 1 --rate 50 --seed 1 --bin splitbrain -- node";
 
-/// Returns the subcommands that `--help` lists, plus an empty string for the top level.
-fn subcommands(env: &TestEnv) -> Vec<String> {
-    let help = env.stdout("splitbrain --help");
-    let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let rows = lines.take_while(|line| !line.is_empty());
-    let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
-    let names = names.filter(|name| !name.is_empty() && *name != "help");
-    names.chain([""]).map(str::to_owned).collect()
-}
-
 #[test]
 fn short_help_fits_one_screen_and_starts_with_examples() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let commands = subcommands(&env);
+    let mut commands = env.subcommands();
+    // The top level has its own help.
+    commands.push(String::new());
     assert_eq!(commands.len(), 17 + 1, "{commands:?}");
     for command in commands {
         let [short, long] =

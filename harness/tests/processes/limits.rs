@@ -2,23 +2,14 @@
 //! leave troublesome files.
 
 use super::program::python_node;
-use super::run::{RunBuilder, RunOutput};
-use crate::support::skip;
+use super::run::RunBuilder;
+use crate::support::host;
 
 /// A node that responds to ten requests and then loops forever.
 const SPINNING_NODE: &str = "
 def on(m):
     while count > 10: pass
     echo(m)";
-
-/// Returns whether the run used virtual time. If it did not, reports the test as skipped.
-fn require_virtual_time(outcome: &RunOutput) -> bool {
-    let is_virtual = outcome.document["level"] != "real";
-    if !is_virtual {
-        skip::report(&outcome.document["level_why"].to_string());
-    }
-    is_virtual
-}
 
 #[test]
 fn endless_loop_stops_run_and_reports_message() {
@@ -29,7 +20,7 @@ fn endless_loop_stops_run_and_reports_message() {
         .flag("--time-limit", "60")
         .flag("--cpu-limit", "1");
     let outcome = run.output();
-    if require_virtual_time(&outcome) {
+    if host::require_virtual_time() {
         outcome.assert_invalid();
         let parts = [
             "Endless loop: n0 ",
@@ -89,7 +80,7 @@ fn endless_ping_pong_is_a_warning_not_a_storm() {
         .flag("--rate", "10")
         .flag("--time-limit", "2");
     let outcome = run.output();
-    if require_virtual_time(&outcome) {
+    if host::require_virtual_time() {
         outcome.assert_valid();
         let warning_count = &outcome.check("protocol")["figures"]["needless-messages"];
         assert_eq!(warning_count, 1, "{outcome}");

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use super::program::Program;
 use super::run::{RunBuilder, RunOutput};
-use crate::support::{BINARY, CommandExt, skip, splitbrain_via};
+use crate::support::{BINARY, CommandExt, host, skip, splitbrain_via};
 
 /// A command prefix that runs a program as the user `nobody`, without capabilities.
 const AS_NOBODY: &[&str] = &[
@@ -60,8 +60,8 @@ fn is_root() -> bool {
 
 #[test]
 fn unprivileged_user_gets_same_journal_as_root() {
-    if !vtime::IS_SUPPORTED {
-        return skip::report("this build has no virtual time");
+    if !host::require_exact_replay() {
+        return;
     }
     if !is_root() {
         return skip::report("only root can become another user");
@@ -86,8 +86,7 @@ fn unprivileged_user_gets_same_journal_as_root() {
 /// Compiles the helper that imitates a container's restrictions, and returns its path. Returns
 /// `None` if the test must be skipped.
 fn build_container(program: &Program) -> Option<String> {
-    if !vtime::IS_SUPPORTED {
-        skip::report("this build has no virtual time");
+    if !host::require_virtual_time() {
         return None;
     }
     let container = program.dir().join("container");
@@ -131,7 +130,7 @@ fn doctor_suggests_docker_flags_for_each_restriction() {
         &["may not be exact", &addresses, &namespaces],
     );
 
-    let strict = [&container, "--no-ptrace"];
+    let strict = [&container, "--without", "ptrace"];
     let tracing = "use --time real, or allow ptrace. In Docker, add --security-opt seccomp=";
     assert_doctor_prints(&strict, &["real time only", "not permitted", tracing]);
     let run = RunBuilder::echo(&program)

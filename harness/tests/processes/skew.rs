@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::program::{Program, python_node};
 use super::run::{JournalEntry, RunBuilder, RunOutput};
-use crate::support::skip;
+use crate::support::host;
 
 /// The wall-clock time at the start of a virtual-time run (2024-01-01), in nanoseconds since the
 /// Unix epoch.
@@ -72,15 +72,12 @@ fn echo_run(program: &Program) -> RunBuilder<'_> {
     RunBuilder::new("echo", program).flag("--node-count", "3")
 }
 
-/// Performs a long run with `--verify` under the given faults. Returns `None` if virtual time is
-/// unavailable.
+/// Performs a long run with `--verify` under the given faults. Returns `None` if runs are not
+/// deterministic on this machine.
 fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
-    let probe = echo_run(program).output();
-    if probe.document["level"] == "real" {
-        skip::report(&probe.document["level_why"].to_string());
+    if !host::require_exact_replay() {
         return None;
     }
-    fs::remove_dir_all(&probe.dir).expect("failed to remove the probe run");
     let outcome = echo_run(program)
         .flag("--nemesis", nemesis)
         .flag("--nemesis-interval", "2")

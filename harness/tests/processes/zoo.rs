@@ -8,7 +8,7 @@ use workloads::options::{Fault, Topology};
 use workloads::{Bug, RunOptions};
 
 use crate::support::trial::trial_options;
-use crate::support::{BINARY, CommandExt, is_nightly, skip, splitbrain};
+use crate::support::{BINARY, CommandExt, host, is_nightly, splitbrain};
 
 /// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
 /// machine, and the rarest Raft bugs appear in only one run in five.
@@ -62,20 +62,9 @@ fn to_flags(options: &RunOptions) -> Vec<String> {
     flags
 }
 
-/// Returns whether the run used virtual time, and reports the test as skipped if it did not. In
-/// real time each run takes ten seconds, and the in-process tests already cover the same nodes.
-fn require_virtual_time(document: &Value) -> bool {
-    let is_virtual = document["level"] != "real";
-    if !is_virtual {
-        skip::report(&document["level_why"].to_string());
-    }
-    is_virtual
-}
-
 #[test]
 fn correct_nodes_pass_as_processes() {
-    // Probe without faults first, because some faults are rejected in real time.
-    if !require_virtual_time(&run(None, 0, &trial_options("echo", 1, &[]))) {
+    if !host::require_exact_replay() {
         return;
     }
     let seeds = if is_nightly() { 3 } else { 1 };
@@ -95,6 +84,9 @@ fn correct_nodes_pass_as_processes() {
 #[test]
 #[ignore = "slow"]
 fn broken_nodes_are_caught_as_processes() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let mut undetected = Vec::new();
     for bug in NODES
         .iter()
@@ -106,9 +98,6 @@ fn broken_nodes_are_caught_as_processes() {
             undetected.push(format!("{} {}", bug.node, bug.name));
             continue;
         };
-        if !require_virtual_time(&caught) {
-            return;
-        }
         assert_eq!(
             caught["level"], "exact",
             "{} {}: {caught:#}",

@@ -9,7 +9,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::support::{BINARY, CommandExt, Output, skip};
+use crate::support::{BINARY, CommandExt, Output, host};
 use serde_json::Value;
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
@@ -33,16 +33,10 @@ fn write_node(dir: &Path, node: &str) {
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("chmod failed");
 }
 
-/// Reports the test as skipped because runs are not deterministic on this machine.
-fn skip_nondeterministic(verdict: &Value) {
-    skip::report(&format!("runs do not repeat: {}", verdict["level_why"]));
-}
-
 /// Records a broadcast run of `node` in the `run` subdirectory of a new temporary directory.
 /// Returns `None` if runs are not deterministic on this machine.
 fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
-    if !vtime::IS_SUPPORTED {
-        skip::report("this build has no virtual time");
+    if !host::require_exact_replay() {
         return None;
     }
     let dir = tempfile::tempdir().expect("a directory");
@@ -54,10 +48,7 @@ fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
     args.extend(extra_args);
     let output = splitbrain(dir.path(), &args);
     let verdict = read_json(&dir.path().join("run/verdict.json"));
-    if verdict["level"] != "exact" {
-        skip_nondeterministic(&verdict);
-        return None;
-    }
+    assert_eq!(verdict["level"], "exact", "{output}");
     assert_eq!(verdict["replay"], "splitbrain replay run", "{output}");
     Some(dir)
 }
@@ -163,6 +154,9 @@ fn truncated_recording_is_compared_up_to_its_end() {
 
 #[test]
 fn verify_detects_state_kept_between_runs() {
+    if !host::require_virtual_time() {
+        return;
+    }
     let dir = tempfile::tempdir().expect("a directory");
     let memory = dir.path().join("memory");
     write_node(dir.path(), "broadcast");
@@ -178,9 +172,6 @@ fn verify_detects_state_kept_between_runs() {
                 --rate 10 --seed 7 --verify --sandbox off";
     splitbrain(dir.path(), &args.split_whitespace().collect::<Vec<_>>());
     let verdict = read_json(&dir.path().join("run/verdict.json"));
-    if verdict["time_mode"] == "real" {
-        return skip_nondeterministic(&verdict);
-    }
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
     assert_eq!(
         (&verdict["level"], &verdict["replayable"]),

@@ -38,8 +38,8 @@ fn stops_at_first_violation_deterministically() {
         [0, 1].map(|_| run("unique-ids --bug no-node", "auto", "600"));
     assert_stopped_early(&verdict, "600");
     assert_stopped_early(&rerun, "600");
-    if verdict["level"] != "exact" {
-        return super::skip_nondeterministic(&verdict);
+    if !crate::support::host::require_exact_replay() {
+        return;
     }
     assert_eq!(verdict["journal_hash"], rerun["journal_hash"]);
     assert_eq!(verdict["replay"], "splitbrain replay run");

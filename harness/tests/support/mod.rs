@@ -5,14 +5,17 @@
 
 #![allow(dead_code, reason = "each test binary uses only some of the helpers")]
 
+pub(crate) mod host;
 pub(crate) mod skip;
 pub(crate) mod test_env;
 pub(crate) mod trial;
 
 use std::fmt;
+use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
 
+use nix::sys::signal::{SigHandler, Signal, signal};
 use serde_json::Value;
 
 /// The path of the `splitbrain` binary under test.
@@ -29,7 +32,26 @@ pub(crate) fn splitbrain_via(launcher: &[impl AsRef<str>]) -> Command {
     command.args(launcher[1..].iter().map(AsRef::as_ref));
     // Unbuffered output would hide a node's missing flush.
     command.env_remove("PYTHONUNBUFFERED").stdin(Stdio::null());
+    reset_signals(&mut command);
     command
+}
+
+/// Restores the default actions of SIGINT and SIGHUP in the child. They are ignored if the tests
+/// run in the background or under `nohup`, and Splitbrain would keep ignoring them.
+#[expect(
+    unsafe_code,
+    reason = "only `pre_exec` can change a child's signal actions"
+)]
+fn reset_signals(command: &mut Command) {
+    // SAFETY: `sigaction` is async-signal-safe, and `SIG_DFL` installs no handler.
+    unsafe {
+        command.pre_exec(|| {
+            for number in [Signal::SIGINT, Signal::SIGHUP] {
+                signal(number, SigHandler::SigDfl)?;
+            }
+            Ok(())
+        });
+    }
 }
 
 /// Returns whether `SPLITBRAIN_NIGHTLY` is set, which asks tests for more seeds and cases.

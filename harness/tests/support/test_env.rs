@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use regex::Regex;
 use serde_json::Value;
 
-use super::{BINARY, require_python, skip};
+use super::{BINARY, host, require_python, skip};
 
 /// A temporary directory in which a test writes files and runs shell commands.
 pub(crate) struct TestEnv {
@@ -23,11 +23,12 @@ impl TestEnv {
     ///
     /// In real time, the runs would take minutes and would not be deterministic.
     pub(crate) fn new() -> Option<Self> {
-        if !vtime::IS_SUPPORTED {
-            skip::report("this build has no virtual time");
-            return None;
-        }
-        Self::with_any_clock()
+        host::require_virtual_time().then(Self::with_any_clock)?
+    }
+
+    /// Like [`Self::new`], for a test that needs fully deterministic runs.
+    pub(crate) fn with_exact_replay() -> Option<Self> {
+        host::require_exact_replay().then(Self::with_any_clock)?
     }
 
     /// Like [`Self::new`], for a test that does not need virtual time.
@@ -58,6 +59,22 @@ impl TestEnv {
             .inspect(|name| skip::report(&format!("{name} is not installed")))
             .is_none()
             .then_some(env)
+    }
+
+    /// Puts the subdirectory `name` at the start of `PATH`.
+    pub(crate) fn with_path_dir(mut self, name: &str) -> Self {
+        self.path = format!("{}:{}", self.file_path(name).display(), self.path);
+        self
+    }
+
+    /// Returns the commands that `splitbrain --help` lists, except `help`.
+    pub(crate) fn subcommands(&self) -> Vec<String> {
+        let help = self.stdout("splitbrain --help");
+        let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+        let rows = lines.take_while(|line| !line.is_empty());
+        let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
+        let names = names.filter(|name| !name.is_empty() && *name != "help");
+        names.map(str::to_owned).collect()
     }
 
     /// Runs a shell command and returns its stdout.
@@ -112,7 +129,12 @@ impl TestEnv {
     /// A code block with a `# NAME.EXT` comment is written to that file. Each command in a
     /// `console` block must print the lines below it. If `UPDATE_DOCS` is set, differing output is
     /// written back to the page instead.
+    ///
+    /// The pages show deterministic runs, so the test is skipped if this machine has none.
     pub(crate) fn check_doc_page(&self, page: &str) {
+        if !host::require_exact_replay() {
+            return;
+        }
         let path = format!("{}/../docs/{page}", env!("CARGO_MANIFEST_DIR"));
         let page = std::fs::read_to_string(&path).expect("failed to read the page");
         assert!(page.contains("```console\n$ "), "the page has no commands");

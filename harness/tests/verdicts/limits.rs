@@ -80,7 +80,9 @@ fn nodes_can_write_files_when_stdin_is_closed() {
 
 #[test]
 fn grace_period_is_bounded_and_does_not_affect_verdict() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     for shutdown_code in [
         "echo junk; echo error >&2; exit 3",
         "while :; do :; done",

@@ -29,7 +29,9 @@ fn nodes_that_seed_from_a_clock_get_different_seeds() {
 
 #[test]
 fn busy_thread_does_not_starve_lock_waiter() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     let run = assert_valid(&env, ECHO_ARGS, "pool.py --wall-limit 30 -- forkserver");
     assert_eq!(run["level"], "exact", "{}", run["level_why"]);
 }
@@ -55,7 +57,9 @@ fn signals_and_waits_respect_process_groups() {
 
 #[test]
 fn node_may_compute_until_init_timeout() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     let run = assert_valid(&env, ECHO_ARGS, "slow_start.py --timeout 500");
     assert_eq!(run["level"], "exact", "{}", run["level_why"]);
 }

@@ -8,7 +8,7 @@ use results::run_dir::JournalEvent;
 use crate::processes::proc::{self, peak_memory_mb, poll_until};
 use crate::processes::program::python_node;
 use crate::processes::run::{RunBuilder, RunOutput};
-use crate::support::skip;
+use crate::support::host;
 
 const MAX_MEMORY_MB: u64 = 150;
 
@@ -75,11 +75,7 @@ def on(m):
 /// Performs `run` and asserts that a message storm stopped it early. Returns `None` in real time,
 /// where a storm does not stop the run.
 fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
-    let outcome = run.output();
-    if outcome.document["level"] == "real" {
-        skip::report(&outcome.document["level_why"].to_string());
-        return None;
-    }
+    let outcome = host::require_virtual_time().then(|| run.output())?;
     outcome.assert_invalid();
     let duration_s = outcome.document["stats"]["virtual_s"].as_f64();
     assert!(duration_s.is_some_and(|s| s < 5.0), "{outcome}");
@@ -127,7 +123,9 @@ fn broadcast_loop_stops_virtual_time_run() {
     let Some(outcome) = run_until_storm(&run) else {
         return;
     };
-    assert_eq!(outcome.document["level"], "exact", "{outcome}");
+    if host::require_exact_replay() {
+        assert_eq!(outcome.document["level"], "exact", "{outcome}");
+    }
     let parts = [
         "the traffic never dies down",
         "had type `broadcast`",

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use vtime::{EventKind, ExitStatus, LostChange, Progress, Settings, World};
 
-use crate::run::Program;
+use crate::run::{Program, collect_output};
 
 const FILES: &str = "synchronous write pwrite pwritev append replace ftruncate truncate sendfile \
                      punch mmap unlink dir/inner";
@@ -63,7 +63,7 @@ fn lose_power(program: &Program, argument: &str, seed: u64) -> ([Tree; 3], Vec<L
     assert!(world.now_ns() >= 100_000, "a synchronous write takes time");
     let (written, lost) = (read_tree(&root), world.lose_power(0));
     assert_eq!(world.lose_power(0), []);
-    assert_eq!(world.diagnostics().iter().count(), 0);
+    assert_eq!(collect_output(&world, events).diagnostics, [""; 0]);
     ([before, written, read_tree(&root)], lost)
 }
 
