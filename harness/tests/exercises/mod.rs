@@ -64,21 +64,17 @@ fn is_caught(env: &TestEnv, args: &str, check: &str) -> bool {
     (0..MAX_SEEDS).any(|seed| failed_checks(&run(env, args, seed)).contains(&check))
 }
 
-/// Tries the first bug of each exercise, and all bugs at night.
 #[test]
 fn exercises_pass_correct_nodes_and_catch_bugs() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     let mut failures = Vec::new();
     for Workload { name, bugs, .. } in exercises() {
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
         assert!(bugs.len() >= 3, "{name}");
-        let count = if crate::support::is_nightly() {
-            bugs.len()
-        } else {
-            1
-        };
-        for bug in bugs.iter().take(count) {
+        for bug in bugs {
             let check = bug.fails.as_ref().expect("every bug names a check");
             if !is_caught(&env, &format!("{args} --bug {}", bug.name), check) {
                 failures.push(format!("{name}: {} is not caught by {check}", bug.name));
@@ -125,7 +121,9 @@ fn counter_tutorial_holds_true() {
 /// The tutorial ends with a complete Raft implementation, which must pass with `$SEEDS` seeds.
 #[test]
 fn raft_tutorial_holds_true() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     env.check_doc_page("tutorials/raft.md");
     let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
                 --nemesis partition,kill,duplicate,reorder --bin python3 -- raft.py";

@@ -42,7 +42,6 @@ fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
 fn counter_matches_the_mutation_table() {
     assert_matches_table("counter");
 }
