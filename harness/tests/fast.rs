@@ -3,6 +3,7 @@
 //! All modules share one executable, because linking takes longer than most of these tests run.
 
 mod check;
+mod commands;
 mod generated_docs;
 mod support;
 mod tidy;
