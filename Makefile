@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm arm test check fmt lint deny docs site pictures demo zoo servers exact fuzz nightly macos portable mutants suite-mutation bench raft-benchmark exhaustive rustdoc
+.PHONY: help setup build dist slurm arm test test-all restricted check fmt lint deny docs site pictures demo zoo servers exact fuzz nightly macos portable mutants suite-mutation bench raft-benchmark exhaustive rustdoc
 
 CARGO ?= cargo
 # Tools are pinned, so that a new release cannot break an old commit.
@@ -28,7 +28,7 @@ FUZZ_SECONDS ?= 60
 help: ## List these targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## Install or report missing test dependencies (python3, node, go, ruby, chromium, cc, etcd, Redis)
+setup: ## Install or report the dependencies of test-all (python3, node, go, ruby, chromium, cc, etcd, Redis)
 	@.ci/setup
 
 # Only the last step of the build differs for a static binary, so libraries are compiled once.
@@ -59,8 +59,15 @@ arm: ## Build for 64-bit ARM, and test virtual time in an emulator
 slurm: build ## Run a campaign on a real Slurm installation (installs Slurm, requires root)
 	@.ci/slurm $(SPLITBRAIN)
 
-test: setup ## Run the tests, except the slowest ones
-	@.ci/test
+test: ## Run the fast tests, which need only Rust, a C compiler and Python
+	@.ci/test --lib --test fast
+
+test-all: setup test ## Install other languages, servers and a browser, and run the slow tests too
+	@$(CARGO) test --locked --quiet --workspace --doc
+	@.ci/test --test slow --test conformance --test fuzz_targets --test quorum --test reference
+
+restricted: setup ## Run the tests without each optional feature of the host (WITHOUT="landlock root")
+	@.ci/restricted $(WITHOUT)
 
 check: fmt lint site ## Check formatting, lints, links and project conventions
 	@$(CARGO) test --locked --quiet --workspace --test fast tidy::
@@ -112,7 +119,7 @@ demo: ## Grade a correct and a broken counter, and show both tables
 	@.ci/demo target/debug/splitbrain
 
 zoo: ## Check that every broken node fails and every correct node passes
-	@$(CARGO) test --locked --workspace --test fast zoo:: -- --include-ignored
+	@$(CARGO) test --locked --workspace --test fast --test slow zoo:: -- --include-ignored --nocapture
 
 servers: ## Install etcd, Redis, PostgreSQL and ZooKeeper, and run their scenarios (SEEDS=20)
 	@.ci/setup servers
@@ -137,20 +144,20 @@ fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute ea
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
 
 # The matrix in .github/workflows/nightly.yml lists the same targets.
-nightly: help rustdoc deny dist slurm docs pictures zoo servers exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)
+nightly: help rustdoc deny dist slurm docs pictures zoo servers restricted exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)
 
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.
-exhaustive: setup ## Run the slowest tests, and the property tests with many more cases
+exhaustive: setup ## Run the ignored tests, and the property tests with many more cases
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 \
-		.ci/test --slow --release
+		.ci/test --tests --release -- --include-ignored
 	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release --workspace --test slow exercises::
 
 macos: ## Type-check the workspace for macOS on ARM, without linking or compiling C
 	@.ci/elsewhere aarch64-apple-darwin
 
 portable: setup ## Run the tests as on macOS: without virtual time, sandbox and prctl, and with `ps`
-	@.ci/test --features splitbrain/portable
+	@.ci/test --tests --features splitbrain/portable
 
 # Exit codes 2 and 3 mean that mutants survived or timed out. Some always do, so they are only listed.
 mutants: $(CARGO_MUTANTS) ## Run mutation tests on the checker (SHARD=0/100)

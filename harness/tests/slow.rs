@@ -1,5 +1,5 @@
-//! The end-to-end tests that `make test-all` adds: other languages, servers, the browser, the
-//! documentation, and tests that grade many programs.
+//! The end-to-end tests that `make test-all` adds: real processes, other languages, servers, the
+//! browser and the documentation.
 
 mod cluster;
 mod exact;
