@@ -8,7 +8,7 @@
 //! - [`driver`]: connects the engine to nodes, in virtual time, in real time or in process.
 //! - [`run`]: one run, from its plan to its run directory and verdict.
 //! - [`explore`]: replay and shrinking of recorded runs.
-//! - [`batch`]: grading, mutation testing of suites, and the worker pool.
+//! - [`batch`]: the executor, and grading, campaigns and searches on top of it.
 //! - [`cli`]: the command-line interface.
 
 pub mod batch;

@@ -1,17 +1,22 @@
 //! Work that consists of many runs.
 //!
+//! - `executor`: runs work in this process or in worker processes, and handles signals.
 //! - [`grade`]: runs a suite against a program and scores it.
 //! - [`mutation`]: mutation testing of suites.
-//! - `pool`, `shard`: parallel execution of jobs, for campaigns and `grade --all`.
-//!
-//! Each job runs in a separate `splitbrain worker` process, for two reasons. A tracer has a single
-//! virtual clock for all of its children, and a program that crashes its harness then affects only
-//! one job.
+//! - `class`: grades a directory of submissions.
+//! - `rerun`: replays, shrinks and varies the plan of one run.
+//! - `campaign`: runs a matrix of programs, options and seeds.
+//! - `error`, `store`: the error that ends a command, and the default directory of results.
 
+pub(crate) mod campaign;
+pub(crate) mod class;
+pub(crate) mod error;
+pub(crate) mod executor;
 pub mod grade;
 pub mod mutation;
-mod pool;
-mod shard;
+pub(crate) mod rerun;
+pub(crate) mod store;
 
-pub use pool::{WorkerPool, init_worker};
-pub use shard::detect_shard;
+/// A function that records a machine-readable event, given its kind and a JSON object.
+pub(crate) type EventLog<'a> =
+    &'a dyn Fn(&str, serde_json::Value) -> Result<(), error::CommandError>;

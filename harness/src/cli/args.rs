@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 
 use super::commands::{
-    blame, campaign, check, check_suite, generate, grade, list, replay, report, serve, shrink, test,
+    blame, campaign, check, check_suite, generate, grade, list, replay, report, serve, shrink,
+    test, worker,
 };
 use super::flags::color_when::ColorWhen;
 use super::store;
@@ -65,9 +66,9 @@ pub(crate) enum Command {
     Serve(serve::ServeArgs),
     /// Delete old results by age, count or total size.
     Prune(store::PruneArgs),
-    /// Run one job of a campaign or of `grade --all`.
+    /// Execute one task of a batch, such as a run of a campaign.
     #[command(hide = true)]
-    Worker { command: i32, dir: PathBuf },
+    Worker(worker::WorkerArgs),
     /// List workloads, suites, faults, models or past runs.
     List {
         /// The kind of item to list.

@@ -1,20 +1,18 @@
 //! The command-line interface. Results go to stdout, and everything else goes to stderr.
 //!
+//! A command parses its arguments, calls [`crate::batch`] or a lower layer, and prints the result.
+//!
 //! - `args`: declares the global flags and the full set of subcommands.
 //! - `commands`: one module for each subcommand, with its arguments.
 //! - `flags`: flags and flag values that several commands share.
 //! - `output`: terminal output, progress lines, help and man pages.
-//! - `error`, `interrupt`: errors that end a command, and signal handling.
 //! - `logging`: the debug log, which `SPLITBRAIN_LOG` enables.
 //! - `names`, `workload`, `suite`, `program`, `store`: find workloads, suites, programs and stored
 //!   runs.
-//! - `trial_runner`: re-runs recorded plans, for `replay` and `shrink`.
 
 mod args;
 mod commands;
-mod error;
 mod flags;
-mod interrupt;
 mod logging;
 mod names;
 mod output;
@@ -22,7 +20,6 @@ mod program;
 mod scenario;
 mod store;
 mod suite;
-mod trial_runner;
 mod workload;
 
 use std::path::PathBuf;
@@ -31,23 +28,8 @@ use std::process::ExitCode;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
+use crate::batch::error::{CommandError as CliError, catch_internal};
 use args::{Cli, Command};
-use error::CliError;
-
-#[expect(
-    clippy::disallowed_methods,
-    reason = "directory names include the date"
-)]
-fn now() -> jiff::Zoned {
-    jiff::Zoned::now()
-}
-
-/// Builds the single-threaded Tokio runtime for commands that spawn processes.
-fn build_runtime() -> std::io::Result<tokio::runtime::Runtime> {
-    tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-}
 
 /// Parses the command line, runs the subcommand and returns its exit code.
 #[must_use]
@@ -63,7 +45,7 @@ pub fn main() -> ExitCode {
     if !matches!(cli.command, Command::Node { .. } | Command::Variant(_)) {
         logging::init();
     }
-    let exit = match error::catch_internal(|| run(&cli)) {
+    let exit = match catch_internal(|| run(&cli)) {
         Ok(exit) => exit,
         Err(CliError { exit, message }) => {
             anstream::eprintln!(
@@ -135,7 +117,7 @@ fn run(cli: &Cli) -> Result<Exit, CliError> {
         Command::Report(args) => commands::report::run(args, &output),
         Command::Serve(args) => commands::serve::run(args, &output),
         Command::Prune(args) => store::prune(args, &output),
-        Command::Worker { command, dir } => commands::worker::run(*command, dir, &output),
+        Command::Worker(args) => commands::worker::run(args, &output),
         Command::List { what, filters } => commands::list::run(*what, filters, &output),
         Command::Explain { name, file } => commands::explain::run(name, *file, &output),
         Command::Node { name, bug } => commands::node::run(name, bug.as_deref()),

@@ -3,6 +3,7 @@
 use results::Exit;
 
 use super::CliError;
+use crate::batch::executor::build_runtime;
 use crate::supervisor::Program;
 use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, prepare_program};
 
@@ -27,5 +28,10 @@ pub(crate) fn try_prepare(
     exercise: &str,
     options: &BuildOptions,
 ) -> std::io::Result<Result<Program, PrepareError>> {
-    Ok(super::build_runtime()?.block_on(prepare_program(given, exercise, options)))
+    Ok(build_runtime()?.block_on(prepare_program(given, exercise, options)))
+}
+
+/// Returns the usage error for a missing `--bin`.
+pub(crate) fn missing_bin_error() -> CliError {
+    CliError::usage("missing --bin PATH: specify the node program, such as --bin ./node.py")
 }

@@ -8,28 +8,14 @@ use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
 use results::run_dir::{DirLock, PLAN_FILE, SCENARIO_FILE, disk_usage, remove_tree};
 use results::store::{self, RetentionPolicy, RunFilter, StoreEntry};
-use results::{Exit, RunDir, render};
+use results::{Exit, render};
 use serde_json::json;
 use workloads::random::Seed;
 
+use super::CliError;
 use super::flags::format::Format;
 use super::output::Output;
-use super::{CliError, now};
-
-/// Default directory of the run store.
-pub(crate) const DEFAULT_STORE_DIR: &str = "runs";
-
-/// Creates a result directory in the default store, and returns its path.
-pub(crate) fn create_result_dir(name: &str, seed: Seed) -> Result<PathBuf, CliError> {
-    Ok(RunDir::create(
-        Path::new(DEFAULT_STORE_DIR),
-        name,
-        &now(),
-        &results::seed::display(&seed),
-    )?
-    .path()
-    .to_owned())
-}
+use crate::batch::store::{DEFAULT_STORE_DIR, now, result_dir};
 
 /// Returns the directory that `runs/latest` links to. `command` is the subcommand to suggest in the
 /// error message if there is none.
@@ -81,7 +67,7 @@ pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, CliError> {
     if !store::is_bundle(run) {
         return Ok(run.to_owned());
     }
-    let dir = create_result_dir("received", Seed(0))?;
+    let dir = result_dir(None, "received", Seed(0))?;
     if let Err(error) = store::unpack(run, &dir) {
         remove_tree(&dir)?;
         return Err(CliError::new(

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::Exit;
+use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
-use workloads::random::Seed;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{Workload, loader, workload_by_name, workload_names};
 
 use super::flags::strictness::Strictness;
 use super::{CliError, scenario, workload};
-use crate::batch::grade::GradeRequest;
-use crate::run::ClockMode;
+use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
+use crate::run::grade_command;
 use crate::supervisor::Program;
 
 /// Maximum nesting depth of suites.
@@ -114,17 +114,38 @@ pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, 
     Ok(suite)
 }
 
-/// The programs to grade, and the settings to run them with.
-#[derive(Clone)]
-pub(crate) struct GradeTarget {
-    /// The program given by `--bin`.
-    pub(crate) program: Option<Program>,
-    /// The directory given by `--dir`. Contains the programs of a cluster, and any program that a
-    /// suite item names in its `program` key.
-    pub(crate) dir: Option<PathBuf>,
-    pub(crate) seed: Seed,
-    pub(crate) clock: ClockMode,
-    pub(crate) verify: bool,
+/// A suite as the command line selects it.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SuiteSelection {
+    /// The name or path of the suite.
+    pub(crate) name: String,
+    /// The IDs of the items to run, or none for all items.
+    pub(crate) items: Vec<String>,
+    pub(crate) strictness: Strictness,
+}
+
+impl SuiteSource for SuiteSelection {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn load(&self) -> Result<Suite, CliError> {
+        select_items(load(&self.name)?, &self.items)
+    }
+
+    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, CliError> {
+        let mut request = target.build_request(suite.clone())?;
+        apply_strictness(&self.strictness, &mut request)?;
+        request.replay = grade_command(
+            request.program.as_ref(),
+            request.programs_dir.as_deref(),
+            target.seed,
+            &self.name,
+            &self.items,
+            &self.strictness.to_flags(),
+        );
+        Ok(request)
+    }
 }
 
 impl GradeTarget {
@@ -152,7 +173,7 @@ impl GradeTarget {
             .iter()
             .any(|item| !item.is_sub_suite() && !is_cluster(item));
         if has_stdio_items && self.program.is_none() {
-            return Err(super::commands::test::missing_bin_error());
+            return Err(super::program::missing_bin_error());
         }
         // A node that uses stdin and stdout cannot also serve as a member of a TCP cluster.
         let replacement = self.program.as_ref().filter(|_| !has_stdio_items);
@@ -241,10 +262,7 @@ impl GradeTarget {
 }
 
 /// Applies the strictness flags to every run in `request`, including those of nested suites.
-pub(crate) fn apply_strictness(
-    strictness: &Strictness,
-    request: &mut GradeRequest,
-) -> Result<(), CliError> {
+fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), CliError> {
     let (mut runs, mut pending) = (Vec::new(), vec![request]);
     while let Some(request) = pending.pop() {
         for item in &mut request.suite.items {

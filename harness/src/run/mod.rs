@@ -81,6 +81,19 @@ pub struct RunRequest {
     pub verify: bool,
 }
 
+impl RunRequest {
+    /// Generates the plan of the run.
+    pub(crate) fn to_plan(&self) -> Result<Plan, RunError> {
+        resolve_workload(&self.options)
+            .and_then(|workload| workload.validate_check_names(&self.options.without))
+            .map_err(RunError::Workload)?;
+        let bin = program_argv(self.program.as_given());
+        let mut plan = Plan::generate(bin, self.seed, self.options.clone())?;
+        plan.dir.clone_from(&self.program.cluster_dir);
+        Ok(plan)
+    }
+}
+
 /// The location at which a run directory is created.
 #[derive(Debug, Clone)]
 pub enum RunLocation {
@@ -135,12 +148,7 @@ pub async fn run(
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
-    resolve_workload(&request.options)
-        .and_then(|workload| workload.validate_check_names(&request.options.without))
-        .map_err(RunError::Workload)?;
-    let bin = program_argv(request.program.as_given());
-    let mut plan = Plan::generate(bin, request.seed, request.options.clone())?;
-    plan.dir.clone_from(&request.program.cluster_dir);
+    let plan = request.to_plan()?;
     let RunRequest {
         program,
         location,

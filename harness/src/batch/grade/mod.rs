@@ -6,6 +6,7 @@
 
 mod partial;
 mod points;
+mod source;
 mod start;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,7 @@ use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
 pub use partial::{check_start, grade_item};
 pub use points::{placeholder_grade, unprepared_grade};
+pub(crate) use source::{GradeTarget, SuiteSource};
 
 /// The suite, program and settings for one grading.
 #[derive(Debug, Clone)]

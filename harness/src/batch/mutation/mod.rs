@@ -3,11 +3,14 @@
 //! - `target` splits a suite into items and records a baseline of the correct program for each.
 //! - `derive` uses the baselines to decide which items a variant affects, and builds its command.
 //! - `outcome` compares the results with the expectation.
+//! - `suite_check` grades all of them, and `reference` provides the built-in nodes as programs.
 //! - [`wrapper`] is the process that implements variants by intercepting stdin and stdout.
 
 mod cluster;
 mod derive;
 mod outcome;
+pub(crate) mod reference;
+pub(crate) mod suite_check;
 mod target;
 pub mod wrapper;
 

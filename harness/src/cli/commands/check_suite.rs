@@ -5,26 +5,23 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::document::SuiteCheckDocument;
 use results::{Exit, render};
 use workloads::random::Seed;
 use workloads::suite::{ItemKind, Suite};
-use workloads::{Bug, Variant, resolve_workload};
+use workloads::{Variant, resolve_workload};
 
 use super::grade::ProgressReporter;
-use super::node::{ACK_ONLY_NODE, is_reference_bug, reference_program};
-use super::test::random_seed;
-use crate::batch::grade::{GradeRequest, check_start};
-use crate::batch::mutation::{Baseline, Mutant, MutationTarget, derive_mutant, wrapper};
-use crate::cli::flags::clock_choice::ClockChoice;
+use crate::batch::executor::{Executor, LimitFlags};
+use crate::batch::grade::GradeTarget;
+use crate::batch::mutation::reference::{is_reference_bug, reference_program};
+use crate::batch::mutation::suite_check::SuiteCheck;
+use crate::batch::mutation::wrapper;
+use crate::batch::store::result_dir;
 use crate::cli::flags::format::Format;
-use crate::cli::flags::limit_flags::LimitFlags;
-use crate::cli::interrupt::InterruptListener;
+use crate::cli::flags::program_args::random_seed;
 use crate::cli::output::Output;
-use crate::cli::store::create_result_dir;
-use crate::cli::suite::GradeTarget;
 use crate::cli::{CliError, suite};
-use crate::driver::cancellation::Cancellation;
+use crate::run::ClockMode;
 use crate::supervisor::Program;
 
 /// Arguments for `splitbrain check-suite`.
@@ -127,7 +124,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
             program,
             dir,
             seed,
-            clock: ClockChoice::Auto.to_clock_mode(),
+            clock: ClockMode::Auto,
             verify: false,
         };
         target.build_request(suite.clone())
@@ -138,111 +135,28 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
         let (program, dir) = parse_broken_arg(command, args.dir.clone())?;
         broken.push((command.as_str(), request(program, dir)?));
     }
+    let variants = Variant::ALL.iter().copied();
     let check = SuiteCheck {
-        args,
         correct,
         broken,
-        dir: create_result_dir(&format!("check-{}", suite.name), seed)?,
-        output,
+        variants: variants.filter(|it| args.is_selected(*it)).collect(),
+        includes_bugs: !args.has_selection(),
+        fail_fast: args.fail_fast,
+        dir: result_dir(None, &format!("check-{}", suite.name), seed)?,
     };
-    crate::cli::build_runtime()?.block_on(async {
-        let mut interrupts = InterruptListener::install(args.limits.to_run_limits())?;
-        let Some(mut document) = check.run(&mut interrupts.cancellation).await? else {
-            return Ok(interrupts.exit_code().unwrap_or(Exit::Interrupted));
-        };
-        (document.seed, document.record) = (seed.to_string(), check.dir.display().to_string());
-        document.exhaustive = !args.fail_fast && args.variant.is_empty();
-        output.print(&match args.format {
-            Format::Json => render::to_json(&document)?,
-            Format::Human => render::suite_check_report(&document, output.style()),
-        })?;
-        Ok(Exit::from_verdict(document.verdict))
-    })
-}
-
-struct SuiteCheck<'a> {
-    args: &'a CheckSuiteArgs,
-    correct: GradeRequest,
-    /// The command and the grading request for each `--broken` program.
-    broken: Vec<(&'a str, GradeRequest)>,
-    dir: PathBuf,
-    output: &'a Output,
-}
-
-impl SuiteCheck<'_> {
-    /// Grades the correct program and all mutants. Returns `None` if interrupted.
-    async fn run(
-        &self,
-        cancellation: &mut Cancellation,
-    ) -> Result<Option<SuiteCheckDocument>, CliError> {
-        let broken = self.broken.iter().map(|(name, request)| (*name, request));
-        for (name, request) in [("the correct program", &self.correct)]
-            .into_iter()
-            .chain(broken)
-        {
-            let mut request = request.clone();
-            request.dir.clone_from(&self.dir);
-            if let Some(start) = check_start(&request, cancellation).await {
-                let message = format!(
-                    "cannot check the suite, because {name} failed at startup: {}",
-                    start.summary
-                );
-                return Err(CliError::usage(message));
-            }
-        }
-        let (mut progress, mut baselines) = (ProgressReporter::new(self.output), Vec::new());
-        for target in MutationTarget::split_request(&self.correct) {
-            match target
-                .run_baseline(&self.dir.join("0"), &mut progress, cancellation)
-                .await
-            {
-                Some(baseline) => baselines.push(baseline),
-                None => return Ok(None),
-            }
-        }
-        let mut variants = Vec::new();
-        for (number, mutant) in (1..).zip(self.collect_mutants(&baselines)?) {
-            let dir = self.dir.join(number.to_string());
-            let checked = mutant.check(
-                &baselines,
-                &dir,
-                self.args.fail_fast,
-                &mut progress,
-                cancellation,
-            );
-            match checked.await {
-                Some(variant) => variants.push(variant),
-                None => return Ok(None),
-            }
-        }
-        let items = baselines.iter().map(Baseline::to_row).collect();
-        let suite = &self.correct.suite.name;
-        Ok(Some(SuiteCheckDocument::new(suite, items, variants)))
-    }
-
-    fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, CliError> {
-        let mut mutants = Vec::new();
-        for variant in Variant::ALL
-            .iter()
-            .filter(|one| self.args.is_selected(**one))
-        {
-            mutants.extend(derive_mutant(*variant, baselines)?);
-        }
-        for (name, request) in &self.broken {
-            let targets = MutationTarget::split_request(request).into_iter();
-            let requests = targets.map(|target| Some(target.request));
-            mutants.push(Mutant::new_broken(name, requests.collect()));
-        }
-        if !self.args.has_selection() {
-            mutants.extend(bug_mutants(&MutationTarget::split_request(&self.correct))?);
-        }
-        if mutants.is_empty() {
-            return Err(CliError::usage(
-                "missing --broken DIR: specify a directory of broken programs, laid out like --dir",
-            ));
-        }
-        Ok(mutants)
-    }
+    let mut executor = Executor::new(&args.limits, None, *output)?;
+    let checked =
+        executor.block_on(async |stop| check.run(&mut ProgressReporter::new(output), stop).await);
+    let Some(mut document) = checked? else {
+        return Ok(executor.signal_exit().unwrap_or(Exit::Interrupted));
+    };
+    (document.seed, document.record) = (seed.to_string(), check.dir.display().to_string());
+    document.exhaustive = !args.fail_fast && args.variant.is_empty();
+    output.print(&match args.format {
+        Format::Json => render::to_json(&document)?,
+        Format::Human => render::suite_check_report(&document, output.style()),
+    })?;
+    Ok(Exit::from_verdict(document.verdict))
 }
 
 /// Returns the `--bin` program, or else the reference node for the suite's workloads.
@@ -282,45 +196,6 @@ fn parse_broken_arg(
             "invalid --broken value `{command}`: expected a path, or a command with balanced quotes"
         ))),
     }
-}
-
-/// Returns a mutant for each bug listed in the workload files. If there are none, falls back to
-/// `ACK_ONLY_NODE`, a node that only acknowledges requests.
-fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, CliError> {
-    let target_bugs = |target: &MutationTarget| -> &'static [Bug] {
-        target.workload.map_or(&[], |workload| &workload.bugs)
-    };
-    let bugs = targets.iter().flat_map(target_bugs);
-    let names = bugs.filter(|bug| !bug.rare).map(|bug| bug.name);
-    let mut mutants = Vec::new();
-    for name in names.collect::<BTreeSet<_>>() {
-        let mut requests = Vec::new();
-        for target in targets {
-            let program = match target_bugs(target).iter().find(|bug| bug.name == name) {
-                Some(bug) if is_reference_bug(bug) => {
-                    Some(reference_program(bug.node, Some(name))?)
-                }
-                Some(_) => target.request.program.clone().map(|mut program| {
-                    program.args.extend(["--bug", name].map(String::from));
-                    program
-                }),
-                None => None,
-            };
-            requests.push(program.and_then(|program| target.request_with_program(program)));
-        }
-        mutants.push(Mutant::new_broken(name, requests));
-    }
-    if mutants.is_empty() {
-        let program = reference_program(ACK_ONLY_NODE, None)?;
-        let requests = targets
-            .iter()
-            .map(|target| target.request_with_program(program.clone()));
-        let requests: Vec<_> = requests.collect();
-        if requests.iter().any(Option::is_some) {
-            mutants.push(Mutant::new_broken(ACK_ONLY_NODE, requests));
-        }
-    }
-    Ok(mutants)
 }
 
 #[cfg(test)]

@@ -139,7 +139,7 @@ fn node_rows() -> Vec<Row> {
     stdio
         .chain(in_python.map(|w| row(w.name, format!("{} (requires python3)", w.title))))
         .chain([row(
-            super::node::ACK_ONLY_NODE,
+            crate::batch::mutation::reference::ACK_ONLY_NODE,
             "Acknowledges every request without acting on it",
         )])
         .chain(quorum::PROGRAMS.map(|(name, title)| row(name, title)))

@@ -4,7 +4,6 @@ pub(super) mod blame;
 pub(super) mod campaign;
 pub(super) mod check;
 pub(super) mod check_suite;
-mod crash_points;
 pub(super) mod doctor;
 pub(super) mod explain;
 pub(super) mod generate;

@@ -13,30 +13,10 @@ use nodes::quorum::{HttpError, QUORUM_BUGS, QUORUM_CLIENT, QUORUM_KV, run_client
 use results::Exit;
 use serde_json::{Value, json};
 use workloads::options::unknown_name_message;
-use workloads::{Bug, built_in_bug_names, workload_by_name, workload_names};
+use workloads::{built_in_bug_names, workload_names};
 
+use crate::batch::mutation::reference::ACK_ONLY_NODE;
 use crate::cli::CliError;
-use crate::supervisor::Program;
-
-/// The name of the node that acknowledges every request without acting on it. Any useful test must
-/// reject it.
-pub(crate) const ACK_ONLY_NODE: &str = "yes-man";
-
-/// Returns the program that runs the named reference node, optionally with an injected bug.
-pub(crate) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Program> {
-    let args = ["node", name]
-        .into_iter()
-        .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
-    Ok(Program::new(
-        std::env::current_exe()?,
-        &args.map(String::from).collect::<Vec<_>>(),
-    ))
-}
-
-/// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.
-pub(crate) fn is_reference_bug(bug: &Bug) -> bool {
-    workload_by_name(bug.node).is_ok_and(|workload| workload.bugs.contains(bug))
-}
 
 /// Returns the name of the workload that the reference node `name` implements.
 fn workload_of(name: &str) -> &str {

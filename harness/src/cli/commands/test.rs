@@ -10,19 +10,19 @@ use results::run_dir::DirLock;
 use results::{Exit, VerdictDocument, render};
 use workloads::checks::cluster_score;
 use workloads::event::{MessageEvent, MessageEventKind};
-use workloads::random::Seed;
 use workloads::{Event, Workload};
 
-use super::crash_points;
+use crate::batch::executor::{Executor, ProgressLine};
+use crate::batch::rerun::crash_points;
+use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::cli::flags::format::Format;
-use crate::cli::flags::program_args::ProgramArgs;
+use crate::cli::flags::program_args::{ProgramArgs, random_seed};
 use crate::cli::flags::run_flags::RunFlags;
-use crate::cli::interrupt::InterruptListener;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
-use crate::cli::store::DEFAULT_STORE_DIR;
+use crate::cli::program::missing_bin_error;
 use crate::cli::{CliError, names, scenario, workload};
-use crate::run::{self, RunError, RunLocation, RunRequest};
+use crate::run::{self, RunLocation, RunRequest};
 use crate::supervisor::Program;
 
 /// The workload when `-w` is omitted, as in Maelstrom.
@@ -82,7 +82,7 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
         args.run.workload().unwrap_or(DEFAULT_WORKLOAD),
         Path::new(""),
     );
-    let program = program_from_args(&args.program);
+    let program = args.program.to_program();
     let has_programs = program.is_some() || args.dir.is_some();
     let workload = match &args.scenario {
         Some(name) => scenario::load(base, name, "")?,
@@ -139,49 +139,49 @@ fn run_seeds(
     // A single run locks its own directory.
     let parent_dir = args.program.out.as_deref().filter(|_| args.test_count > 1);
     let _lock = parent_dir.map(DirLock::acquire).transpose()?;
-    let runtime = crate::cli::build_runtime()?;
-    runtime.block_on(async {
-        let mut interrupts = InterruptListener::install(args.program.limits.to_run_limits())?;
-        let mut exit = Exit::Valid;
-        let mut verdicts = Vec::new();
-        for number in 0..args.test_count {
-            let request = RunRequest {
-                program: program.clone(),
-                seed: first_seed.nth(u64::from(number)),
-                options: options.clone(),
-                location: run_location(&args.program, number, args.test_count),
-                verify: args.program.verify,
-                clock: args.program.time.to_clock_mode(),
-            };
-            let label = progress_label(&request, number, args.test_count);
-            let mut progress = Progress::new(output, &label);
-            let mut watcher = |event: &Event| {
-                log_message(args, &progress, event);
-                progress.on_event(event);
-            };
-            let verdict = run::run(&request, &mut watcher, &mut interrupts.cancellation).await?;
-            drop(progress);
-            let verdict =
-                crash_points::sweep(args, &request, verdict, &mut interrupts, output).await?;
-            print_result(&verdict, args, output)?;
-            for flag in ignored_flags(args, &verdict) {
-                output.info(&format!("Note: {flag} has no effect in real time."));
-            }
-            exit = match interrupts.exit_code() {
-                Some(signalled) => signalled,
-                None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
-                None => Exit::from_verdict(verdict.verdict),
-            };
-            verdicts.push(verdict);
-            if exit != Exit::Valid {
-                break;
-            }
+    let mut executor = Executor::new(&args.program.limits, None, *output)?;
+    let mut exit = Exit::Valid;
+    let mut verdicts = Vec::new();
+    for number in 0..args.test_count {
+        let request = RunRequest {
+            program: program.clone(),
+            seed: first_seed.nth(u64::from(number)),
+            options: options.clone(),
+            location: run_location(&args.program, number, args.test_count),
+            verify: args.program.verify,
+            clock: args.program.time.to_clock_mode(),
+        };
+        let label = progress_label(&request, number, args.test_count);
+        let mut progress = Progress::new(output, &label);
+        let mut watcher = |event: &Event| {
+            log_message(args, &progress, event);
+            progress.on_event(event);
+        };
+        let mut verdict =
+            executor.block_on(async |stop| run::run(&request, &mut watcher, stop).await)?;
+        drop(progress);
+        if let Some(max_points) = args.crash_points {
+            let max_points = max_points.unwrap_or(u64::MAX);
+            verdict = crash_points::sweep(&request, verdict, max_points, &mut executor)?;
         }
-        if args.test_count > 1 {
-            print_summary(&MultiRunDocument::new(verdicts), args, output)?;
+        print_result(&verdict, args, output)?;
+        for flag in ignored_flags(args, &verdict) {
+            output.info(&format!("Note: {flag} has no effect in real time."));
         }
-        Ok(exit)
-    })
+        exit = match executor.signal_exit() {
+            Some(signalled) => signalled,
+            None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
+            None => Exit::from_verdict(verdict.verdict),
+        };
+        verdicts.push(verdict);
+        if exit != Exit::Valid {
+            break;
+        }
+    }
+    if args.test_count > 1 {
+        print_summary(&MultiRunDocument::new(verdicts), args, output)?;
+    }
+    Ok(exit)
 }
 
 /// Returns the command-line flags that had no effect because the run used real time.
@@ -251,16 +251,6 @@ fn print_result(
     Ok(())
 }
 
-/// Returns the program given by `--bin`, if any.
-pub(crate) fn program_from_args(args: &ProgramArgs) -> Option<Program> {
-    args.bin.as_ref().map(|bin| Program::new(bin, &args.args))
-}
-
-/// Returns the usage error for a missing `--bin`.
-pub(crate) fn missing_bin_error() -> CliError {
-    CliError::usage("missing --bin PATH: specify the node program, such as --bin ./node.py")
-}
-
 fn run_location(args: &ProgramArgs, number: u32, count: u32) -> RunLocation {
     match &args.out {
         Some(out) if count > 1 => RunLocation::Exact(out.join((number + 1).to_string())),
@@ -275,17 +265,6 @@ fn progress_label(request: &RunRequest, number: u32, count: u32) -> String {
         1 => workload.clone(),
         _ => format!("{workload} {}/{count}", number + 1),
     }
-}
-
-/// Generates a random seed. The seed has only 32 bits, so that it is easy to copy.
-pub(crate) fn random_seed() -> Seed {
-    #[expect(clippy::disallowed_methods, reason = "the time is the entropy source")]
-    let now = jiff::Timestamp::now().as_nanosecond();
-    let hash = blake3::hash(format!("{now} {}", std::process::id()).as_bytes());
-    let bytes = hash.as_bytes();
-    Seed(u64::from(u32::from_le_bytes([
-        bytes[0], bytes[1], bytes[2], bytes[3],
-    ])))
 }
 
 fn log_message(args: &TestArgs, progress: &Progress, event: &Event) {
@@ -307,22 +286,5 @@ fn log_message(args: &TestArgs, progress: &Progress, event: &Event) {
             progress.println(&format!("recv {id} {src} > {dest} {}", body.get()));
         }
         _ => {}
-    }
-}
-
-impl From<RunError> for CliError {
-    fn from(error: RunError) -> Self {
-        let exit = match &error {
-            RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
-            RunError::Directory(error) => error.exit_code(),
-            RunError::Clock(_) => Exit::Usage,
-            RunError::Copy { .. } | RunError::Packages(_) => Exit::NoInput,
-            RunError::Nodes(_) => Exit::CannotCreate,
-        };
-        let hint = match &error {
-            RunError::Clock(vtime::Error::Unavailable { hint, .. }) => format!("\n{hint}"),
-            _ => String::new(),
-        };
-        Self::new(exit, format!("{error}{hint}"))
     }
 }

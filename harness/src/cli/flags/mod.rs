@@ -4,7 +4,6 @@ pub(super) mod clock_choice;
 pub(super) mod color_when;
 pub(super) mod format;
 pub(super) mod level_name;
-pub(super) mod limit_flags;
 pub(super) mod model_name;
 pub(super) mod program_args;
 pub(super) mod report_flags;

@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use workloads::random::Seed;
 
 use super::clock_choice::ClockChoice;
 use super::format::Format;
-use super::limit_flags::LimitFlags;
 use super::report_flags::ReportFlags;
+use crate::batch::executor::LimitFlags;
+use crate::supervisor::Program;
 
 /// Arguments shared by `test` and `grade`.
 #[derive(Debug, Args)]
@@ -27,7 +29,7 @@ pub(crate) struct ProgramArgs {
     /// The same seed generates the same operations and faults. SEED can be a decimal number, a hex
     /// number (0x...) or a git hash.
     #[arg(long, value_name = "SEED")]
-    pub(crate) seed: Option<workloads::random::Seed>,
+    pub(crate) seed: Option<Seed>,
 
     /// Write the results to DIR instead of under runs/.
     #[arg(long, value_name = "DIR")]
@@ -53,4 +55,21 @@ pub(crate) struct ProgramArgs {
 
     #[command(flatten)]
     pub(crate) reports: ReportFlags,
+}
+
+impl ProgramArgs {
+    /// Returns the program given by `--bin`, if any.
+    pub(crate) fn to_program(&self) -> Option<Program> {
+        self.bin.as_ref().map(|bin| Program::new(bin, &self.args))
+    }
+}
+
+/// Generates a random seed. The seed has only 32 bits, so that it is easy to copy.
+pub(crate) fn random_seed() -> Seed {
+    let now = crate::batch::store::now().timestamp().as_nanosecond();
+    let hash = blake3::hash(format!("{now} {}", std::process::id()).as_bytes());
+    let bytes = hash.as_bytes();
+    Seed(u64::from(u32::from_le_bytes([
+        bytes[0], bytes[1], bytes[2], bytes[3],
+    ])))
 }

@@ -7,12 +7,14 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::Exit;
+use results::campaign::CampaignDir;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, LinkBase, TestReport};
 use results::run_dir::REPORT_FILE;
 use serde::Serialize;
 use serde_json::json;
 
+use crate::batch::grade::exit_code;
 use crate::cli::CliError;
 use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, write_file};
@@ -119,19 +121,30 @@ impl ReportFlags {
     }
 
     /// Prints the result as a table or as JSON, then writes the HTML report and all requested
-    /// reports.
+    /// reports. Returns the exit code for the verdict.
     pub(crate) fn print_and_publish(
         &self,
         outcome: &CommandOutcome,
-        table: &str,
         format: Format,
         output: &Output,
-    ) -> Result<(), CliError> {
+    ) -> Result<Exit, CliError> {
+        let (style, dir) = (output.style(), CampaignDir(&outcome.dir));
+        let (table, exit) = match &outcome.document {
+            ResultDocument::Run(run) => (output.render_run_report(run), run.verdict.into()),
+            ResultDocument::Grade(grade) => (output.render_grade_report(grade), exit_code(grade)),
+            ResultDocument::Class(class) => {
+                (render::class_report(class, style), class.verdict().into())
+            }
+            ResultDocument::Campaign(campaign, records) => (
+                render::campaign_report(campaign, &records.manifest.origin, dir, style),
+                campaign.verdict.into(),
+            ),
+        };
         match format {
             Format::Json => output.print(&outcome.to_json()?)?,
-            Format::Human => output.print(table)?,
+            Format::Human => output.print(&table)?,
         }
-        self.publish(outcome, format, output)
+        self.publish(outcome, format, output).map(|()| exit)
     }
 
     /// Writes the HTML report and all requested reports. A failure to save the default HTML report

@@ -10,11 +10,23 @@ use workloads::Event;
 use workloads::event::{MessageEventKind, NodeEventKind};
 
 use super::Output;
+use crate::batch::executor::{ProgressLine, Reporter};
 
 /// The minimum interval between progress updates, measured on the run's clock.
 const REDRAW_INTERVAL_NS: u64 = 100_000_000;
 
-/// A progress line that shows the operation count, message count and active faults of a run.
+impl Reporter for Output {
+    fn info(&self, text: &str) {
+        Self::info(self, text);
+    }
+
+    fn progress(&self, label: &str) -> Box<dyn ProgressLine> {
+        Box::new(Progress::new(self, label))
+    }
+}
+
+/// A progress line. For a run, it shows the operation count, message count and active faults. For a
+/// batch, it counts finished jobs and estimates the remaining time.
 pub(crate) struct Progress {
     bar: ProgressBar,
     label: String,
@@ -24,6 +36,15 @@ pub(crate) struct Progress {
     messages: u64,
     faults: Vec<String>,
     last_draw_ns: u64,
+    jobs: JobCounts,
+}
+
+#[derive(Default)]
+struct JobCounts {
+    total: usize,
+    time_limit: Option<Duration>,
+    done: usize,
+    failed: usize,
 }
 
 impl Progress {
@@ -48,11 +69,27 @@ impl Progress {
             messages: 0,
             faults: Vec::new(),
             last_draw_ns: 0,
+            jobs: JobCounts::default(),
         }
     }
 
-    /// Updates the counters and active faults, and redraws the line if an update is due.
-    pub(crate) fn on_event(&mut self, event: &Event) {
+    fn draw(&self) {
+        let (ops, failed) = (pluralize(self.ops, "operation"), self.failed);
+        let messages = pluralize(self.messages, "message");
+        let mut text = format!("{}: {ops}", self.label);
+        if failed > 0 {
+            text.push_str(&format!(" ({failed} unsuccessful)"));
+        }
+        text.push_str(&format!(", {messages}"));
+        for fault in &self.faults {
+            text.push_str(&format!(" | {fault}"));
+        }
+        self.bar.set_message(text);
+    }
+}
+
+impl ProgressLine for Progress {
+    fn on_event(&mut self, event: &Event) {
         let time_ns = match event {
             Event::Invoke(op) => op.time_ns,
             Event::Complete(op) => {
@@ -88,108 +125,46 @@ impl Progress {
         }
     }
 
-    /// Replaces the text after the label.
-    pub(crate) fn set_status(&self, status: &str) {
+    fn set_total(&mut self, total: usize, time_limit: Option<Duration>) {
+        (self.jobs.total, self.jobs.time_limit) = (total, time_limit);
+    }
+
+    fn on_job_finished(&mut self, name: &str, verdict: Verdict) {
+        self.jobs.done += 1;
+        self.jobs.failed += usize::from(verdict != Verdict::Valid);
+        let (total, done, elapsed) = (self.jobs.total, self.jobs.done, self.elapsed());
+        let estimate = elapsed.mul_f64(total.saturating_sub(done) as f64 / done as f64);
+        let (total_text, remaining) = match self.jobs.time_limit {
+            Some(limit) => (String::new(), estimate.min(limit.saturating_sub(elapsed))),
+            None => (format!(" of {total}"), estimate),
+        };
+        self.bar.set_message(format!(
+            "{done}{total_text} {}, {} did not pass, {} left",
+            self.label,
+            self.jobs.failed,
+            HumanDuration(remaining)
+        ));
+        if self.verbose {
+            self.println(&format!("{name}: {}", verdict.label()));
+        }
+    }
+
+    fn set_status(&self, status: &str) {
         self.bar.set_message(format!("{}: {status}", self.label));
     }
 
-    /// Returns the real time since the line was created.
-    pub(crate) fn elapsed(&self) -> Duration {
+    fn elapsed(&self) -> Duration {
         self.bar.elapsed()
     }
 
-    /// Prints a message to stderr above the progress line.
-    pub(crate) fn println(&self, text: &str) {
+    fn println(&self, text: &str) {
         self.bar
             .suspend(|| anstream::eprintln!("{}", escape_workflow_commands(text)));
-    }
-
-    fn draw(&self) {
-        let (ops, failed) = (pluralize(self.ops, "operation"), self.failed);
-        let messages = pluralize(self.messages, "message");
-        let mut text = format!("{}: {ops}", self.label);
-        if failed > 0 {
-            text.push_str(&format!(" ({failed} unsuccessful)"));
-        }
-        text.push_str(&format!(", {messages}"));
-        for fault in &self.faults {
-            text.push_str(&format!(" | {fault}"));
-        }
-        self.bar.set_message(text);
     }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
-    }
-}
-
-/// A progress line that counts finished jobs and estimates the remaining time.
-pub(crate) struct BatchProgress {
-    line: Progress,
-    total: usize,
-    time_limit: Option<Duration>,
-    done: usize,
-    failed: usize,
-}
-
-impl BatchProgress {
-    /// Creates a progress line for `total` jobs. `noun` is the plural name of the jobs, such as
-    /// "runs".
-    pub(crate) fn new(
-        output: &Output,
-        noun: &str,
-        total: usize,
-        time_limit: Option<Duration>,
-    ) -> Self {
-        Self {
-            line: Progress::new(output, noun),
-            total,
-            time_limit,
-            done: 0,
-            failed: 0,
-        }
-    }
-
-    /// Counts a finished job and updates the estimate of the remaining time.
-    pub(crate) fn on_job_finished(&mut self, name: &str, verdict: Verdict) {
-        self.done += 1;
-        self.failed += usize::from(verdict != Verdict::Valid);
-        let Self {
-            line,
-            done,
-            total,
-            failed,
-            ..
-        } = &*self;
-        let estimate = self
-            .elapsed()
-            .mul_f64(total.saturating_sub(*done) as f64 / *done as f64);
-        let (total_text, remaining) = match self.time_limit {
-            Some(time_limit) => (
-                String::new(),
-                estimate.min(time_limit.saturating_sub(self.elapsed())),
-            ),
-            None => (format!(" of {total}"), estimate),
-        };
-        line.bar.set_message(format!(
-            "{done}{total_text} {}, {failed} did not pass, {} left",
-            line.label,
-            HumanDuration(remaining)
-        ));
-        if line.verbose {
-            self.println(&format!("{name}: {}", verdict.label()));
-        }
-    }
-
-    /// Returns the real time since the batch started.
-    pub(crate) fn elapsed(&self) -> Duration {
-        self.line.elapsed()
-    }
-
-    /// Prints a message to stderr above the progress line.
-    pub(crate) fn println(&self, text: &str) {
-        self.line.println(text);
     }
 }

@@ -1,5 +1,6 @@
 //! The failed run under analysis, from which continuations are planned and judged.
 
+use checker::Verdict;
 use checker::report::CheckResult;
 use serde::{Deserialize, Serialize};
 use workloads::random::Seed;
@@ -14,6 +15,10 @@ const MIN_HORIZON_NS: u64 = 1_000_000_000;
 /// The result of executing a plan.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Trial {
+    /// The verdict of the run.
+    pub verdict: Verdict,
+    /// The one-line summary of the verdict.
+    pub summary: String,
     /// The result of each check.
     pub checks: Vec<CheckResult>,
     /// Whether the run was free of signals, resource limits and errors of the harness.

@@ -6,9 +6,11 @@
 //! - `baseline`: the failed run, from which continuations are planned and judged.
 //! - `search`: chooses the messages at which continuations branch off.
 //! - `narrowing`: repeats the search for a bug that most continuations hit sooner or later.
+//! - `report`: builds the result document and the terminal report.
 
 mod baseline;
 mod narrowing;
+pub(crate) mod report;
 mod search;
 #[cfg(test)]
 mod tests;

@@ -9,11 +9,13 @@
 //! - `size` measures a plan, for reports.
 //! - `failure_signature` identifies the failure that a smaller run must reproduce.
 //! - `premises` protects the parts of a scenario that the failed check depends on.
+//! - [`report`] formats the result.
 //! - `issued_ops` collects the operations that a run issued.
 
 mod failure_signature;
 mod issued_ops;
 mod premises;
+pub mod report;
 mod size;
 mod step;
 

@@ -20,9 +20,9 @@ use results::Exit;
 use results::render::{Dashboard, DashboardQuery, Navigation, notice_page};
 use results::store::IndexError;
 
+use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::cli::CliError;
 use crate::cli::output::Output;
-use crate::cli::store::DEFAULT_STORE_DIR;
 use live_index::LiveIndex;
 
 /// Arguments of `splitbrain serve`.
@@ -51,7 +51,7 @@ pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, CliError> {
         .route("/", get(handle_request))
         .route("/{*path}", get(handle_request))
         .with_state(index);
-    crate::cli::build_runtime()?.block_on(async {
+    crate::batch::executor::build_runtime()?.block_on(async {
         let bind_error = |error| {
             CliError::new(
                 Exit::Io,

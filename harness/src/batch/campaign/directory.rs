@@ -1,0 +1,182 @@
+//! Finds, loads, merges and finalizes campaign directories.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::run_dir::{DirLock, NODES_DIR, remove_tree};
+use workloads::random::Seed;
+
+use crate::batch::error::CommandError;
+use crate::batch::executor::Reporter;
+use crate::batch::store::{result_dir, stored_results};
+
+/// The directories that the user chose for a campaign.
+pub(crate) struct CampaignPaths {
+    /// The directory of the results. The default is one in the store.
+    pub(crate) out: Option<PathBuf>,
+    /// The earlier results to compare with. The default is the latest comparable campaign.
+    pub(crate) compare: Option<PathBuf>,
+}
+
+/// Combines the results in `shards`, which must not be empty. The files of all runs are linked into
+/// the output directory. Also returns the lock on that directory.
+pub(crate) fn merge(
+    shards: &[PathBuf],
+    paths: CampaignPaths,
+    reporter: &dyn Reporter,
+) -> Result<(CommandOutcome, DirLock), CommandError> {
+    let manifest = Manifest {
+        shard: Shard::WHOLE,
+        ..CampaignDir(&shards[0]).read_manifest()?
+    };
+    let mut merged = Records {
+        manifest: manifest.clone(),
+        runs: BTreeMap::new(),
+    };
+    let mut runs = Vec::new();
+    for path in shards {
+        let shard = CampaignDir(path).read()?;
+        runs.extend(shard.runs.values().map(|run| (path, run.clone())));
+        merged = merged
+            .merge(shard)
+            .ok_or_else(|| plan_mismatch_error(path, &shards[0].display().to_string()))?;
+    }
+    let path = result_dir(paths.out, &format!("campaign-{}", manifest.name), Seed(0))?;
+    let (dir, lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let existing = load_existing_records(dir, &manifest)?;
+    dir.write(&existing)?;
+    for (shard, run) in runs {
+        let (key, shrunk) = ((run.cell, run.number), format!("{}-shrunk", run.id));
+        if merged.runs.get(&key) == Some(&run) && existing.runs.get(&key) < Some(&run) {
+            [&run.id, &shrunk].iter().try_for_each(|id| {
+                link_run_files(&CampaignDir(shard).run_path(id), &dir.run_path(id))
+            })?;
+        }
+    }
+    let merged = merged
+        .merge(existing)
+        .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
+    let previous = choose_previous(dir, &merged.manifest, paths.compare.as_deref())?;
+    Ok((finish(dir, merged, previous.as_deref(), reporter)?, lock))
+}
+
+/// Finds the directory of an unfinished campaign with the same plan that no other process has
+/// locked.
+pub(super) fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
+    let is_unfinished = |found: Manifest| {
+        (&found.plan_hash, found.shard) == (&manifest.plan_hash, manifest.shard)
+            && found.ended.is_empty()
+    };
+    stored_results().find(|dir| {
+        CampaignDir(dir).read_manifest().is_ok_and(is_unfinished) && !DirLock::is_locked(dir)
+    })
+}
+
+fn plan_mismatch_error(dir: &Path, other: &str) -> CommandError {
+    let error = format!(
+        "{} has a different plan from {other}: the campaign file, a program, the seed, a limit or \
+         the Splitbrain version differs. No files were changed.",
+        dir.display()
+    );
+    CommandError::new(Exit::BadData, error)
+}
+
+/// Replaces the directory `to` with hard links to the files and node logs of the run directory
+/// `from`. Copies any file that cannot be linked.
+fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
+    remove_tree(to)?;
+    for subdir in ["", NODES_DIR] {
+        let dir = from.join(subdir);
+        let (Ok(entries), false) = (dir.read_dir(), from.is_symlink() || dir.is_symlink()) else {
+            break;
+        };
+        fs::create_dir_all(to.join(subdir))?;
+        for file in entries
+            .flatten()
+            .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()))
+        {
+            let (from, to) = (file.path(), to.join(subdir).join(file.file_name()));
+            fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop))?;
+        }
+    }
+    Ok(())
+}
+
+/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan, a
+/// different shard or unrelated files.
+pub(super) fn load_existing_records(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+) -> Result<Records, CommandError> {
+    let reject = |reason: String| {
+        Err(CommandError::new(
+            Exit::CannotCreate,
+            format!("{} {reason}. Choose another --out.", dir.0.display()),
+        ))
+    };
+    if !dir.0.join(MANIFEST_FILE).exists() {
+        // Ignore hidden files, because a killed process may have left a temporary manifest behind.
+        return match dir
+            .0
+            .read_dir()?
+            .flatten()
+            .all(|entry| entry.file_name().to_string_lossy().starts_with('.'))
+        {
+            true => Ok(Records {
+                manifest: manifest.clone(),
+                runs: BTreeMap::new(),
+            }),
+            false => reject("is not empty and does not contain a campaign".to_owned()),
+        };
+    }
+    match dir.read()? {
+        found if found.manifest.plan_hash != manifest.plan_hash => {
+            Err(plan_mismatch_error(dir.0, "this campaign").with_hint("Choose another --out."))
+        }
+        found if found.manifest.shard != manifest.shard => {
+            reject(format!("already contains shard {}", found.manifest.shard))
+        }
+        found => Ok(found),
+    }
+}
+
+/// Returns the directory of the campaign to compare with: `given`, or else the latest comparable
+/// one.
+///
+/// # Errors
+///
+/// Fails if `given` is not a campaign.
+pub(super) fn choose_previous(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+    given: Option<&Path>,
+) -> Result<Option<PathBuf>, CommandError> {
+    if let Some(given) = given {
+        CampaignDir(given).read_manifest()?;
+        return Ok(Some(given.to_owned()));
+    }
+    Ok(dir.find_previous(manifest, stored_results().collect()))
+}
+
+/// Saves the records, the verdict and the changes since the campaign in `previous`.
+pub(super) fn finish(
+    dir: CampaignDir<'_>,
+    records: Records,
+    previous: Option<&Path>,
+    reporter: &dyn Reporter,
+) -> Result<CommandOutcome, CommandError> {
+    let document = dir.write(&records)?;
+    if let Some(Err(error)) = previous.map(|previous| dir.write_changes(&document, previous)) {
+        reporter.info(&format!(
+            "Cannot compare with the previous campaign: {error}"
+        ));
+    }
+    Ok(CommandOutcome {
+        dir: dir.0.to_owned(),
+        document: ResultDocument::Campaign(Box::new(document), records),
+    })
+}

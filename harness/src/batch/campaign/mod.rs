@@ -1,0 +1,234 @@
+//! Executes the runs of a campaign in parallel, with support for resuming and sharding.
+//!
+//! - `plan`: the cells of the campaign, and the hash that identifies them.
+//! - `directory`: loads, merges and finalizes the results.
+//! - `tasks`: the work of one worker.
+//! - `shard`: detects the shard of a CI job.
+
+mod directory;
+mod plan;
+mod shard;
+mod tasks;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use checker::Verdict;
+use checker::formatting::pluralize;
+use results::Exit;
+use results::campaign::{
+    CAMPAIGN_FILE, CampaignDir, CampaignDocument, Manifest, RUNS_DIR, Records, RunRecord,
+};
+use results::outcome::CommandOutcome;
+use results::run_dir::{DirLock, read_json};
+use serde_json::json;
+use workloads::campaign::{CampaignScheduler, Timing};
+
+use super::EventLog;
+use super::error::CommandError;
+use super::executor::{Batch, Executor, ProgressLine, TaskResult, WorkerError};
+use super::store::result_dir;
+use crate::supervisor::Program;
+pub(crate) use directory::{CampaignPaths, merge};
+pub(crate) use plan::CampaignPlan;
+pub(crate) use shard::detect_shard;
+pub(crate) use tasks::{CalibrationTask, RunTask};
+
+/// A shard of a campaign that is ready to run.
+pub(crate) struct CampaignRequest<'a> {
+    pub(crate) plan: CampaignPlan,
+    pub(crate) manifest: Manifest,
+    /// The program of each cell.
+    pub(crate) programs: Vec<Program>,
+    /// Whether to start no more runs after the first failure.
+    pub(crate) fail_fast: bool,
+    /// Receives a `run` event for each finished run.
+    pub(crate) log: EventLog<'a>,
+}
+
+/// Runs a campaign, or resumes an unfinished one with the same plan. Also returns the lock on the
+/// directory of the results.
+pub(crate) fn run(
+    mut request: CampaignRequest<'_>,
+    paths: CampaignPaths,
+    executor: &mut Executor,
+) -> Result<(CommandOutcome, DirLock), CommandError> {
+    let (manifest, campaign) = (&request.manifest, &request.plan.campaign);
+    let path = paths.out.or_else(|| directory::find_unfinished(manifest));
+    let path = result_dir(path, &format!("campaign-{}", manifest.name), campaign.seed)?;
+    let (dir, lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let mut records = directory::load_existing_records(dir, manifest)?;
+    if !records.runs.is_empty() {
+        let completed = pluralize(records.runs.len(), "run");
+        (executor.reporter).info(&format!(
+            "Resuming {} ({completed} already completed).",
+            path.display()
+        ));
+    }
+    let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
+    dir.write(&records)?;
+    let time_limit =
+        (campaign.time_limit_minutes).map(|minutes| Duration::from_secs_f64(minutes * 60.0));
+    let schedule = build_schedule(&request.plan, previous.as_deref(), &records);
+    let runs_dir = path.join(RUNS_DIR);
+    calibrate(&mut request, &runs_dir, executor)?;
+    let mut progress = executor.reporter.progress("runs");
+    progress.set_total(schedule.remaining(), time_limit);
+    let mut batch = RunBatch {
+        request: &request,
+        dir,
+        records: &mut records,
+        schedule,
+        progress,
+        time_limit,
+        has_found_failure: false,
+    };
+    executor.run_batch(&runs_dir, &mut batch)?;
+    drop(batch);
+    if executor.signal_exit().is_none() {
+        records.manifest.ended.insert(request.manifest.shard);
+    }
+    let outcome = directory::finish(dir, records, previous.as_deref(), &*executor.reporter)?;
+    Ok((outcome, lock))
+}
+
+/// Schedules the runs of this shard that have no record yet. Cells of the campaign matrix that had
+/// a failing run in the previous campaign get priority.
+fn build_schedule(
+    plan: &CampaignPlan,
+    previous: Option<&Path>,
+    records: &Records,
+) -> CampaignScheduler {
+    let manifest = &records.manifest;
+    let previous = previous.and_then(|dir| read_json(&dir.join(CAMPAIGN_FILE)).ok());
+    let mut failed = previous.map_or_else(Vec::new, |it: CampaignDocument| it.cells);
+    failed.retain(|result| result.invalid > 0);
+    let is_due = |cell, number| {
+        manifest.shard.contains(cell, number) && !records.runs.contains_key(&(cell, number))
+    };
+    CampaignScheduler::new(&plan.campaign, is_due, |cell| {
+        failed
+            .iter()
+            .any(|result| result.cell == manifest.cells[cell])
+    })
+}
+
+/// Measures the timing of the programs whose runs draw their own options, once for each workload.
+fn calibrate(
+    request: &mut CampaignRequest<'_>,
+    dir: &Path,
+    executor: &mut Executor,
+) -> Result<(), CommandError> {
+    let campaign = &mut request.plan.campaign;
+    let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+    for (index, cell) in campaign.cells.iter().enumerate() {
+        if cell.fixed_options.is_some() {
+            let key = (cell.program.name.clone(), cell.options.workload.clone());
+            groups.entry(key).or_default().push(index);
+        }
+    }
+    let tasks = groups.values().map(|cells| CalibrationTask {
+        program: request.programs[cells[0]].clone(),
+        options: campaign.plan_run(cells[0], 0).options,
+        clock: request.plan.clock,
+    });
+    let results = executor.run_all(dir, tasks.collect())?;
+    for (((name, _), cells), result) in groups.into_iter().zip(results.into_iter().flatten()) {
+        // With the default timing, the campaign could test a slow program too weakly and pass.
+        let timing = result
+            .map_err(|error| CommandError::new(Exit::Internal, format!("{name}: {error}")))?;
+        executor.reporter.info(&match timing {
+            Some(timing) => format!("{name}: {timing}."),
+            None => format!(
+                "{name}: no election was measured, so the runs assume {}.",
+                Timing::default()
+            ),
+        });
+        for cell in cells {
+            campaign.cells[cell].timing = timing.unwrap_or_default();
+        }
+    }
+    Ok(())
+}
+
+/// The runs that have no record yet. A run that a signal stops gets none, so it is retried when the
+/// campaign resumes.
+struct RunBatch<'a> {
+    request: &'a CampaignRequest<'a>,
+    dir: CampaignDir<'a>,
+    records: &'a mut Records,
+    schedule: CampaignScheduler,
+    progress: Box<dyn ProgressLine>,
+    time_limit: Option<Duration>,
+    has_found_failure: bool,
+}
+
+impl Batch for RunBatch<'_> {
+    type Task = RunTask;
+    /// The record without an outcome, and the time at which the run started.
+    type Tag = (RunRecord, Duration);
+
+    fn next_task(&mut self, _: bool) -> Result<Option<(Self::Tag, RunTask)>, CommandError> {
+        let (plan, elapsed) = (&self.request.plan, self.progress.elapsed());
+        let is_past_deadline = self.time_limit.is_some_and(|limit| elapsed >= limit)
+            || self.request.fail_fast && self.has_found_failure;
+        let Some((cell, number)) = self.schedule.start_next(is_past_deadline) else {
+            return Ok(None);
+        };
+        let run = plan.campaign.plan_run(cell, number);
+        let record = RunRecord {
+            cell,
+            number,
+            id: run.id,
+            seed: run.seed.to_string(),
+            faults: run
+                .options
+                .nemesis
+                .iter()
+                .map(|it| it.to_string())
+                .collect(),
+            ..RunRecord::default()
+        };
+        let task = RunTask {
+            record: record.clone(),
+            program: self.request.programs[cell].clone(),
+            options: run.options,
+            seed: run.seed,
+            clock: plan.clock,
+            must_fail: plan.campaign.cells[cell].control == Some(Verdict::Invalid),
+            shrinks: plan.campaign.shrink_failures,
+        };
+        Ok(Some(((record, elapsed), task)))
+    }
+
+    fn on_finish(
+        &mut self,
+        (planned, started_at): Self::Tag,
+        result: TaskResult<RunTask>,
+    ) -> Result<(), CommandError> {
+        let cell = &self.request.manifest.cells[planned.cell];
+        let has_failed = matches!(&result, Ok(run) if run.verdict == Verdict::Invalid);
+        let elapsed = self.progress.elapsed().saturating_sub(started_at);
+        self.schedule
+            .finish_run(planned.cell, has_failed, elapsed.as_millis() as u64);
+        self.has_found_failure |= has_failed && cell.control.is_none();
+        let seed = results::seed::display(&planned.seed);
+        let name = format!("{}, {}, seed {seed}", cell.program, cell.label());
+        match result {
+            // The other runs would not start either.
+            Err(WorkerError::Io(error)) => return Err(error.into()),
+            Err(error) => self
+                .progress
+                .println(&format!("Could not run {name}: {error}")),
+            Ok(record) => {
+                self.dir.append(&record)?;
+                (self.request.log)("run", json!({"cell": cell, "run": record}))?;
+                let verdict = cell.control.map_or(record.verdict, |_| Verdict::Valid);
+                self.progress.on_job_finished(&name, verdict);
+                self.records.insert(record);
+            }
+        }
+        Ok(())
+    }
+}

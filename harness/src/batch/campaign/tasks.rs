@@ -1,0 +1,162 @@
+//! The work that a campaign sends to its workers.
+
+use std::path::Path;
+use std::time::Duration;
+
+use checker::Verdict;
+use results::campaign::RunRecord;
+use results::outcome::CommandOutcome;
+use results::quote::escape_and_truncate_end;
+use results::run_dir::{
+    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
+};
+use results::{Exit, VerdictDocument};
+use serde::{Deserialize, Serialize};
+use workloads::RunOptions;
+use workloads::campaign::Timing;
+use workloads::random::Seed;
+
+use crate::batch::error::CommandError;
+use crate::batch::executor::{Executor, Task};
+use crate::batch::rerun::SearchLimits;
+use crate::batch::rerun::shrink::shrink;
+use crate::run::recorded_run::RecordedRun;
+use crate::run::report::save_html;
+use crate::run::{self, ClockMode, RunLocation, RunRequest, test_command};
+use crate::supervisor::Program;
+
+/// The limits for shrinking one failure of a campaign.
+const SHRINK_LIMITS: SearchLimits = SearchLimits {
+    max_runs: 200,
+    timeout: Duration::from_secs(60),
+};
+
+/// The measurement of a program's timing.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CalibrationTask {
+    pub(super) program: Program,
+    pub(super) options: RunOptions,
+    pub(super) clock: ClockMode,
+}
+
+impl Task for CalibrationTask {
+    const KIND: &'static str = "calibration";
+    type Output = Option<Timing>;
+
+    fn execute(self, _: &Path, executor: &mut Executor) -> Result<Option<Timing>, CommandError> {
+        let timing = executor.block_on(async |stop| {
+            run::calibrate(&self.program, &self.options, self.clock, stop).await
+        });
+        timing.map_err(|error| CommandError::new(Exit::Internal, error.to_string()))
+    }
+}
+
+/// One run of a campaign.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct RunTask {
+    /// The record of the run, without its outcome.
+    pub(super) record: RunRecord,
+    pub(super) program: Program,
+    pub(super) options: RunOptions,
+    pub(super) seed: Seed,
+    pub(super) clock: ClockMode,
+    /// Whether the run is expected to fail. Expected failures are not rerun or shrunk.
+    pub(super) must_fail: bool,
+    /// Whether to shrink the run if it fails.
+    pub(super) shrinks: bool,
+}
+
+impl Task for RunTask {
+    const KIND: &'static str = "run";
+    type Output = RunRecord;
+
+    /// Executes the run. An unexpected failure is rerun once to detect flakiness.
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, CommandError> {
+        let dir = dir.join(&self.record.id);
+        let mut run = self.run_or_reuse(&dir, executor)?;
+        let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
+        let mut flaky = false;
+        if is_unexpected {
+            let rerun_dir = dir.with_extension("again");
+            flaky = self.run_or_reuse(&rerun_dir, executor)?.verdict != Verdict::Invalid;
+            remove_tree(&rerun_dir)?;
+        }
+        let is_valid = run.verdict == Verdict::Valid;
+        if is_valid {
+            run.replay = test_command(&self.program, self.seed, &self.options, &dir);
+            keep_only_verdict(&dir, &run)?;
+        } else if !self.must_fail {
+            // Best effort: `splitbrain report` can regenerate the HTML report.
+            let _ = save_html(&CommandOutcome::from_run(&run));
+        }
+        executor.check_signal()?;
+        if self.shrinks
+            && is_unexpected
+            && !flaky
+            && let Ok(recorded) = RecordedRun::open(&dir)
+        {
+            // A run that cannot be shrunk, such as one in real time, is kept unchanged.
+            let _ = shrink(&recorded, &self.program, None, SHRINK_LIMITS, executor);
+        }
+        Ok(RunRecord {
+            verdict: run.verdict,
+            flaky,
+            cause: run.cause().to_owned(),
+            summary: if is_valid {
+                String::new()
+            } else {
+                escape_and_truncate_end(&run.summary, 400)
+            },
+            anomalies: (run.anomalies_by_kind().into_iter())
+                .map(|(kind, summary)| (kind.to_owned(), escape_and_truncate_end(summary, 400)))
+                .collect(),
+            wall_ms: (run.stats.wall_s * 1e3) as u64,
+            journal_hash: if run.replayable {
+                run.journal_hash
+            } else {
+                String::new()
+            },
+            ..self.record
+        })
+    }
+}
+
+impl RunTask {
+    /// Executes the run in `dir`, or reuses the verdict of a run that finished there before the
+    /// campaign was killed.
+    fn run_or_reuse(
+        &self,
+        dir: &Path,
+        executor: &mut Executor,
+    ) -> Result<VerdictDocument, CommandError> {
+        if let Ok(earlier) = read_json::<VerdictDocument>(&dir.join(VERDICT_FILE))
+            && !earlier.interrupted
+            && earlier.error.is_none()
+        {
+            return Ok(earlier);
+        }
+        remove_tree(dir)?;
+        let request = RunRequest {
+            program: self.program.clone(),
+            seed: self.seed,
+            options: self.options.clone(),
+            clock: self.clock,
+            location: RunLocation::Exact(dir.to_owned()),
+            verify: false,
+        };
+        Ok(executor.block_on(async |stop| run::run(&request, &mut |_| {}, stop).await)?)
+    }
+}
+
+/// Writes the verdict of a passing run, and deletes every other file that its rerun command does
+/// not name.
+fn keep_only_verdict(dir: &Path, run: &VerdictDocument) -> Result<(), CommandError> {
+    write_json(&dir.join(VERDICT_FILE), run)?;
+    let kept = [VERDICT_FILE, WORKLOAD_FILE, SCENARIO_FILE];
+    for file in dir.read_dir()?.flatten() {
+        if kept.iter().all(|name| file.file_name() != *name) {
+            remove_tree(&file.path())?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,123 @@
+//! The inputs for grading a class.
+
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use serde_json::json;
+use workloads::suite::{ItemKind, Suite};
+
+use super::dry_run::{SubmissionPlan, plan_all};
+use super::roster::{self, RosterEntry};
+use super::submission::Layout;
+use crate::batch::error::CommandError;
+use crate::batch::executor::LimitFlags;
+use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
+use crate::batch::store::DEFAULT_STORE_DIR;
+use crate::supervisor::Program;
+use crate::supervisor::prepare::{BuildOptions, Workspace, hash_sources, is_archive};
+
+/// The directory in the results into which an archive of the whole class is unpacked.
+const EXPORT_DIR: &str = ".export";
+
+/// The submissions, the suite and the settings for grading a class.
+pub(crate) struct ClassRequest<S> {
+    /// The directory or archive of the submissions.
+    pub(crate) submissions: PathBuf,
+    pub(crate) source: S,
+    /// The suite that `source` loads.
+    pub(crate) suite: Suite,
+    /// The settings of all runs, without a program or directory.
+    pub(crate) target: GradeTarget,
+    pub(crate) limits: LimitFlags,
+    pub(crate) build: BuildOptions,
+    /// Arguments for every program.
+    pub(crate) args: Vec<String>,
+    /// The file with the options of individual submissions.
+    pub(crate) overrides: Option<PathBuf>,
+    /// The directory of the results, if the user chose one.
+    pub(crate) out: Option<PathBuf>,
+    /// Further files that the command writes, which are not submissions.
+    pub(crate) report_files: Vec<PathBuf>,
+}
+
+impl<S: SuiteSource> ClassRequest<S> {
+    /// Returns what would run for each submission, without building or running anything.
+    pub(crate) fn dry_run(&self) -> Result<Vec<SubmissionPlan>, CommandError> {
+        let ((layout, _), temp) = (self.validate()?, tempfile::tempdir()?);
+        self.location()?;
+        Ok(plan_all(
+            &self.load_roster(temp.path())?,
+            &layout,
+            &self.suite.name,
+        )?)
+    }
+
+    /// Validates the suite once, so that its errors are not repeated for every submission. Returns
+    /// the expected layout of a submission, and a description of the settings for hashing.
+    pub(super) fn validate(&self) -> Result<(Layout, String), CommandError> {
+        let target = GradeTarget {
+            program: Some(Program::new("", &[])),
+            dir: Some(".".into()),
+            ..self.target.clone()
+        };
+        let request = self.source.request(&self.suite, &target)?;
+        let layout = Layout::new(&self.source, &self.suite, &target, &request);
+        Ok((layout, self.describe_settings(&request)))
+    }
+
+    /// Returns the canonical path of the submissions.
+    pub(super) fn location(&self) -> Result<PathBuf, CommandError> {
+        self.submissions.canonicalize().map_err(|error| {
+            let message = format!("--all {}: {error}", self.submissions.display());
+            CommandError::new(Exit::NoInput, message)
+        })
+    }
+
+    /// Lists the submissions. If they are in an archive, first unpacks it below `dir`.
+    pub(super) fn load_roster(&self, dir: &Path) -> Result<Vec<RosterEntry>, CommandError> {
+        let (source, mut excluded) = (&self.submissions, self.report_files.clone());
+        excluded.extend(self.overrides.clone());
+        let unpacked = match source.is_file() && is_archive(source) {
+            true => Workspace::unpack_class(source, &dir.join(EXPORT_DIR)).map_err(|error| {
+                CommandError::new(
+                    Exit::BadData,
+                    format!("cannot unpack {}: {error}", source.display()),
+                )
+            })?,
+            false => {
+                let out = self.out.clone();
+                excluded.push(out.unwrap_or(DEFAULT_STORE_DIR.into()));
+                excluded
+                    .extend(Some(self.source.name().into()).filter(|it: &PathBuf| it.is_file()));
+                source.to_owned()
+            }
+        };
+        let mut roster = roster::list(&unpacked, &excluded, &self.build)?;
+        if let Some(file) = &self.overrides {
+            roster::apply_overrides(&mut roster, file)?;
+        }
+        Ok(roster)
+    }
+
+    /// Describes everything that affects the grades of all submissions.
+    fn describe_settings(&self, request: &GradeRequest) -> String {
+        let options = json!([
+            env!("CARGO_PKG_VERSION"),
+            self.target,
+            self.limits,
+            self.args
+        ]);
+        let (mut text, mut pending) = (options.to_string(), vec![request]);
+        while let Some(request) = pending.pop() {
+            text += &format!("{:?}", request.suite.items);
+            text.extend(request.scenarios.values().map(|scenario| scenario.text));
+            for item in &request.suite.items {
+                if let ItemKind::Transcript(case) = &item.kind {
+                    text.extend(case.peers.values().map(|peer| hash_sources(peer)));
+                }
+            }
+            pending.extend(request.sub_suites.values());
+        }
+        text
+    }
+}

@@ -1,0 +1,212 @@
+//! Lists the submissions of a class, and applies the teacher's overrides.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use regex::Regex;
+use results::Exit;
+use serde::{Deserialize, Serialize};
+use workloads::options::unknown_name_message;
+
+use crate::batch::error::CommandError;
+use crate::supervisor::prepare::{BuildOptions, Upload, decode_name};
+
+/// Entries that learning management systems and operating systems add to an export.
+const NOT_SUBMISSIONS: [&str; 5] = [
+    "Thumbs.db",
+    "__MACOSX",
+    "desktop.ini",
+    "index.html",
+    "submission_metadata.yml",
+];
+
+/// The names that Canvas, Moodle and Blackboard give to uploaded files. The first group identifies
+/// the student. The other groups, joined, are the name under which the student uploaded the file.
+const EXPORTED_NAMES: [&str; 3] = [
+    r"^([^_\d]+(?:_LATE|_late)?_\d{5,})_\d{4,}_(.+?)(?:-\d+)?((?:\.tar)?\.\w+)?$",
+    r"^(.+_\d+)_assignsubmission_(?:file|onlinetext)_?(.*)$",
+    r"^(.+_attempt_\d{4}(?:-\d\d){5})_?(.*)$",
+];
+
+/// One student's files, and the options for building them.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct RosterEntry {
+    /// The name of the file or folder. For several files of one student, it is their common prefix.
+    pub(super) name: String,
+    pub(super) uploads: Vec<Upload>,
+    pub(super) options: BuildOptions,
+    /// Arguments for this program only.
+    pub(super) args: Vec<String>,
+}
+
+/// One table of the `--overrides` file.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Override {
+    program: Option<String>,
+    build: Option<String>,
+    #[serde(default)]
+    args: Vec<String>,
+}
+
+/// Returns the submissions in `dir`, sorted by name. Skips hidden files, and any entry that
+/// contains one of the `excluded` paths, such as the results directory or the CSV file.
+pub(super) fn list(
+    dir: &Path,
+    excluded: &[PathBuf],
+    options: &BuildOptions,
+) -> Result<Vec<RosterEntry>, CommandError> {
+    let entries = dir.read_dir().map_err(|error| {
+        let message = format!("cannot read the --all directory {}: {error}", dir.display());
+        CommandError::new(Exit::NoInput, message)
+    })?;
+    let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    paths.retain(|path| !excluded.iter().any(|other| contains(path, other)));
+    paths.sort_unstable();
+    let patterns = EXPORTED_NAMES.map(|pattern| Regex::new(pattern).expect("the pattern is valid"));
+    // The entries of each student, each with its own name.
+    let mut groups: BTreeMap<String, Vec<(String, Upload)>> = BTreeMap::new();
+    for path in paths {
+        let mut name = decode_name(path.file_name().unwrap_or_default());
+        if name.starts_with('.') || NOT_SUBMISSIONS.contains(&&*name) {
+            continue;
+        }
+        let (student, original) = match patterns.iter().find_map(|it| it.captures(&name)) {
+            Some(found) => {
+                let parts = found.iter().skip(2).flatten().map(|part| part.as_str());
+                (found[1].to_owned(), parts.collect())
+            }
+            None => {
+                let original = name.clone();
+                // The UTF-8 and the Latin-1 spelling of a name are different submissions.
+                while groups.contains_key(&name) {
+                    name.push('~');
+                }
+                (name.clone(), original)
+            }
+        };
+        let upload = Upload::with_name(&path, original);
+        groups.entry(student).or_default().push((name, upload));
+    }
+    let to_entry = |(student, files): (String, Vec<(String, Upload)>)| RosterEntry {
+        name: match &files[..] {
+            [(only, _)] => only.clone(),
+            _ => student,
+        },
+        uploads: files.into_iter().map(|(_, upload)| upload).collect(),
+        options: options.clone(),
+        args: Vec::new(),
+    };
+    let mut roster: Vec<RosterEntry> = groups.into_iter().map(to_entry).collect();
+    roster.sort_by(|a, b| a.name.cmp(&b.name));
+    if roster.is_empty() {
+        let message = format!("no submissions found in {}", dir.display());
+        return Err(CommandError::new(Exit::NothingToRun, message));
+    }
+    Ok(roster)
+}
+
+/// Returns whether `path`, which need not exist yet, is `entry` or lies inside it.
+fn contains(entry: &Path, path: &Path) -> bool {
+    let path = std::path::absolute(path).unwrap_or(path.to_owned());
+    let existing = path.ancestors().find_map(|path| path.canonicalize().ok());
+    let entry = entry.canonicalize().ok().filter(|_| !entry.is_symlink());
+    existing
+        .zip(entry)
+        .is_some_and(|(path, entry)| path.starts_with(entry))
+}
+
+/// Sets the options of the submissions that the TOML file `file` names.
+pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result<(), CommandError> {
+    let text = std::fs::read_to_string(file).map_err(|error| {
+        CommandError::new(Exit::NoInput, format!("{}: {error}", file.display()))
+    })?;
+    let invalid = |reason: String| {
+        let message = format!("invalid overrides file {}: {reason}", file.display());
+        CommandError::new(Exit::Config, message)
+    };
+    let overrides: BTreeMap<String, Override> =
+        toml::from_str(&text).map_err(|error| invalid(error.to_string()))?;
+    for (
+        name,
+        Override {
+            program,
+            build,
+            args,
+        },
+    ) in overrides
+    {
+        let Some(at) = roster.iter().position(|entry| entry.name == name) else {
+            let known = roster.iter().map(|entry| entry.name.as_str());
+            return Err(invalid(unknown_name_message("submission", &name, known)));
+        };
+        if let Some(Err(error)) = program.as_deref().map(glob::Pattern::new) {
+            return Err(invalid(format!("`program` of {name}: {error}")));
+        }
+        roster[at].args = args;
+        let options = &mut roster[at].options;
+        options.pattern = program.or(options.pattern.take());
+        options.build = build.or(options.build.take());
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list_names(dir: &Path, excluded: &[PathBuf]) -> Vec<String> {
+        let roster = list(dir, excluded, &BuildOptions::default()).expect("a class");
+        let describe = |entry: &RosterEntry| {
+            let files: Vec<&str> = entry.uploads.iter().map(|it| it.name.as_str()).collect();
+            format!("{}: {}", entry.name, files.join(" "))
+        };
+        roster.iter().map(describe).collect()
+    }
+
+    #[test]
+    fn results_directory_is_not_a_submission() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let class = temp.path().join("class");
+        for name in ["alice", "out"] {
+            std::fs::create_dir_all(class.join(name)).expect("a directory");
+        }
+        std::os::unix::fs::symlink(&class, temp.path().join("link")).expect("a link");
+        for results in [
+            "class/out",
+            "class/alice/../out",
+            "link/out",
+            "link/out/new",
+        ] {
+            let names = list_names(&class, &[temp.path().join(results)]);
+            assert_eq!(names, ["alice: alice"], "{results}");
+        }
+    }
+
+    #[test]
+    fn exported_files_are_grouped_by_student() {
+        let class = tempfile::tempdir().expect("a directory");
+        for name in [
+            "Al Li_77_assignsubmission_file_main.py",
+            "HW 1_bo_attempt_2026-03-01-10-00-00.txt",
+            "HW 1_bo_attempt_2026-03-01-10-00-00_Node.java",
+            "doejane_LATE_12345_67890_echo-1.py",
+            "doejane_LATE_12345_67891_node.py",
+            "hw_1_2_a.py",
+            "index.html",
+            "roeann_12346_67892_hw-2.tar.gz",
+        ] {
+            std::fs::write(class.path().join(name), "").expect("written");
+        }
+        assert_eq!(
+            list_names(class.path(), &[]),
+            [
+                "Al Li_77_assignsubmission_file_main.py: main.py",
+                "HW 1_bo_attempt_2026-03-01-10-00-00: .txt Node.java",
+                "doejane_LATE_12345: echo.py node.py",
+                "hw_1_2_a.py: hw_1_2_a.py",
+                "roeann_12346_67892_hw-2.tar.gz: hw.tar.gz",
+            ]
+        );
+    }
+}

@@ -1,0 +1,192 @@
+//! Grades one submission of a class, inside a worker process.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use results::document::{GradeDocument, ItemResult};
+use results::run_dir::{PROGRAMS_DIR, disk_usage, remove_tree, trim_to_size};
+use serde::{Deserialize, Serialize};
+use workloads::suite::Suite;
+
+use super::roster::RosterEntry;
+use crate::batch::error::CommandError;
+use crate::batch::executor::{Executor, Task};
+use crate::batch::grade::{
+    GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, placeholder_grade,
+    unprepared_grade,
+};
+use crate::driver::cancellation::Cancellation;
+use crate::run::report::save_grade_reports;
+use crate::supervisor::Program;
+use crate::supervisor::prepare::{PrepareError, PrepareErrorKind, Workspace};
+
+/// Maximum size of the logs, journals and reports of one submission.
+const MAX_RESULT_BYTES: u64 = 256 << 20;
+
+/// The parameters for grading one submission.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct GradeTask<S> {
+    pub(super) suite: S,
+    /// The settings of all runs. The program and its directory come from the submission.
+    pub(super) target: GradeTarget,
+    pub(super) entry: RosterEntry,
+    pub(super) layout: Layout,
+    /// The name of the submission's directory in the results.
+    pub(super) dir_name: String,
+    /// Paths that the submission must not see, such as the other submissions.
+    pub(super) hidden: Vec<OsString>,
+}
+
+/// The form of submission that a suite expects: one program, or a directory with one for each role.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Layout {
+    /// The top-level files and directories that the suite's items and scenarios name.
+    pub(super) expected: Vec<String>,
+    /// Whether some items run the default program.
+    requires_program: bool,
+    /// Whether one program is enough for all items.
+    accepts_program: bool,
+}
+
+impl Layout {
+    /// Derives the layout from `suite`. `request` must have been built for it.
+    pub(super) fn new(
+        source: &impl SuiteSource,
+        suite: &Suite,
+        target: &GradeTarget,
+        request: &GradeRequest,
+    ) -> Self {
+        let is_enough = |program: Option<Program>, dir: Option<PathBuf>| {
+            let mut target = target.clone();
+            (target.program, target.dir) = (program, dir);
+            source.request(suite, &target).is_ok()
+        };
+        let (mut paths, mut pending) = (Vec::new(), vec![request]);
+        while let Some(request) = pending.pop() {
+            let processes = request
+                .scenarios
+                .values()
+                .flat_map(|it| it.scenario)
+                .flat_map(|it| &it.processes);
+            paths.extend(processes.map(|process| &process.dir));
+            paths.extend(request.suite.items.iter().flat_map(|item| &item.program));
+            pending.extend(request.sub_suites.values());
+        }
+        let first =
+            |path: &&String| Some(path.trim_start_matches("./").split('/').next()?.to_owned());
+        Self {
+            expected: paths.iter().filter_map(first).collect(),
+            requires_program: !is_enough(None, Some(".".into())),
+            accepts_program: suite.items.iter().all(|item| item.program.is_none())
+                && is_enough(Some(Program::new("", &[])), None),
+        }
+    }
+
+    /// Returns whether an entry point must be found in the submission at `root`.
+    pub(super) fn needs_program(&self, root: &Path) -> bool {
+        let has_expected = self.expected.iter().any(|name| root.join(name).exists());
+        self.requires_program || self.accepts_program && !has_expected
+    }
+}
+
+impl<S: SuiteSource> Task for GradeTask<S> {
+    const KIND: &'static str = "submission";
+    const IS_SUBMISSION: bool = true;
+    type Output = GradeDocument;
+
+    fn hidden_paths(&self) -> Vec<PathBuf> {
+        self.hidden.iter().map(PathBuf::from).collect()
+    }
+
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<GradeDocument, CommandError> {
+        let dir = dir.join(&self.dir_name);
+        remove_tree(&dir).and_then(|()| std::fs::create_dir(&dir))?;
+        executor.block_on(async |stop| self.grade(&dir, stop).await)
+    }
+}
+
+impl<S: SuiteSource> GradeTask<S> {
+    /// Builds and grades the submission, and writes its HTML reports. The parent process writes
+    /// `grade.json`, so a worker that outlives a killed parent never leaves a grade behind.
+    async fn grade(
+        &self,
+        dir: &Path,
+        cancellation: &mut Cancellation,
+    ) -> Result<GradeDocument, CommandError> {
+        let suite = self.suite.load()?;
+        let prepared = tokio::select! {
+            prepared = self.prepare(dir, &suite.name) => prepared,
+            cause = cancellation.cancelled() =>
+                return Err(CommandError::new(Exit::Terminated, cause.to_string())),
+        };
+        let mut document = match prepared {
+            Err(error) => unprepared_grade(&suite, &error),
+            Ok((target, workspace)) => {
+                let mut request = self.suite.request(&suite, &target)?;
+                request.dir = dir.to_owned();
+                let document = grade(&request, &mut ResultTrimmer(dir), cancellation).await;
+                let is_zero = document.score() == Some(0) && request.program.is_some();
+                match is_zero
+                    .then(|| workspace.doubt(&suite.name, &self.entry.options))
+                    .flatten()
+                {
+                    // A wrong guess must not become the student's score.
+                    Some(reason) => {
+                        let cause = PrepareErrorKind::AmbiguousProgram;
+                        placeholder_grade(&suite, cause.verdict(), cause.as_str(), &reason)
+                    }
+                    None => document,
+                }
+            }
+        };
+        document.bin = vec![self.entry.name.clone()];
+        trim_to_size(dir, None, fair_share(dir));
+        // Best effort: the score does not depend on the saved reports.
+        let _ = save_grade_reports(dir, &document);
+        Ok(document)
+    }
+
+    async fn prepare(
+        &self,
+        dir: &Path,
+        exercise: &str,
+    ) -> Result<(GradeTarget, Workspace), PrepareError> {
+        let workspace = Workspace::stage(&self.entry.uploads, dir, &self.layout.expected)?;
+        workspace.run_custom_build(&self.entry.options).await?;
+        let mut program = None;
+        if self.layout.needs_program(&workspace.root) {
+            let built = program.insert(workspace.build(exercise, &self.entry.options).await?);
+            built.args.extend(self.entry.args.clone());
+        }
+        let target = GradeTarget {
+            program,
+            dir: Some(workspace.root.clone()),
+            ..self.target.clone()
+        };
+        Ok((target, workspace))
+    }
+}
+
+/// An observer that limits the size of a submission's results after each item.
+struct ResultTrimmer<'a>(&'a Path);
+
+impl GradeObserver for ResultTrimmer<'_> {
+    fn on_item_finish(&mut self, _: &ItemResult) {
+        let max_bytes = fair_share(self.0).min(MAX_RESULT_BYTES);
+        trim_to_size(self.0, Some(&self.0.join(PROGRAMS_DIR)), max_bytes);
+    }
+}
+
+/// Returns a quarter of the disk space that would be free without `dir`, in bytes. A submission
+/// that keeps no more than this leaves room for the others.
+fn fair_share(dir: &Path) -> u64 {
+    let disk = nix::sys::statvfs::statvfs(dir).ok();
+    // Some file systems report no sizes.
+    let disk = disk.filter(|disk| disk.blocks() > 0);
+    let free = disk.map(|it| u128::from(it.blocks_available()) * u128::from(it.fragment_size()));
+    let share = free.map(|free| (free + u128::from(disk_usage(dir))) / 4);
+    share
+        .and_then(|share| share.try_into().ok())
+        .unwrap_or(u64::MAX)
+}

@@ -1,0 +1,111 @@
+//! The error type of all commands.
+
+use results::Exit;
+use results::render::SerializeError;
+use results::run_dir::RunDirError;
+use workloads::syntax::FileErrors;
+
+use crate::run::RunError;
+use crate::run::recorded_run::OpenRunError;
+
+/// An error that ends a command, with the message to print and the exit code.
+#[derive(Debug)]
+pub(crate) struct CommandError {
+    pub(crate) exit: Exit,
+    pub(crate) message: String,
+}
+
+impl CommandError {
+    pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
+        Self {
+            exit,
+            message: message.into(),
+        }
+    }
+
+    /// Appends a line to the message.
+    pub(crate) fn with_hint(self, line: &str) -> Self {
+        Self::new(self.exit, format!("{}\n{line}", self.message))
+    }
+
+    /// Creates an error for invalid command-line usage.
+    pub(crate) fn usage(message: impl Into<String>) -> Self {
+        Self::new(Exit::Usage, message)
+    }
+
+    /// Creates the error for a workload, suite, scenario or campaign file that failed validation.
+    pub(crate) fn invalid_file(kind: &str, name: &str, errors: &FileErrors) -> Self {
+        let message = format!("invalid {kind} file {name}:\n\n{errors}");
+        Self::new(Exit::Config, message)
+    }
+}
+
+impl From<SerializeError> for CommandError {
+    fn from(error: SerializeError) -> Self {
+        Self::new(Exit::Internal, error.to_string())
+    }
+}
+
+/// Treats a JSON serialization failure as an internal error.
+impl From<serde_json::Error> for CommandError {
+    fn from(error: serde_json::Error) -> Self {
+        Self::new(Exit::Internal, error.to_string())
+    }
+}
+
+impl From<std::io::Error> for CommandError {
+    fn from(error: std::io::Error) -> Self {
+        Self::new(Exit::Io, error.to_string())
+    }
+}
+
+impl From<RunError> for CommandError {
+    fn from(error: RunError) -> Self {
+        let exit = match &error {
+            RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
+            RunError::Directory(error) => error.exit_code(),
+            RunError::Clock(_) => Exit::Usage,
+            RunError::Copy { .. } | RunError::Packages(_) => Exit::NoInput,
+            RunError::Nodes(_) => Exit::CannotCreate,
+        };
+        let hint = match &error {
+            RunError::Clock(vtime::Error::Unavailable { hint, .. }) => format!("\n{hint}"),
+            _ => String::new(),
+        };
+        Self::new(exit, format!("{error}{hint}"))
+    }
+}
+
+impl From<OpenRunError> for CommandError {
+    fn from(error: OpenRunError) -> Self {
+        Self::new(error.exit_code(), error.to_string())
+    }
+}
+
+impl From<RunDirError> for CommandError {
+    fn from(error: RunDirError) -> Self {
+        Self::new(error.exit_code(), error.to_string())
+    }
+}
+
+/// Runs a command, and turns a panic into an internal error.
+pub(crate) fn catch_internal(
+    command: impl FnOnce() -> Result<Exit, CommandError>,
+) -> Result<Exit, CommandError> {
+    workloads::checks::catch_panic(command).unwrap_or_else(|message| {
+        let message = format!("internal error: {message}. This is a bug in Splitbrain.");
+        Err(CommandError::new(Exit::Internal, message))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn panic_is_an_internal_error() {
+        let error = catch_internal(|| panic!("no node {}", 7)).expect_err("it panicked");
+        assert_eq!(error.exit, Exit::Internal);
+        assert!(error.message.contains("no node 7"), "{error:?}");
+    }
+}

@@ -1,0 +1,243 @@
+//! The executor, through which every command runs programs.
+//!
+//! A [`Batch`] decides which [`Task`] comes next and records the results. The [`Executor`] owns the
+//! rest: worker processes, parallelism, limits and signals.
+//!
+//! Each task runs in a separate `splitbrain worker` process, for two reasons. A tracer has a single
+//! virtual clock and ties its process to one CPU, and a program that crashes its harness then
+//! affects only one task. A worker has an executor of its own, which runs the task in process.
+
+mod interrupt;
+mod limit_flags;
+mod pool;
+mod reporter;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::runtime::Runtime;
+
+use super::error::CommandError;
+use crate::driver::cancellation::Cancellation;
+use crate::supervisor::sandbox_policy;
+use interrupt::InterruptListener;
+pub(crate) use limit_flags::LimitFlags;
+pub(crate) use pool::WorkerError;
+use pool::WorkerPool;
+pub(crate) use reporter::{ProgressLine, Reporter};
+
+/// The largest default number of parallel workers.
+const MAX_DEFAULT_WORKERS: usize = 64;
+
+/// A unit of work that can be sent to a worker process.
+pub(crate) trait Task: Serialize + DeserializeOwned {
+    /// The name by which a worker recognizes the type of its task.
+    const KIND: &'static str;
+    /// Whether the programs are students' submissions, which must not run the reference nodes.
+    const IS_SUBMISSION: bool = false;
+    /// The result that the worker sends back.
+    type Output: Serialize + DeserializeOwned + Send + 'static;
+
+    /// Returns the paths that the programs must not see, besides the directory of the batch.
+    fn hidden_paths(&self) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    /// Does the work in this process. `dir` is the directory of the batch.
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Self::Output, CommandError>;
+}
+
+/// The result of a task, or the reason why its worker returned none.
+pub(crate) type TaskResult<T> = Result<<T as Task>::Output, WorkerError>;
+
+/// A source of tasks, which may depend on the results so far.
+pub(crate) trait Batch {
+    /// The type of all tasks.
+    type Task: Task;
+    /// The value by which the batch recognizes a finished task.
+    type Tag: Send + 'static;
+
+    /// Takes the next task to start, if there is one now. `is_idle` is whether no task is running,
+    /// in which case `None` ends the batch.
+    fn next_task(&mut self, is_idle: bool)
+    -> Result<Option<(Self::Tag, Self::Task)>, CommandError>;
+
+    /// Records a result. Is not called for a task that a signal stopped.
+    fn on_finish(
+        &mut self,
+        tag: Self::Tag,
+        result: TaskResult<Self::Task>,
+    ) -> Result<(), CommandError>;
+}
+
+/// The input of a worker process: a task, and the settings of the parent.
+#[derive(Serialize, Deserialize)]
+struct Job<T> {
+    task: T,
+    limits: LimitFlags,
+    /// The original text of `--seed`, so that reports print seeds in the same notation.
+    given_seed: Option<String>,
+    /// The environment variables of a recorded run, if the parent has restored them.
+    variables: Option<BTreeMap<String, String>>,
+}
+
+/// Runs work in this process or in workers, and stops it when a signal arrives.
+pub(crate) struct Executor {
+    runtime: Runtime,
+    interrupts: InterruptListener,
+    limits: LimitFlags,
+    max_workers: usize,
+    /// The destination of progress and hints.
+    pub(crate) reporter: Box<dyn Reporter>,
+}
+
+/// Builds the single-threaded Tokio runtime for work that spawns processes.
+pub(crate) fn build_runtime() -> io::Result<Runtime> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+}
+
+impl Executor {
+    /// Creates an executor with at most `jobs` workers, by default one per CPU. From now on, a
+    /// termination signal stops the work instead of killing this process.
+    pub(crate) fn new(
+        limits: &LimitFlags,
+        jobs: Option<u16>,
+        reporter: impl Reporter + 'static,
+    ) -> io::Result<Self> {
+        let runtime = build_runtime()?;
+        let interrupts =
+            runtime.block_on(async { InterruptListener::install(limits.to_run_limits()) })?;
+        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        Ok(Self {
+            runtime,
+            interrupts,
+            limits: limits.clone(),
+            max_workers: jobs.map_or(cpus.min(MAX_DEFAULT_WORKERS), usize::from),
+            reporter: Box::new(reporter),
+        })
+    }
+
+    /// Returns the exit code for the last signal received, if any.
+    pub(crate) fn signal_exit(&self) -> Option<Exit> {
+        self.interrupts.exit_code()
+    }
+
+    /// Fails with the signal's exit code if one has arrived.
+    pub(crate) fn check_signal(&self) -> Result<(), CommandError> {
+        let stopped = |exit| Err(CommandError::new(exit, "stopped by a signal"));
+        self.signal_exit().map_or(Ok(()), stopped)
+    }
+
+    /// Runs `work` in this process.
+    pub(crate) fn block_on<T>(&mut self, work: impl AsyncFnOnce(&mut Cancellation) -> T) -> T {
+        self.runtime
+            .block_on(work(&mut self.interrupts.cancellation))
+    }
+
+    /// Runs the tasks of `batch` in workers that write under `dir`, until there are no more or a
+    /// signal has stopped all workers.
+    pub(crate) fn run_batch<B: Batch>(
+        &mut self,
+        dir: &Path,
+        batch: &mut B,
+    ) -> Result<(), CommandError> {
+        let mut pool = WorkerPool::new(dir)?;
+        loop {
+            while pool.len() < self.max_workers
+                && self.signal_exit().is_none()
+                && let Some((tag, task)) = batch.next_task(pool.len() == 0)?
+            {
+                let job = Job {
+                    task,
+                    limits: self.limits.clone(),
+                    given_seed: results::seed::cli_arg(),
+                    variables: sandbox_policy::restored_environment().cloned(),
+                };
+                let _context = self.runtime.enter();
+                pool.spawn(tag, B::Task::KIND, serde_json::to_vec(&job)?);
+            }
+            let finished = self.runtime.block_on(async {
+                tokio::select! {
+                    biased;
+                    _ = self.interrupts.cancellation.cancelled() => None,
+                    finished = pool.join_next() => Some(finished),
+                }
+            });
+            match (finished, self.signal_exit()) {
+                (None, Some(_)) => pool.terminate(),
+                // The deadline of an earlier run in this process does not apply to the workers.
+                (None, None) | (Some(Some((_, Err(_)))), Some(_)) => {}
+                (Some(Some((tag, result))), _) => batch.on_finish(tag, result)?,
+                (Some(None), _) => return Ok(()),
+            }
+        }
+    }
+
+    /// Runs independent tasks like [`Self::run_batch`], and returns their results in the same
+    /// order. Returns `None` after a signal.
+    pub(crate) fn run_all<T: Task>(
+        &mut self,
+        dir: &Path,
+        tasks: Vec<T>,
+    ) -> Result<Option<Vec<TaskResult<T>>>, CommandError> {
+        let mut batch = TaskList {
+            waiting: tasks.into_iter().enumerate(),
+            results: BTreeMap::new(),
+        };
+        self.run_batch(dir, &mut batch)?;
+        let results = batch.results.into_values().collect();
+        Ok(self.signal_exit().is_none().then_some(results))
+    }
+}
+
+/// A batch whose tasks are known in advance.
+struct TaskList<T: Task> {
+    waiting: std::iter::Enumerate<std::vec::IntoIter<T>>,
+    results: BTreeMap<usize, TaskResult<T>>,
+}
+
+impl<T: Task> Batch for TaskList<T> {
+    type Task = T;
+    type Tag = usize;
+
+    fn next_task(&mut self, _: bool) -> Result<Option<(usize, T)>, CommandError> {
+        Ok(self.waiting.next())
+    }
+
+    fn on_finish(&mut self, index: usize, result: TaskResult<T>) -> Result<(), CommandError> {
+        self.results.insert(index, result);
+        Ok(())
+    }
+}
+
+/// Acts as a worker of the process `parent_pid`: reads a job from stdin, executes its task, and
+/// returns the result as JSON. Fails after a signal, so that no partial result is recorded.
+pub(crate) fn serve_task<T: Task>(
+    parent_pid: i32,
+    dir: &Path,
+    reporter: impl Reporter + 'static,
+) -> Result<String, CommandError> {
+    let _lock = pool::init_worker(parent_pid, dir)?;
+    let job: Job<T> = serde_json::from_reader(io::stdin().lock())?;
+    if let Some(text) = &job.given_seed {
+        results::seed::set_cli_arg(text);
+    }
+    job.variables
+        .iter()
+        .for_each(sandbox_policy::restore_environment);
+    if T::IS_SUBMISSION {
+        sandbox_policy::start_grading_submissions();
+    }
+    let hidden = [vec![dir.to_owned()], job.task.hidden_paths()].concat();
+    job.limits.init_sandbox(&hidden)?;
+    let mut executor = Executor::new(&job.limits, None, reporter)?;
+    let output = job.task.execute(dir, &mut executor);
+    executor.check_signal()?;
+    Ok(serde_json::to_string(&output?)?)
+}

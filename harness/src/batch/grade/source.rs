@@ -1,0 +1,39 @@
+//! The inputs from which a [`GradeRequest`] is built, in a form that can be sent to a worker.
+
+use std::path::PathBuf;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use workloads::random::Seed;
+use workloads::suite::Suite;
+
+use super::GradeRequest;
+use crate::batch::error::CommandError;
+use crate::run::ClockMode;
+use crate::supervisor::Program;
+
+/// The programs to grade, and the settings to run them with.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct GradeTarget {
+    /// The program given by `--bin`.
+    pub(crate) program: Option<Program>,
+    /// The directory given by `--dir`. Contains the programs of a cluster, and any program that a
+    /// suite item names in its `program` key.
+    pub(crate) dir: Option<PathBuf>,
+    pub(crate) seed: Seed,
+    pub(crate) clock: ClockMode,
+    pub(crate) verify: bool,
+}
+
+/// A reference to a suite, which each process loads by itself.
+pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
+    /// Returns the name or path of the suite.
+    fn name(&self) -> &str;
+
+    /// Loads the suite.
+    fn load(&self) -> Result<Suite, CommandError>;
+
+    /// Builds the request for grading `target` against the loaded `suite`. The caller must set its
+    /// `dir`. Fails if the target lacks a program or directory that an item needs.
+    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, CommandError>;
+}

@@ -1,0 +1,27 @@
+//! The reference nodes that are built into this binary, as programs.
+
+use std::io;
+
+use workloads::{Bug, workload_by_name};
+
+use crate::supervisor::Program;
+
+/// The name of the node that acknowledges every request without acting on it. Any useful test must
+/// reject it.
+pub(crate) const ACK_ONLY_NODE: &str = "yes-man";
+
+/// Returns the program that runs the named reference node, optionally with an injected bug.
+pub(crate) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Program> {
+    let args = ["node", name]
+        .into_iter()
+        .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+    Ok(Program::new(
+        std::env::current_exe()?,
+        &args.map(String::from).collect::<Vec<_>>(),
+    ))
+}
+
+/// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.
+pub(crate) fn is_reference_bug(bug: &Bug) -> bool {
+    workload_by_name(bug.node).is_ok_and(|workload| workload.bugs.contains(bug))
+}

@@ -1,0 +1,166 @@
+//! Runs the continuations that locate the turning point of a failed run.
+//!
+//! This process executes no plan itself, because virtual time would tie it and all later workers to
+//! one CPU.
+
+use std::time::Duration;
+
+use checker::Verdict;
+use results::document::BlameDocument;
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::quote::shell_quote;
+use results::run_dir::RunDirError;
+use results::{Exit, VerdictDocument};
+
+use super::{Rerun, SearchLimits};
+use crate::batch::error::CommandError;
+use crate::batch::executor::Executor;
+use crate::explore::blame::report::{Samples, to_document};
+use crate::explore::blame::{Baseline, NarrowingSearch, Outcome, Trial, TurningPointSearch};
+use crate::plan::Plan;
+use crate::run::RunError;
+use crate::run::recorded_run::RecordedRun;
+use crate::run::report::save_html;
+use crate::supervisor::Program;
+
+/// Searches for the turning point of `recorded`. `horizon` is the time after the original failure
+/// for which continuations run. After a signal, returns the result so far if there is one.
+pub(crate) fn blame(
+    recorded: &RecordedRun,
+    program: &Program,
+    horizon: Option<Duration>,
+    limits: SearchLimits,
+    executor: &mut Executor,
+) -> Result<BlameDocument, CommandError> {
+    let baseline = replay(recorded, program, horizon, executor)?;
+    executor.reporter.info(&format!(
+        "Searching for the point at which it becomes likely that {}.",
+        baseline.failure
+    ));
+    let can_narrow = horizon.is_none() && baseline.violation_ns().is_some();
+    let samples = sample(&baseline, program, can_narrow, limits, executor)?;
+    // Do not replace an earlier result with an empty one.
+    if samples.narrowing.search.tallies().is_empty() {
+        executor.check_signal()?;
+    }
+    Ok(to_document(&baseline, &samples, recorded.directory.path()))
+}
+
+/// Writes `blame.json` to the run directory, and adds its plot to the HTML report.
+pub(crate) fn save(
+    recorded: &RecordedRun,
+    verdict: &VerdictDocument,
+    blame: &BlameDocument,
+) -> Result<(), RunDirError> {
+    recorded.directory.write_blame(blame)?;
+    save_html(&CommandOutcome {
+        dir: recorded.directory.path().to_owned(),
+        document: ResultDocument::Run(verdict.clone().into()),
+    })
+}
+
+/// Returns the verdict of a run that failed in virtual time, and an error for any other run.
+pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument, CommandError> {
+    let reason = match &recorded.verdict {
+        Some(verdict) if verdict.verdict != Verdict::Invalid => format!(
+            "its result is {}, and only a failed run has a turning point",
+            verdict.verdict.label()
+        ),
+        Some(_) if recorded.is_real_time() => "it was recorded in real time, so it cannot be \
+            replayed exactly. Find a seed that fails in virtual time with `splitbrain test --time \
+            virtual --test-count 100 ...`"
+            .to_owned(),
+        Some(verdict) if verdict.is_complete() => return Ok(verdict),
+        _ => "it was stopped by a signal or a limit, so it cannot be replayed exactly".to_owned(),
+    };
+    let run = recorded.directory.path().display();
+    let message = format!("cannot blame {run}: {reason}.");
+    Err(CommandError::new(Exit::BadData, message))
+}
+
+/// Executes `plans` in workers and returns their results in the same order. Returns none after a
+/// signal.
+fn run_plans(
+    plans: Vec<Plan>,
+    program: &Program,
+    executor: &mut Executor,
+) -> Result<Vec<Trial>, CommandError> {
+    let tasks = plans.into_iter().map(|plan| Rerun::new(plan, program));
+    let results = executor.run_all(tempfile::tempdir()?.path(), tasks.collect())?;
+    let trials: Result<_, _> = results.into_iter().flatten().collect();
+    trials.map_err(|error| CommandError::new(Exit::Internal, error.to_string()))
+}
+
+/// Verifies that the run replays exactly, and replays it up to its first violation.
+fn replay(
+    recorded: &RecordedRun,
+    program: &Program,
+    horizon: Option<Duration>,
+    executor: &mut Executor,
+) -> Result<Baseline, CommandError> {
+    let verdict = failed_verdict(recorded)?;
+    let mut plan = recorded.plan.clone();
+    plan.options.stop_on_violation = true;
+    let mut plans = vec![recorded.plan.clone(), plan.clone()];
+    plans.dedup();
+    let mut trials = run_plans(plans, program, executor)?;
+    executor.check_signal()?;
+    let is_exact = trials[0].journal_hash == verdict.journal_hash;
+    let horizon_ns = horizon.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX));
+    let trial = trials.pop().filter(|it| is_exact && it.is_complete);
+    let baseline = trial.and_then(|trial| Baseline::new(plan, trial, horizon_ns));
+    baseline.ok_or_else(|| {
+        let run = shell_quote(&recorded.directory.path().to_string_lossy());
+        let message = format!(
+            "cannot blame {run}: a rerun did not reproduce it exactly. Run `splitbrain replay \
+             {run}` to see where it diverges and what has changed."
+        );
+        CommandError::new(Exit::BadData, message)
+    })
+}
+
+/// Runs the continuations that the search asks for, until it ends or a limit or a signal stops it.
+fn sample(
+    baseline: &Baseline,
+    program: &Program,
+    can_narrow: bool,
+    limits: SearchLimits,
+    executor: &mut Executor,
+) -> Result<Samples, CommandError> {
+    let search = TurningPointSearch::new(baseline.violation_point(), baseline.end());
+    let mut samples = Samples {
+        narrowing: NarrowingSearch::new(search, can_narrow.then_some(baseline.horizon_ns)),
+        other_failures: 0,
+        discarded: 0,
+        is_complete: false,
+    };
+    let (progress, mut runs) = (executor.reporter.progress("continuations"), 0);
+    while progress.elapsed() < limits.timeout {
+        let batch = samples.narrowing.next_batch();
+        let stop_ns = baseline.deadline_ns(samples.narrowing.tolerance_ns);
+        samples.is_complete = batch.is_empty();
+        let numbered = batch.iter().zip(runs..limits.max_runs);
+        let plans = numbered.map(|(point, number)| baseline.continuation(*point, number, stop_ns));
+        let plans: Vec<_> = plans.collect::<Result<_, _>>().map_err(RunError::from)?;
+        let trials = run_plans(plans, program, executor)?;
+        if trials.is_empty() {
+            break;
+        }
+        for (point, trial) in batch.iter().zip(&trials) {
+            runs += 1;
+            let outcome = baseline.outcome(*point, trial);
+            samples.other_failures += u32::from(outcome == Outcome::OtherFailure);
+            match outcome {
+                Outcome::Discarded => samples.discarded += 1,
+                Outcome::SameFailure(distance_ns) => {
+                    samples.narrowing.record(*point, Some(distance_ns));
+                }
+                Outcome::OtherFailure | Outcome::NoFailure => {
+                    samples.narrowing.record(*point, None);
+                }
+            }
+        }
+        progress.set_status(&format!("{runs} done, now at message {}", batch[0]));
+    }
+    Ok(samples)
+}

@@ -1,0 +1,120 @@
+//! Executes the reruns of a plan that [`crate::explore`] asks for.
+//!
+//! `replay` and `shrink` need one run at a time and keep its directory, so they run in this
+//! process. `blame` and `crash_points` need many independent runs, so they use workers.
+
+pub(crate) mod blame;
+pub(crate) mod crash_points;
+pub(crate) mod replay;
+pub(crate) mod shrink;
+
+use std::path::Path;
+use std::time::Duration;
+
+use results::VerdictDocument;
+use results::run_dir::remove_tree;
+use serde::{Deserialize, Serialize};
+use workloads::Event;
+
+use super::error::CommandError;
+use super::executor::{Executor, Task};
+use crate::explore::blame::Trial;
+use crate::plan::Plan;
+use crate::run::{self, ClockMode, EventCallback, RunLocation};
+use crate::supervisor::{Program, program_argv};
+
+/// The limits of a search that reruns plans.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SearchLimits {
+    pub(crate) max_runs: u32,
+    /// The real time after which no more runs start.
+    pub(crate) timeout: Duration,
+}
+
+/// A plan, and the program to execute it with.
+///
+/// As a task, it runs in virtual time and keeps no files.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Rerun {
+    plan: Plan,
+    program: Program,
+}
+
+impl Rerun {
+    fn new(plan: Plan, program: &Program) -> Self {
+        let program = program.clone();
+        Self { plan, program }
+    }
+
+    /// Executes the plan in this process, and writes the run to `dir`. The progress line starts
+    /// with `label`.
+    fn record(
+        mut self,
+        dir: &Path,
+        clock: ClockMode,
+        label: &str,
+        on_event: EventCallback<'_>,
+        executor: &mut Executor,
+    ) -> Result<VerdictDocument, CommandError> {
+        let Self { plan, program } = &mut self;
+        // Record the program that actually runs. If it is unchanged, keep the original command
+        // line.
+        let cwd = std::env::current_dir()?;
+        let recorded = plan
+            .bin
+            .split_first()
+            .map(|(bin, args)| Program::new(bin, args));
+        let recorded = recorded
+            .unwrap_or_default()
+            .with_cluster_dir(plan.dir.clone());
+        if recorded.to_absolute(&cwd) != program.as_given().to_absolute(&cwd) {
+            plan.dir.clone_from(&program.cluster_dir);
+            plan.bin = program_argv(program.as_given());
+        }
+        let mut progress = executor.reporter.progress(label);
+        let mut on_event = |event: &Event| {
+            on_event(event);
+            progress.on_event(event);
+        };
+        let location = RunLocation::Exact(dir.to_owned());
+        Ok(executor.block_on(async |stop| {
+            run::run_plan(plan, program, &location, clock, &mut on_event, stop).await
+        })?)
+    }
+}
+
+impl Task for Rerun {
+    const KIND: &'static str = "rerun";
+    type Output = Trial;
+
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, CommandError> {
+        let (mut send_times_ns, mut end_ns) = (Vec::new(), 0);
+        let mut on_event = |event: &Event| {
+            end_ns = event.time_ns();
+            // The first event of a message is its sending.
+            if let Event::Message(message) = event
+                && message.id >= send_times_ns.len() as u64
+            {
+                send_times_ns.resize(message.id as usize + 1, end_ns);
+            }
+        };
+        let dir = dir.join(std::process::id().to_string());
+        let (location, clock) = (RunLocation::Exact(dir.clone()), ClockMode::Virtual);
+        let Self { plan, program } = &self;
+        let result = executor.block_on(async |stop| {
+            run::run_with_milestones(plan, program, &location, clock, &mut on_event, stop).await
+        });
+        remove_tree(&dir)?;
+        let (verdict, milestones) = result?;
+        Ok(Trial {
+            is_complete: verdict.is_complete() && verdict.error.is_none(),
+            verdict: verdict.verdict,
+            summary: verdict.summary,
+            checks: verdict.checks,
+            journal_hash: verdict.journal_hash,
+            milestones,
+            send_times_ns,
+            end_ns,
+        })
+    }
+}

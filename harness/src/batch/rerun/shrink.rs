@@ -1,0 +1,211 @@
+//! Runs shrink candidates and keeps the smallest one that fails.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+use std::{fs, io};
+
+use results::outcome::CommandOutcome;
+use results::run_dir::remove_tree;
+use results::{Exit, RunDir, VerdictDocument};
+
+use super::replay::compare_journals;
+use super::{Rerun, SearchLimits};
+use crate::batch::error::CommandError;
+use crate::batch::executor::Executor;
+use crate::explore::shrink::report::to_json;
+use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
+use crate::plan::Plan;
+use crate::run::recorded_run::RecordedRun;
+use crate::run::report::save_html;
+use crate::run::{ClockMode, Comparison, EventCallback, replay_command};
+use crate::supervisor::Program;
+
+/// The result of shrinking a run.
+pub(crate) struct ShrunkRun {
+    pub(crate) shrinker: Shrinker,
+    /// The verdict of the smallest run.
+    pub(crate) verdict: VerdictDocument,
+    /// Whether the search finished before it reached a limit.
+    pub(crate) is_complete: bool,
+    /// Whether a second run of the smallest plan had the same journal.
+    pub(crate) is_reproducible: bool,
+}
+
+/// Searches for a smaller run that fails like `recorded`. Writes the smallest one to `out`, or to
+/// `RUN-shrunk` by default.
+pub(crate) fn shrink(
+    recorded: &RecordedRun,
+    program: &Program,
+    out: Option<PathBuf>,
+    limits: SearchLimits,
+    executor: &mut Executor,
+) -> Result<ShrunkRun, CommandError> {
+    let target = shrink_target(recorded)?;
+    (executor.reporter).info(&format!("Searching for a smaller run in which {target}."));
+    let out = out.unwrap_or_else(|| with_suffix(recorded.directory.path(), "-shrunk"));
+    let mut runner = CandidateRunner {
+        executor,
+        program,
+        dirs: OutputDirs::new(out)?,
+        target,
+    };
+    let TrialOutcome::Reproduced(operations) =
+        runner.try_candidate(&recorded.plan, "original run")?
+    else {
+        runner.executor.check_signal()?;
+        return Err(not_reproduced_error(recorded, &runner.target));
+    };
+    let mut shrinker = Shrinker::new(recorded.plan.clone(), operations).for_failure(&runner.target);
+    let is_complete = runner.search(&mut shrinker, limits)?;
+    let verdict = runner.dirs.finalize(&shrinker)?;
+    let hint = format!("The smallest run so far is in {}", verdict.run_dir);
+    (runner.executor.check_signal()).map_err(|error| error.with_hint(&hint))?;
+    runner.run(shrinker.best(), "verifying", &mut |_| {})?;
+    let comparison = compare_journals(&runner.dirs.best, &runner.dirs.candidate)?;
+    // Best effort: the run is usable without its HTML report.
+    let _ = save_html(&CommandOutcome::from_run(&verdict));
+    Ok(ShrunkRun {
+        shrinker,
+        verdict,
+        is_complete,
+        is_reproducible: matches!(comparison, Comparison::Identical { .. }),
+    })
+}
+
+/// Returns the failure that a shrunk run must reproduce.
+pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, CommandError> {
+    let stopped = || "the run was stopped before it reached a verdict".to_owned();
+    let verdict = recorded.verdict.as_ref().ok_or_else(stopped);
+    verdict
+        .and_then(FailureSignature::from_verdict)
+        .map_err(|reason| {
+            let run = recorded.directory.path().display();
+            CommandError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
+        })
+}
+
+fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> CommandError {
+    let run = recorded.directory.path().display();
+    let text = if recorded.is_real_time() {
+        format!(
+            "cannot shrink {run}: it was recorded in real time, and a rerun did not reproduce the \
+             failure ({target}). Find a seed that fails in virtual time with `splitbrain test \
+             --time virtual --test-count 100 ...`, then shrink that run."
+        )
+    } else {
+        format!(
+            "cannot shrink {run}: a rerun did not reproduce the failure ({target}). Run \
+             `splitbrain replay {run}` to see where it diverges and what has changed."
+        )
+    };
+    CommandError::new(Exit::Unknown, text)
+}
+
+fn with_suffix(dir: &Path, suffix: &str) -> PathBuf {
+    let name = dir.file_name().unwrap_or_default().to_string_lossy();
+    dir.with_file_name(format!("{name}{suffix}"))
+}
+
+/// A runner that tests candidate plans for the target failure.
+struct CandidateRunner<'a> {
+    executor: &'a mut Executor,
+    program: &'a Program,
+    dirs: OutputDirs,
+    target: FailureSignature,
+}
+
+impl CandidateRunner<'_> {
+    fn run(
+        &mut self,
+        plan: &Plan,
+        label: &str,
+        on_event: EventCallback<'_>,
+    ) -> Result<VerdictDocument, CommandError> {
+        let (rerun, dir) = (Rerun::new(plan.clone(), self.program), &self.dirs.candidate);
+        rerun.record(dir, ClockMode::Auto, label, on_event, self.executor)
+    }
+
+    /// Runs a candidate. If it reproduces the target failure, it replaces the best run.
+    fn try_candidate(&mut self, plan: &Plan, label: &str) -> Result<TrialOutcome, CommandError> {
+        let mut issued = OperationCollector::new(plan);
+        let verdict = self.run(plan, label, &mut |event| issued.on_event(event))?;
+        if verdict.interrupted || !self.target.matches(&verdict.checks) {
+            return Ok(TrialOutcome::NotReproduced);
+        }
+        self.dirs.promote_candidate()?;
+        Ok(TrialOutcome::Reproduced(issued.into_operations()))
+    }
+
+    /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal
+    /// stopped the search early.
+    #[expect(clippy::disallowed_methods, reason = "--timeout is real time")]
+    fn search(
+        &mut self,
+        shrinker: &mut Shrinker,
+        limits: SearchLimits,
+    ) -> Result<bool, CommandError> {
+        let started_at = Instant::now();
+        let mut failure = Ok(());
+        let is_complete = shrinker.shrink(|candidate, state| {
+            if state.run_count() >= limits.max_runs || started_at.elapsed() >= limits.timeout {
+                return None;
+            }
+            let (_, size) = state.sizes();
+            let label = format!(
+                "attempt {} (smallest so far: {size})",
+                state.run_count() + 1
+            );
+            let trial = self.try_candidate(candidate, &label);
+            let trial = trial.map_err(|error| failure = Err(error)).ok()?;
+            self.executor.signal_exit().is_none().then_some(trial)
+        });
+        failure.map(|()| is_complete)
+    }
+}
+
+/// The run directories of the best run so far and of the current candidate.
+struct OutputDirs {
+    best: PathBuf,
+    candidate: PathBuf,
+}
+
+impl OutputDirs {
+    /// Creates the directory `best`. Candidates use the same path with `~` appended.
+    fn new(best: PathBuf) -> Result<Self, CommandError> {
+        // Fail before the search starts if the directory cannot be created.
+        RunDir::create_at(&best)?;
+        let candidate = with_suffix(&best, "~");
+        Ok(Self { best, candidate })
+    }
+
+    /// Replaces the best run with the candidate.
+    fn promote_candidate(&self) -> io::Result<()> {
+        remove_tree(&self.best)?;
+        fs::rename(&self.candidate, &self.best)
+    }
+
+    /// Points the verdict of the best run at its final directory, writes `shrink.json` there, and
+    /// returns the updated verdict.
+    fn finalize(&self, shrinker: &Shrinker) -> Result<VerdictDocument, CommandError> {
+        let directory = RunDir::open(&self.best)?;
+        let mut verdict = directory.read_verdict()?;
+        verdict.run_dir = self.best.to_string_lossy().into_owned();
+        verdict.replay = replay_command(&self.best);
+        directory.write_verdict(&verdict)?;
+        directory.write_shrink_log(&to_json(shrinker, &verdict))?;
+        Ok(verdict)
+    }
+}
+
+impl Drop for OutputDirs {
+    fn drop(&mut self) {
+        // Ignore errors: the candidate directory may not exist.
+        let _ = remove_tree(&self.candidate);
+        if !Path::new(&self.best)
+            .join(results::run_dir::VERDICT_FILE)
+            .exists()
+        {
+            let _ = fs::remove_dir(&self.best);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! `splitbrain blame`: finds the point at which the failure of a recorded run became likely.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use results::Exit;
+use results::document::BlameFinding;
+use results::run_dir::REPORT_FILE;
+
+use crate::batch::executor::{Executor, LimitFlags};
+use crate::batch::rerun::{SearchLimits, blame};
+use crate::cli::flags::format::Format;
+use crate::cli::flags::rerun_program::RerunProgram;
+use crate::cli::output::Output;
+use crate::cli::{CliError, store};
+use crate::explore::blame::{DEFAULT_MAX_RUNS, report};
+use crate::run::recorded_run::RecordedRun;
+
+/// Arguments for `splitbrain blame`.
+#[derive(Debug, Args)]
+pub(crate) struct BlameArgs {
+    /// The failed run to analyze [default: runs/latest]
+    ///
+    /// RUN can be a run directory or its verdict.json.
+    run: Option<PathBuf>,
+
+    #[command(flatten)]
+    program: RerunProgram,
+
+    /// Count failures up to S seconds after the original one.
+    ///
+    /// The default is the mean duration of the run's faults, but at least 1. It is shortened
+    /// automatically for a bug that most seeds hit sooner or later. Use a longer horizon for a bug
+    /// whose effect takes long to show.
+    #[arg(long, value_name = "S", value_parser = parse_seconds)]
+    horizon: Option<Duration>,
+
+    /// Maximum number of runs to try.
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_MAX_RUNS)]
+    max_runs: u32,
+
+    /// Maximum search time in seconds.
+    #[arg(long, value_name = "S", default_value_t = 300)]
+    timeout: u64,
+
+    /// Number of runs to execute in parallel [default: number of CPUs]
+    #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+
+    /// Time limits and sandbox options.
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+}
+
+fn parse_seconds(text: &str) -> Result<Duration, Box<dyn std::error::Error + Send + Sync>> {
+    Ok(Duration::try_from_secs_f64(text.parse()?)?)
+}
+
+/// Runs `splitbrain blame`.
+pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, CliError> {
+    let run = store::run_or_latest(args.run.as_deref(), "blame", output)?;
+    let recorded = RecordedRun::open(&run)?;
+    let verdict = blame::failed_verdict(&recorded)?;
+    recorded.verify_journal()?;
+    let program = args.program.resolve(&recorded, "blame", &run)?;
+    let limits = SearchLimits {
+        max_runs: args.max_runs,
+        timeout: Duration::from_secs(args.timeout),
+    };
+    let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
+    let document = blame::blame(&recorded, &program, args.horizon, limits, &mut executor)?;
+    // The result is still printed if the run directory is read-only.
+    let saved = blame::save(&recorded, verdict, &document);
+    output.print(&match args.format {
+        Format::Json => results::render::to_json(&document)?,
+        Format::Human => report::format(&document, &recorded.directory, output.style())?,
+    })?;
+    let plot = recorded.directory.path().join(REPORT_FILE);
+    match (saved, args.format) {
+        (Ok(()), Format::Json) => {}
+        (Ok(()), Format::Human) => output.print(&format!("Plot: {}\n", plot.display()))?,
+        (Err(error), _) => output.info(&format!("Warning: the result was not saved: {error}")),
+    }
+    Ok(executor.signal_exit().unwrap_or(match document.finding {
+        BlameFinding::TurningPoint => Exit::Valid,
+        _ => Exit::Unknown,
+    }))
+}

@@ -1,0 +1,262 @@
+//! `splitbrain campaign`: executes many runs in parallel, or merges the results of shards.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::path::{Path, PathBuf};
+
+use checker::formatting::pluralize;
+use clap::Args;
+use results::campaign::{Cell, Manifest, Shard};
+use results::{Exit, render};
+use serde_json::{Value, json};
+use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
+use workloads::random::Seed;
+use workloads::{Workload, resolve_workload};
+
+use crate::batch::campaign::{self, CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
+use crate::batch::executor::{Executor, LimitFlags};
+use crate::cli::flags::clock_choice::ClockChoice;
+use crate::cli::flags::format::Format;
+use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::flags::strictness::Strictness;
+use crate::cli::output::Output;
+use crate::cli::program::prepare;
+use crate::cli::{CliError, scenario};
+use crate::supervisor::Program;
+
+/// The arguments that have no meaning with `--merge`.
+const RUN_ONLY_ARGS: [&str; 10] = [
+    "file",
+    "dry_run",
+    "fail_fast",
+    "jobs",
+    "shard",
+    "seed",
+    "time",
+    "wall_limit",
+    "cpu_limit",
+    "Strictness",
+];
+
+/// Arguments for `splitbrain campaign`.
+#[derive(Debug, Args)]
+pub(crate) struct CampaignArgs {
+    /// The campaign file (TOML).
+    #[arg(required_unless_present = "merge")]
+    file: Option<PathBuf>,
+
+    /// Combine the results of shards instead of running a campaign.
+    ///
+    /// Each DIR is the result of a shard or of an earlier merge. The order does not matter.
+    #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = RUN_ONLY_ARGS)]
+    pub(crate) merge: Vec<PathBuf>,
+
+    /// List the planned runs without running them.
+    #[arg(long)]
+    dry_run: bool,
+
+    /// Start no more runs after the first failure.
+    #[arg(long)]
+    fail_fast: bool,
+
+    /// Number of parallel runs [default: one per CPU]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    jobs: Option<u16>,
+
+    /// Run one shard, such as 2/8.
+    ///
+    /// `auto` reads the shard from the environment variables of a CI system or job scheduler.
+    /// Combine the shards with --merge.
+    #[arg(long, value_name = "I/N")]
+    shard: Option<String>,
+
+    /// First seed (decimal, hex or a git hash). All shards must use the same seed.
+    #[arg(long, default_value = "1")]
+    seed: Seed,
+
+    /// Write the results to DIR instead of under runs/.
+    ///
+    /// If DIR contains an unfinished campaign with the same plan, that campaign is resumed.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
+    /// time if it is available.
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
+    time: ClockChoice,
+
+    /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
+    /// next to the output directory]
+    #[arg(long, value_name = "DIR")]
+    compare: Option<PathBuf>,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+
+    #[command(flatten)]
+    reports: ReportFlags,
+
+    #[command(flatten)]
+    strictness: Strictness,
+}
+
+/// Runs `splitbrain campaign`.
+pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError> {
+    let paths = CampaignPaths {
+        out: args.out.clone(),
+        compare: args.compare.clone(),
+    };
+    let Some(file) = &args.file else {
+        let (outcome, _lock) = campaign::merge(&args.merge, paths, output)?;
+        return args
+            .reports
+            .print_and_publish(&outcome, args.format, output);
+    };
+    let shard = resolve_shard(args.shard.as_deref(), output)?;
+    let plan = load_plan(args, file)?;
+    let manifest = plan.to_manifest(shard, &args.limits);
+    if args.dry_run {
+        print_runs(&plan, &manifest, args.format, output)?;
+        return Ok(Exit::Valid);
+    }
+    let request = CampaignRequest {
+        programs: build_programs(&plan)?,
+        plan,
+        manifest,
+        fail_fast: args.fail_fast,
+        log: &|kind, event| args.reports.log_event(kind, &event),
+    };
+    let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
+    let (outcome, _lock) = campaign::run(request, paths, &mut executor)?;
+    let exit = args
+        .reports
+        .print_and_publish(&outcome, args.format, output)?;
+    Ok(executor.signal_exit().unwrap_or(exit))
+}
+
+/// Parses the value of `--shard`.
+fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, CliError> {
+    match flag {
+        None => Ok(Shard::WHOLE),
+        Some("auto") => {
+            let found =
+                detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
+            let (shard, source) = found.map_err(|error| {
+                CliError::usage(format!(
+                    "--shard auto: {error}. Specify the shard, such as --shard 2/8"
+                ))
+            })?;
+            output.info(&source);
+            Ok(shard)
+        }
+        Some(text) => text.parse().map_err(CliError::usage),
+    }
+}
+
+/// Reads and validates a campaign file, and applies the flags to it.
+fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, CliError> {
+    let name = file.display().to_string();
+    let text = std::fs::read_to_string(file)
+        .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
+    let base_dir = std::path::absolute(file)?.with_file_name("");
+    let find = |name: &str| scenario::load_runnable(&base_dir, name).map_err(|error| error.message);
+    let campaign = Campaign::parse(&text, args.seed, &find)
+        .map_err(|errors| CliError::invalid_file("campaign", &name, &errors))?;
+    let mut plan = CampaignPlan::new(campaign, base_dir, args.time.to_clock_mode());
+    // Control runs test the harness itself, so the strictness flags do not apply to them.
+    let cells = plan.campaign.cells.iter_mut();
+    let cells = cells.filter(|cell| cell.control.is_none());
+    (args.strictness).apply_all(cells.map(|cell| &mut cell.options))?;
+    Ok(plan)
+}
+
+/// Finds and builds the program of every cell.
+fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, CliError> {
+    let (mut built, mut programs) = (BTreeMap::new(), Vec::new());
+    for cell in &plan.campaign.cells {
+        let (spec, workload) = (&cell.program, &cell.options.workload);
+        let program = match built.entry((&spec.bin, &spec.args, &spec.dir, workload)) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let workload = resolve_workload(&cell.options).map_err(CliError::usage)?;
+                let program = resolve_program(&plan.base_dir, spec, workload)?;
+                new.insert(prepare(program, workload.name)?)
+            }
+        };
+        programs.push(program.clone());
+    }
+    Ok(programs)
+}
+
+fn resolve_program(
+    base_dir: &Path,
+    spec: &ProgramSpec,
+    workload: &Workload,
+) -> Result<Program, CliError> {
+    let program = match spec.bin.as_str() {
+        "" => None,
+        "splitbrain" => Some(Program::new(std::env::current_exe()?, &spec.args)),
+        bin => Some(Program::new(bin, &spec.args).to_absolute(base_dir)),
+    };
+    let dir = spec.dir.as_ref().map(|dir| base_dir.join(dir));
+    match (workload.scenario, program) {
+        (_, program) if let Some(servers) = workload.deployment() => {
+            let file = base_dir.join(&workload.options.workload);
+            scenario::select_servers(servers, &file, program.as_ref(), dir)
+        }
+        (Some(scenario), program) => {
+            let default = || scenario.has_foreground().then(|| base_dir.to_owned());
+            scenario::select_programs(scenario, program, dir.or_else(default))
+        }
+        (None, Some(program)) => Ok(program),
+        (None, None) => {
+            let error = format!(
+                "the program {} needs `bin` for the workload {}",
+                spec.name, workload.name
+            );
+            Err(CliError::new(Exit::Config, error))
+        }
+    }
+}
+
+/// Prints the runs of the shard, for `--dry-run`.
+fn print_runs(
+    plan: &CampaignPlan,
+    manifest: &Manifest,
+    format: Format,
+    output: &Output,
+) -> Result<(), CliError> {
+    let runs = plan.list_runs(manifest);
+    if format == Format::Json {
+        let runs = runs.iter().map(|(cell, run)| {
+            json!({
+                "id": run.id, "program": cell.program, "control": cell.control, "seed": run.seed,
+                "options": run.options.to_fields(),
+            })
+        });
+        return output.print(&render::to_json(&json!({
+            "schema": "splitbrain/campaign-plan/1",
+            "plan_hash": manifest.plan_hash,
+            "runs": runs.collect::<Value>(),
+        }))?);
+    }
+    let line = |(cell, run): &(&Cell, PlannedRun)| {
+        let faults = String::from_iter(run.options.nemesis.iter().map(|it| format!(" {it}")));
+        let role = cell.control.map_or("", |_| " (self-check)");
+        let (label, seed) = (cell.label(), results::seed::display(&run.seed));
+        format!(
+            "{}  {}{role}  {label}  seed {seed}{faults}\n",
+            run.id, cell.program
+        )
+    };
+    let more = match manifest.is_timed {
+        true => ", plus more seeds until the time limit",
+        false => "",
+    };
+    output.info(&format!("{} planned{more}", pluralize(runs.len(), "run")));
+    output.print(&String::from_iter(runs.iter().map(line)))
+}

@@ -1,0 +1,307 @@
+//! `splitbrain grade`: runs a suite against a program or a class, and scores it.
+
+use std::path::{Path, PathBuf};
+
+use checker::Verdict;
+use clap::Args;
+use results::document::{GradeDocument, ItemResult};
+use results::outcome::{CLASS_FILE, CommandOutcome, ResultDocument};
+use results::run_dir::{DirLock, write_json};
+use results::{Exit, RunDir, render};
+use serde_json::json;
+use workloads::Event;
+use workloads::campaign::Timing;
+use workloads::random::Seed;
+use workloads::suite::Item;
+
+use crate::batch::class::{ClassGrader, ClassRequest, SubmissionPlan};
+use crate::batch::executor::{Executor, ProgressLine};
+use crate::batch::grade::{
+    GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, most_relevant_run,
+    placeholder_grade, unprepared_grade,
+};
+use crate::batch::store::{DEFAULT_STORE_DIR, result_dir};
+use crate::cli::CliError;
+use crate::cli::flags::format::Format;
+use crate::cli::flags::program_args::{ProgramArgs, random_seed};
+use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::flags::strictness::Strictness;
+use crate::cli::output::Output;
+use crate::cli::output::progress::Progress;
+use crate::cli::suite::SuiteSelection;
+use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind};
+
+/// The next step for submissions whose program was not found.
+const OVERRIDES_HINT: &str =
+    "To choose the program or the build command of one submission, use --overrides FILE.";
+
+/// Arguments for `splitbrain grade`.
+#[derive(Debug, Args)]
+pub(crate) struct GradeArgs {
+    /// A suite name (see `splitbrain list suites`) or a TOML file.
+    ///
+    /// You can also pass a workload name or workload file.
+    pub(crate) suite: String,
+
+    /// Run only this item (repeatable).
+    #[arg(long, value_name = "ID")]
+    pub(crate) item: Vec<String>,
+
+    /// Directory of programs, used by clusters and by items that specify their own program.
+    /// DIR is never modified. If you also pass --bin, its program replaces the cluster's background
+    /// processes.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
+
+    /// Grade each file, folder or archive in DIR as one submission.
+    ///
+    /// DIR can also be an archive from a learning management system. Run the same command again to
+    /// resume, or to regrade the submissions that changed. The default seed is 1.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir"])]
+    pub(crate) all: Option<PathBuf>,
+
+    /// With --all: number of submissions to grade in parallel [default: one per CPU]
+    #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) jobs: Option<u16>,
+
+    /// With --all: list what would run for each submission, without building or running it.
+    #[arg(long, requires = "all")]
+    pub(crate) dry_run: bool,
+
+    /// With --all: a TOML file that sets `program`, `build` or `args` for individual submissions.
+    #[arg(long, value_name = "FILE", requires = "all")]
+    pub(crate) overrides: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) recipe: BuildOptions,
+
+    #[command(flatten)]
+    pub(crate) strictness: Strictness,
+
+    /// Program and output options.
+    #[command(flatten)]
+    pub(crate) program: ProgramArgs,
+}
+
+impl GradeArgs {
+    /// Returns whether `--bin` is a student's submission on Gradescope or GitHub Classroom. It is
+    /// not if the user names Splitbrain itself, to try the setup with a reference node.
+    pub(crate) fn is_autograder(&self) -> bool {
+        let own = std::env::current_exe().ok();
+        let is_splitbrain =
+            |bin: &PathBuf| *bin == Path::new("splitbrain") || Some(bin) == own.as_ref();
+        self.program.reports.is_for_autograder()
+            && self.all.is_none()
+            && !self.program.bin.as_ref().is_some_and(is_splitbrain)
+    }
+}
+
+/// Runs `splitbrain grade`.
+pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
+    let source = SuiteSelection {
+        name: args.suite.clone(),
+        items: args.item.clone(),
+        strictness: args.strictness.clone(),
+    };
+    let suite = source.load()?;
+    // A class has a fixed default seed, so that the same command resumes it.
+    let default_seed = || args.all.as_ref().map_or_else(random_seed, |_| Seed(1));
+    let seed = args.program.seed.unwrap_or_else(default_seed);
+    let mut target = GradeTarget {
+        program: args.program.to_program(),
+        dir: args.dir.clone(),
+        seed,
+        clock: args.program.time.to_clock_mode(),
+        verify: args.program.verify,
+    };
+    if let Some(all) = &args.all {
+        let request = ClassRequest {
+            submissions: all.clone(),
+            source,
+            suite,
+            target,
+            limits: args.program.limits.clone(),
+            build: args.recipe.clone(),
+            args: args.program.args.clone(),
+            overrides: args.overrides.clone(),
+            out: args.program.out.clone(),
+            report_files: args.program.reports.files(),
+        };
+        return match args.dry_run {
+            true => print_class_plan(&request.dry_run()?, args.program.format, output),
+            false => grade_class(args, &request, output),
+        };
+    }
+    // Report errors in the suite and the flags before spending time on a build.
+    source.request(&suite, &target)?;
+    let dir = result_dir(
+        args.program.out.clone(),
+        &format!("grade-{}", suite.name),
+        seed,
+    )?;
+    let _lock = DirLock::acquire(&dir)?;
+    let reports = &args.program.reports;
+    reports.write_partial_grade(&placeholder_grade(&suite, Verdict::Unknown, "", "not run"))?;
+    let prepare = |given| crate::cli::program::try_prepare(given, &suite.name, &args.recipe);
+    let (document, signal_exit) = match target.program.take().map(prepare).transpose()?.transpose()
+    {
+        Ok(program) => {
+            target.program = program;
+            let mut request = source.request(&suite, &target)?;
+            request.dir.clone_from(&dir);
+            grade_program(args, &request, output)?
+        }
+        Err(error) => (unprepared_grade(&suite, &error), None),
+    };
+    if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
+        RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
+    }
+    let outcome = CommandOutcome {
+        dir,
+        document: ResultDocument::Grade(document),
+    };
+    let exit = reports.print_and_publish(&outcome, args.program.format, output)?;
+    Ok(signal_exit.unwrap_or(exit))
+}
+
+/// Grades one program. Also returns the exit code for a signal, if one interrupted it.
+fn grade_program(
+    args: &GradeArgs,
+    request: &GradeRequest,
+    output: &Output,
+) -> Result<(GradeDocument, Option<Exit>), CliError> {
+    let mut executor = Executor::new(&args.program.limits, None, *output)?;
+    let mut reporter = ProgressReporter::new(output);
+    let partial_grade = placeholder_grade(&request.suite, Verdict::Unknown, "", "not run");
+    reporter.partial = Some((&args.program.reports, partial_grade));
+    let document = executor.block_on(async |stop| grade(request, &mut reporter, stop).await);
+    drop(reporter);
+    // The notes explain the scoring, so omit them if the program failed to start.
+    if let (Some(notes), None) = (&request.suite.notes, &document.start) {
+        output.info(&format!("{}\n", notes.trim()));
+    }
+    Ok((document, executor.signal_exit()))
+}
+
+/// Grades a class. Prints the table and writes the reports even if `class.json` cannot be written.
+fn grade_class(
+    args: &GradeArgs,
+    request: &ClassRequest<SuiteSelection>,
+    output: &Output,
+) -> Result<Exit, CliError> {
+    let ProgramArgs {
+        reports,
+        limits,
+        format,
+        ..
+    } = &args.program;
+    let mut grader = ClassGrader::open(request, output)?;
+    let mut executor = Executor::new(limits, args.jobs, *output)?;
+    grader.grade(
+        &|kind, event| reports.log_event(kind, &event),
+        &mut executor,
+    )?;
+    let saved = write_json(&grader.dir.join(CLASS_FILE), &grader.class);
+    let causes = [
+        PrepareErrorKind::NoProgram,
+        PrepareErrorKind::AmbiguousProgram,
+    ];
+    let needs_override = (grader.class.not_graded().flat_map(|it| &it.grade.items))
+        .any(|item| causes.iter().any(|it| it.as_str() == item.cause));
+    let outcome = CommandOutcome {
+        dir: grader.dir,
+        document: ResultDocument::Class(grader.class),
+    };
+    let exit = reports.print_and_publish(&outcome, *format, output)?;
+    if needs_override {
+        output.info(OVERRIDES_HINT);
+    }
+    saved?;
+    Ok(executor.signal_exit().unwrap_or(exit))
+}
+
+fn print_class_plan(
+    plans: &[SubmissionPlan],
+    format: Format,
+    output: &Output,
+) -> Result<Exit, CliError> {
+    output.print(&match format {
+        Format::Json => {
+            render::to_json(&json!({"schema": "splitbrain/class-plan/1", "submissions": plans}))?
+        }
+        Format::Human => {
+            let rows: Vec<_> = plans.iter().map(SubmissionPlan::to_row).collect();
+            output.render_table(&["submission", "program", "build", "command"], &rows)
+        }
+    })?;
+    if plans.iter().any(|plan| plan.error.is_some()) {
+        output.info(OVERRIDES_HINT);
+    }
+    Ok(Exit::Valid)
+}
+
+/// An observer that shows grading progress and writes partial results after each item.
+pub(crate) struct ProgressReporter<'a> {
+    output: &'a Output,
+    progress: Option<Progress>,
+    /// The report flags and the partial grade, if results are written after each item.
+    partial: Option<(&'a ReportFlags, GradeDocument)>,
+}
+
+impl<'a> ProgressReporter<'a> {
+    /// Creates a reporter that only shows progress.
+    pub(crate) fn new(output: &'a Output) -> Self {
+        Self {
+            output,
+            progress: None,
+            partial: None,
+        }
+    }
+}
+
+impl GradeObserver for ProgressReporter<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.progress = Some(Progress::new(self.output, &item.id));
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        if let Some(progress) = &mut self.progress {
+            progress.on_event(event);
+        }
+    }
+
+    fn on_calibration(&mut self, timing: Timing) {
+        let scale = timing.time_scale();
+        if scale != 1.0 {
+            self.output.info(&format!(
+                "Measured {timing}. Runs and faults last {scale} times as long."
+            ));
+        }
+    }
+
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        if let Some((reports, partial_grade)) = &mut self.partial {
+            let items = partial_grade
+                .items
+                .iter()
+                .map(|item| if item.id == result.id { result } else { item });
+            *partial_grade = GradeDocument::new(
+                &partial_grade.suite,
+                &partial_grade.title,
+                &[],
+                items.cloned().collect(),
+            );
+            let event =
+                json!({"name": result.id, "points": result.points, "verdict": result.verdict});
+            // Ignore write errors here. The final write to the same file reports them.
+            let _ = reports
+                .write_partial_grade(partial_grade)
+                .and(reports.log_event("item", &event));
+        }
+        self.progress = None;
+        if self.output.verbose {
+            self.output
+                .info(&format!("{}: {}", result.id, result.verdict.label()));
+        }
+    }
+}

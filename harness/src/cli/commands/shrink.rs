@@ -1,0 +1,78 @@
+//! `splitbrain shrink`: searches for a smaller run that fails in the same way as a recorded run.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use results::Exit;
+
+use crate::batch::executor::{Executor, LimitFlags};
+use crate::batch::rerun::SearchLimits;
+use crate::batch::rerun::shrink::{shrink, shrink_target};
+use crate::cli::flags::format::Format;
+use crate::cli::flags::rerun_program::RerunProgram;
+use crate::cli::output::Output;
+use crate::cli::{CliError, store};
+use crate::explore::shrink::report;
+use crate::run::recorded_run::RecordedRun;
+
+/// Arguments for `splitbrain shrink`.
+#[derive(Debug, Args)]
+pub(crate) struct ShrinkArgs {
+    /// The failed run to shrink [default: runs/latest]
+    ///
+    /// RUN can be a run directory or its verdict.json.
+    pub(crate) run: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) program: RerunProgram,
+
+    /// Write the shrunk run to DIR [default: RUN-shrunk]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Maximum number of runs to try.
+    #[arg(long, value_name = "N", default_value_t = 500)]
+    pub(crate) max_runs: u32,
+
+    /// Maximum search time in seconds.
+    #[arg(long, value_name = "S", default_value_t = 300)]
+    pub(crate) timeout: u64,
+
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+
+    /// Time limits and sandbox options.
+    #[command(flatten)]
+    pub(crate) limits: LimitFlags,
+}
+
+/// Runs `splitbrain shrink`.
+pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, CliError> {
+    let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
+    let recorded = RecordedRun::open(&run)?;
+    // Refuse a run without a failure before building its program.
+    shrink_target(&recorded)?;
+    let program = args.program.resolve(&recorded, "shrink", &run)?;
+    let limits = SearchLimits {
+        max_runs: args.max_runs,
+        timeout: Duration::from_secs(args.timeout),
+    };
+    let mut executor = Executor::new(&args.limits, None, *output)?;
+    let shrunk = shrink(&recorded, &program, args.out.clone(), limits, &mut executor)?;
+    output.print(&match args.format {
+        Format::Json => format!("{:#}\n", report::to_json(&shrunk.shrinker, &shrunk.verdict)),
+        Format::Human => format!(
+            "{}\n{}",
+            report::format_report(&shrunk.shrinker, shrunk.is_complete, output.style()),
+            output.render_run_report(&shrunk.verdict)
+        ),
+    })?;
+    if !shrunk.is_reproducible {
+        output.info(
+            "\nWarning: the shrunk run did not reproduce exactly, so it may fail intermittently.",
+        );
+    }
+    Ok(Exit::Valid)
+}
