@@ -9,10 +9,12 @@
 //! - [`run`]: one run, from its plan to its run directory and verdict.
 //! - [`explore`]: replay and shrinking of recorded runs.
 //! - [`batch`]: the executor, and grading, campaigns and searches on top of it.
+//! - `dashboard`: the web pages of `splitbrain serve`.
 //! - [`cli`]: the command-line interface.
 
 pub mod batch;
 pub mod cli;
+mod dashboard;
 pub mod driver;
 pub mod engine;
 pub mod explore;

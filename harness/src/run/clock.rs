@@ -1,6 +1,8 @@
 //! Selects virtual or real time for a run, based on the request and on what the machine supports.
 
+use clap::ValueEnum;
 use results::document::{DeterminismLevel, TimeMode};
+use serde::{Deserialize, Serialize};
 use vtime::{Settings, World};
 
 use super::RunError;
@@ -11,14 +13,14 @@ const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the prog
                               machine's network to bypass faults and reach other runs";
 
 /// The requested clock for a run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 pub enum ClockMode {
     /// Virtual time if this machine supports it, and real time otherwise.
     #[default]
     Auto,
-    /// Virtual time. The run fails if it is not supported.
+    /// Simulated clock: deterministic, skips idle time. The run fails if it is not supported.
     Virtual,
-    /// Real time.
+    /// The system clock.
     Real,
 }
 

@@ -3,15 +3,18 @@
 //! - `terminal`: tables, timelines and plain-text reports.
 //! - `html`: self-contained HTML reports.
 //! - `export`: formats for other tools, such as JUnit XML.
+//! - `comparison`: the differences between two results.
 //! - `json`: the documents themselves.
 //! - `messages`: wording that several formats share.
 
+mod comparison;
 mod export;
 mod html;
 mod json;
 mod messages;
 mod terminal;
 
+pub use comparison::ReportComparison;
 pub use export::junit::{grade_to_junit, report_to_junit, run_to_junit};
 pub use export::{ReportCase, TestReport, escape_workflow_commands, grade_to_gradescope};
 pub use html::{

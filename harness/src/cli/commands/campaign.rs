@@ -15,13 +15,13 @@ use workloads::{Workload, resolve_workload};
 
 use crate::batch::campaign::{self, CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
 use crate::batch::executor::{Executor, LimitFlags};
-use crate::cli::flags::clock_choice::ClockChoice;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::program::prepare;
 use crate::cli::{CliError, scenario};
+use crate::run::ClockMode;
 use crate::supervisor::Program;
 
 /// The arguments that have no meaning with `--merge`.
@@ -82,8 +82,8 @@ pub(crate) struct CampaignArgs {
 
     /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
     /// time if it is available.
-    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
-    time: ClockChoice,
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockMode::Auto)]
+    time: ClockMode,
 
     /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
     /// next to the output directory]
@@ -166,7 +166,7 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, CliError>
     let find = |name: &str| scenario::load_runnable(&base_dir, name).map_err(|error| error.message);
     let campaign = Campaign::parse(&text, args.seed, &find)
         .map_err(|errors| CliError::invalid_file("campaign", &name, &errors))?;
-    let mut plan = CampaignPlan::new(campaign, base_dir, args.time.to_clock_mode());
+    let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
     // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
     let cells = cells.filter(|cell| cell.control.is_none());

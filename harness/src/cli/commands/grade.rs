@@ -111,7 +111,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
         program: args.program.to_program(),
         dir: args.dir.clone(),
         seed,
-        clock: args.program.time.to_clock_mode(),
+        clock: args.program.time,
         verify: args.program.verify,
     };
     if let Some(all) = &args.all {

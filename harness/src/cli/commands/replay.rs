@@ -7,11 +7,11 @@ use results::Exit;
 
 use crate::batch::executor::{Executor, LimitFlags};
 use crate::batch::rerun::replay::{Replay, replay};
-use crate::cli::flags::clock_choice::ClockChoice;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{CliError, store};
 use crate::explore::replay::{format_report, is_reproduced};
+use crate::run::ClockMode;
 use crate::run::recorded_run::RecordedRun;
 
 /// Arguments for `splitbrain replay`.
@@ -32,8 +32,8 @@ pub(crate) struct ReplayArgs {
     pub(crate) out: Option<PathBuf>,
 
     /// Clock to use. An exact replay requires virtual time.
-    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
-    pub(crate) time: ClockChoice,
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockMode::Auto)]
+    pub(crate) time: ClockMode,
 
     /// Time limits and sandbox options.
     #[command(flatten)]
@@ -46,7 +46,7 @@ pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> 
     let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
     let program = args.program.resolve(&recorded, "replay", &run)?;
     let mut executor = Executor::new(&args.limits, None, *output)?;
-    let (clock, out) = (args.time.to_clock_mode(), args.out.clone());
+    let (clock, out) = (args.time, args.out.clone());
     let Replay {
         verdict,
         comparison,

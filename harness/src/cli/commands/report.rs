@@ -1,16 +1,13 @@
 //! `splitbrain report`: generates HTML and other reports from saved results, or compares two
 //! results.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use checker::formatting::pluralize;
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
-use results::render::{self, ReportCase, TestReport};
+use results::render::{self, ReportComparison, TestReport};
 use results::run_dir::REPORT_FILE;
 use results::{Exit, RunDir, store};
-use serde_json::json;
 
 use crate::cli::CliError;
 use crate::cli::flags::format::Format;
@@ -63,8 +60,16 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
             let error = "--compare requires exactly two results: splitbrain report --compare A B";
             return Err(CliError::usage(error));
         };
-        let reports = [open(before)?, open(after)?].map(|it| TestReport::from_outcome(&it));
-        return compare(reports, args.format, output);
+        let [before, after] = [open(before)?, open(after)?].map(|it| TestReport::from_outcome(&it));
+        let comparison = ReportComparison::new(&before, &after);
+        output.print(&match args.format {
+            Format::Json => render::to_json(&comparison)?,
+            Format::Human => comparison.to_table(output.style()),
+        })?;
+        return Ok(match comparison.regression_count() {
+            0 => Exit::Valid,
+            _ => Exit::Invalid,
+        });
     }
     for path in &results {
         let outcome = open(path)?;
@@ -94,64 +99,4 @@ fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), CliError> {
     };
     store::pack(RunDir::open(&outcome.dir)?.path(), file)
         .map_err(|error| CliError::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
-}
-
-/// Prints the cases whose verdict, points or failure differ between two reports. Returns
-/// `Exit::Invalid` if any case got worse.
-fn compare(reports: [TestReport; 2], format: Format, output: &Output) -> Result<Exit, CliError> {
-    let [before, after] = reports.map(|report| {
-        report
-            .cases
-            .into_iter()
-            .map(|case| (case.name.clone(), case))
-            .collect::<BTreeMap<_, _>>()
-    });
-    let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
-    let rank = |case: &ReportCase| (case.max_points.saturating_sub(case.points), case.verdict);
-    let changes = names.iter().filter_map(|name| {
-        let (old, new) = (before.get(*name), after.get(*name));
-        let change = match (old, new) {
-            (_, None) => "gone",
-            (_, Some(new)) if rank(new) > old.map(rank).unwrap_or_default() => "worse",
-            (None, _) => "new",
-            (Some(old), Some(new)) if rank(new) < rank(old) => "better",
-            (Some(old), Some(new)) if rank(new).0 > 0 && old.note != new.note => "other",
-            _ => return None,
-        };
-        Some((*name, change, old, new))
-    });
-    let changes: Vec<_> = changes.collect();
-    let result = |case: &Option<&ReportCase>| {
-        case.map_or(String::new(), |case| match case.max_points {
-            1 => case.verdict.label().to_owned(),
-            max_points => format!("{} / {max_points}", case.points),
-        })
-    };
-    let rows = changes.iter().map(|(name, change, old, new)| {
-        vec![
-            (*name).clone(),
-            (*change).to_owned(),
-            result(old),
-            result(new),
-            new.map(|case| case.note.clone()).unwrap_or_default(),
-        ]
-    });
-    let worse = changes.iter().filter(|change| change.1 == "worse").count();
-    let total = pluralize(names.len(), "result");
-    output.print(&match format {
-        Format::Json => {
-            let all = changes.iter().map(|(name, change, old, new)| json!({"name": name, "change": change, "before": old, "after": new}));
-            render::to_json(&json!({"schema": "splitbrain/comparison/1", "changes": all.collect::<Vec<_>>()}))?
-        }
-        Format::Human if changes.is_empty() => format!("No differences in {total}.\n"),
-        Format::Human => {
-            let table = output.render_table(&["name", "change", "before", "after", "note"], &rows.collect::<Vec<_>>());
-            format!("{table}\n{} of {total} changed ({worse} worse).\n", changes.len())
-        }
-    })?;
-    Ok(if worse > 0 {
-        Exit::Invalid
-    } else {
-        Exit::Valid
-    })
 }

@@ -149,7 +149,7 @@ fn run_seeds(
             options: options.clone(),
             location: run_location(&args.program, number, args.test_count),
             verify: args.program.verify,
-            clock: args.program.time.to_clock_mode(),
+            clock: args.program.time,
         };
         let label = progress_label(&request, number, args.test_count);
         let mut progress = Progress::new(output, &label);

@@ -1,6 +1,5 @@
 //! Groups of flags that several commands share, and parsers for flag values.
 
-pub(super) mod clock_choice;
 pub(super) mod color_when;
 pub(super) mod format;
 pub(super) mod level_name;

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 use workloads::random::Seed;
 
-use super::clock_choice::ClockChoice;
 use super::format::Format;
 use super::report_flags::ReportFlags;
 use crate::batch::executor::LimitFlags;
+use crate::run::ClockMode;
 use crate::supervisor::Program;
 
 /// Arguments shared by `test` and `grade`.
@@ -41,8 +41,8 @@ pub(crate) struct ProgramArgs {
 
     /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
     /// time if it is available.
-    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
-    pub(crate) time: ClockChoice,
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockMode::Auto)]
+    pub(crate) time: ClockMode,
 
     /// Execute each run twice to verify that it is deterministic (virtual time only). A passing run
     /// is reported as UNKNOWN if the second execution differs.

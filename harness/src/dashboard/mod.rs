@@ -1,4 +1,4 @@
-//! `splitbrain serve`: a dashboard for the run store, on the loopback address.
+//! The web pages of `splitbrain serve`: a dashboard for the run store.
 //!
 //! Pages are rendered on demand, each on its own thread. Files are never served directly, because
 //! the programs under test can write to the store.
@@ -6,7 +6,6 @@
 mod live_index;
 mod reports;
 
-use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -15,59 +14,20 @@ use axum::extract::{self, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
-use clap::Args;
-use results::Exit;
 use results::render::{Dashboard, DashboardQuery, Navigation, notice_page};
 use results::store::IndexError;
 
-use crate::batch::store::DEFAULT_STORE_DIR;
-use crate::cli::CliError;
-use crate::cli::output::Output;
 use live_index::LiveIndex;
-
-/// Arguments of `splitbrain serve`.
-#[derive(Debug, Args)]
-pub(crate) struct ServeArgs {
-    /// Results directory.
-    #[arg(default_value = DEFAULT_STORE_DIR)]
-    dir: PathBuf,
-
-    /// Port to listen on, or 0 for any free port.
-    #[arg(long, default_value_t = 8080)]
-    port: u16,
-}
 
 /// A status code, a complete page, and the navigation bar to add to it.
 type Page = (StatusCode, String, Navigation);
 
-/// Prints the URL, then serves the store until the process is terminated.
-pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, CliError> {
-    let dir_error = |error: &dyn std::fmt::Display| {
-        CliError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
-    };
-    let root = args.dir.canonicalize().map_err(|error| dir_error(&error))?;
-    let index = LiveIndex::start(root).map_err(|error| dir_error(&error))?;
-    let routes = Router::new()
+/// Returns the routes of the dashboard for the store at the canonical path `root`.
+pub(crate) fn routes(root: PathBuf) -> Result<Router, IndexError> {
+    Ok(Router::new()
         .route("/", get(handle_request))
         .route("/{*path}", get(handle_request))
-        .with_state(index);
-    crate::batch::executor::build_runtime()?.block_on(async {
-        let bind_error = |error| {
-            CliError::new(
-                Exit::Io,
-                format!(
-                    "cannot listen on port {}: {error}. Use --port 0 for any free port.",
-                    args.port
-                ),
-            )
-        };
-        let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, args.port))
-            .await
-            .map_err(bind_error)?;
-        output.print(&format!("http://{}/\n", listener.local_addr()?))?;
-        axum::serve(listener, routes).await?;
-        Ok(Exit::Valid)
-    })
+        .with_state(LiveIndex::start(root)?))
 }
 
 async fn handle_request(

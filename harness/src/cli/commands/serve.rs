@@ -1,0 +1,48 @@
+//! `splitbrain serve`: serves the dashboard on the loopback address.
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use clap::Args;
+use results::Exit;
+use tokio::net::TcpListener;
+
+use crate::batch::executor::build_runtime;
+use crate::batch::store::DEFAULT_STORE_DIR;
+use crate::cli::CliError;
+use crate::cli::output::Output;
+use crate::dashboard;
+
+/// Arguments of `splitbrain serve`.
+#[derive(Debug, Args)]
+pub(crate) struct ServeArgs {
+    /// Results directory.
+    #[arg(default_value = DEFAULT_STORE_DIR)]
+    dir: PathBuf,
+
+    /// Port to listen on, or 0 for any free port.
+    #[arg(long, default_value_t = 8080)]
+    port: u16,
+}
+
+/// Prints the URL, then serves the store until the process is terminated.
+pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, CliError> {
+    let dir_error = |error: &dyn std::fmt::Display| {
+        CliError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
+    };
+    let root = args.dir.canonicalize().map_err(|error| dir_error(&error))?;
+    let routes = dashboard::routes(root).map_err(|error| dir_error(&error))?;
+    let port = args.port;
+    let bind_error = |error| {
+        let message =
+            format!("cannot listen on port {port}: {error}. Use --port 0 for any free port.");
+        CliError::new(Exit::Io, message)
+    };
+    build_runtime()?.block_on(async {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
+        let listener = listener.map_err(bind_error)?;
+        output.print(&format!("http://{}/\n", listener.local_addr()?))?;
+        axum::serve(listener, routes).await?;
+        Ok(Exit::Valid)
+    })
+}
