@@ -12,7 +12,8 @@ use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::reference::{BuildNodeError, build};
-use crate::runtime::instance::{Instance, InstanceConfig, Outputs};
+use crate::runtime::context::Outputs;
+use crate::runtime::instance::{Instance, InstanceConfig};
 use crate::runtime::storage::{self, SyncPolicy};
 
 /// The name of the node's storage file, relative to its working directory.

@@ -87,6 +87,16 @@ impl<T> AnomalyCollector<T> {
     }
 }
 
+impl CheckResult {
+    /// Creates an invalid result from `anomalies`, or a valid result with `valid_summary` if there
+    /// are none. The summary of an invalid result describes the first anomaly and counts the
+    /// others.
+    #[must_use]
+    pub fn from_anomalies(name: &str, anomalies: Vec<Anomaly>, valid_summary: &str) -> Self {
+        AnomalyCollector::from(anomalies).into_result(name, valid_summary)
+    }
+}
+
 impl AnomalyCollector {
     /// Counts `anomaly` and adds it to the group of its kind, unless that group is full. Kinds are
     /// reported in order of first occurrence.

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::report::anomaly::Anomaly;
-use crate::report::anomaly_collector::AnomalyCollector;
 use crate::report::verdict::Verdict;
 
 /// Named statistics of a check. The map is sorted so that serialized output is deterministic.
@@ -101,14 +100,6 @@ impl CheckResult {
             anomalies,
             ..Self::valid(name, summary)
         }
-    }
-
-    /// Creates an invalid result from `anomalies`, or a valid result with `valid_summary` if there
-    /// are none. The summary of an invalid result describes the first anomaly and counts the
-    /// others.
-    #[must_use]
-    pub fn from_anomalies(name: &str, anomalies: Vec<Anomaly>, valid_summary: &str) -> Self {
-        AnomalyCollector::from(anomalies).into_result(name, valid_summary)
     }
 
     /// Downgrades a valid result to unknown if `checked_count` is 0, so that a check cannot pass

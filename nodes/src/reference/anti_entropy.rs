@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 use crate::bugs::{Bug, InjectedBug};
 use crate::reference::element::Element;
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 
 /// Interval at which a node offers its digest to a random peer.
 const OFFER_INTERVAL_NS: u64 = 200_000_000;

@@ -8,8 +8,9 @@ use serde_json::json;
 use crate::bugs::{Bug, InjectedBug};
 use crate::reference::element::Element;
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 use crate::runtime::outbox::Outbox;
 
 /// Time to wait for a topology before the node chooses its own.

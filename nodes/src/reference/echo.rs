@@ -5,8 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 
 /// The echo node. Its state is used only by injected bugs.
 pub(super) struct Echo {

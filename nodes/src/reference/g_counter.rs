@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 use crate::runtime::outbox::Outbox;
 
 /// A counter CRDT. Each node gossips the totals of its own increments and decrements. Totals only

@@ -10,8 +10,9 @@ use super::timestamp;
 use crate::bugs::{Bug, InjectedBug};
 use crate::reference::element::compare_by_json;
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 use crate::runtime::outbox::Outbox;
 
 /// A last-writer-wins store whose nodes gossip the entries that clients write. The entry with the

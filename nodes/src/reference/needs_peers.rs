@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 
 /// The name of the heartbeat's timer and message.
 const HEARTBEAT: &str = "heartbeat";

@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 use crate::runtime::outbox::Outbox;
 use crate::state_machine::{MicroOp, parse_command, parse_micro_ops};
 

@@ -5,8 +5,9 @@ use serde_json::json;
 
 use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 
 /// An ID generator. Each ID consists of the node ID, the node's incarnation and a per-incarnation
 /// counter. Only the incarnation is persisted, once per start.

@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use super::siblings::{InsertOutcome, Sibling, Siblings};
 use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult, Node};
+use crate::runtime::node::{HandlerResult, Node};
 use crate::runtime::outbox::Outbox;
 
 /// A store that keeps and gossips every value whose client-supplied vector clock is not dominated.

@@ -7,14 +7,35 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 
-use crate::runtime::instance::Outputs;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::ErrorReply;
 use crate::runtime::rpc::PendingCalls;
 
 /// The storage line that marks a new incarnation, which is one run of a node from a start to the
 /// next kill. It is not valid JSON, so it cannot be confused with a record.
 pub(crate) const INCARNATION_MARKER: &str = "life";
+
+/// The outputs from handling one input line or timer event. `stored` must be durable before
+/// `stdout` leaves the node.
+#[derive(Debug, Default)]
+pub struct Outputs {
+    /// Bytes to append to the node's storage.
+    pub stored: Vec<u8>,
+    /// Messages to send, as newline-terminated lines.
+    pub stdout: Vec<u8>,
+    /// Log output, as newline-terminated lines.
+    pub stderr: Vec<u8>,
+}
+
+impl Outputs {
+    /// Returns the lines of `stdout` without their newlines.
+    pub fn lines(&self) -> impl Iterator<Item = &[u8]> {
+        self.stdout.split_inclusive(|b| *b == b'\n').map(|line| {
+            let end = line.len() - usize::from(line.ends_with(b"\n"));
+            &line[..end]
+        })
+    }
+}
 
 /// A node's interface to its environment. Collects the messages, storage records and log lines that
 /// the node produces, which `Instance` then returns as `Outputs`.

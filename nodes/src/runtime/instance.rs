@@ -3,9 +3,10 @@
 use protocol::Service;
 use serde::Deserialize;
 
-use crate::runtime::context::{Context, INCARNATION_MARKER};
+use crate::runtime::context::{Context, INCARNATION_MARKER, Outputs};
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, Node};
+use crate::runtime::node::Node;
 use crate::runtime::storage::SyncPolicy;
 
 /// The configuration of an [`Instance`].
@@ -18,28 +19,6 @@ pub struct InstanceConfig<'a> {
     /// The concatenated [`Outputs::stored`] of all earlier incarnations, or empty for a new node. A
     /// last line without a newline is treated as a torn write and ignored.
     pub storage: &'a [u8],
-}
-
-/// The outputs from handling one input line or timer event. `stored` must be durable before
-/// `stdout` leaves the node.
-#[derive(Debug, Default)]
-pub struct Outputs {
-    /// Bytes to append to the node's storage.
-    pub stored: Vec<u8>,
-    /// Messages to send, as newline-terminated lines.
-    pub stdout: Vec<u8>,
-    /// Log output, as newline-terminated lines.
-    pub stderr: Vec<u8>,
-}
-
-impl Outputs {
-    /// Returns the lines of `stdout` without their newlines.
-    pub fn lines(&self) -> impl Iterator<Item = &[u8]> {
-        self.stdout.split_inclusive(|b| *b == b'\n').map(|line| {
-            let end = line.len() - usize::from(line.ends_with(b"\n"));
-            &line[..end]
-        })
-    }
 }
 
 /// A node that runs in process.

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue};
 use serde::Deserialize;
 
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// A received message.
 #[derive(Debug)]

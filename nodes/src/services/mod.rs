@@ -17,7 +17,7 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 use crate::state_machine::{Kv, Response, StateMachine, TimestampOracle, command_type};
 use eventual::EventualKv;
 use sequential::SequentialKv;

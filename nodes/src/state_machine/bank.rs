@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{StateMachine, command_type, parse_field};
 use crate::bugs::{Bug, InjectedBug};
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// The balances with which the `bank` workload starts.
 const INITIAL_BALANCES: [i64; 4] = [25; 4];

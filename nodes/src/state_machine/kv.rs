@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{StateMachine, command_type};
 use crate::bugs::{Bug, InjectedBug};
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// A map from keys to registers. Keys and values can be any JSON. A missing `key` or `value` field
 /// counts as `null`, as in Maelstrom.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{MicroOp, StateMachine, parse_micro_ops};
 use crate::bugs::{Bug, InjectedBug};
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// The number of commits that a stale snapshot lacks.
 const SNAPSHOT_LAG: u64 = 3;

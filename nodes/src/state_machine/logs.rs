@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::{StateMachine, command_type, parse_field, required_field};
 use crate::bugs::{Bug, InjectedBug};
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// The maximum number of messages per key in a poll response.
 const MAX_POLL_MESSAGES: usize = 10;

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{command_type, parse_field};
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// One step of a transaction, as `(function, key, value)`. For a read, the value is null in the
 /// request and holds the result in the response.

@@ -13,8 +13,8 @@ mod tso;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::ErrorReply;
 pub(crate) use bank::Bank;
 pub(crate) use kv::Kv;
 pub(crate) use lists::Lists;

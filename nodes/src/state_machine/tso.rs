@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{StateMachine, command_type};
-use crate::runtime::node::ErrorReply;
+use crate::runtime::error_reply::ErrorReply;
 
 /// A timestamp oracle that responds to `ts` requests with 0, 1, 2, and so on.
 #[derive(Debug, Default)]

@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
-use super::anomalies::Changes;
+use super::changes::Changes;
 use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
 use crate::run_dir::{RunDirError, open_regular_file, read_json, write_atomically, write_json};

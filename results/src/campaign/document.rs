@@ -136,7 +136,7 @@ impl CampaignDocument {
             void: misbehaving.is_some(),
             plan_hash: manifest.plan_hash.clone(),
             results_hash: format!("blake3:{}", hasher.finalize()),
-            anomalies: AnomalyCount::from_cells(&cells),
+            anomalies: AnomalyCount::from_cells(cells.iter().map(|it| (&it.cell, &it.failures))),
             cells,
             controls,
         }

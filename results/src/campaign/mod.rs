@@ -7,13 +7,15 @@
 //! with the previous campaign is in [`Changes`].
 
 mod anomalies;
+mod changes;
 mod directory;
 mod document;
 mod records;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use anomalies::{AnomalyCount, Category, Change, ChangeStatus, Changes};
+pub use anomalies::{AnomalyCount, Category};
+pub use changes::{Change, ChangeStatus, Changes};
 pub use directory::{CAMPAIGN_FILE, CampaignDir, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR};
 pub use document::{CampaignDocument, CellResult, ControlResult};
 pub use records::{Cell, Manifest, Origin, Records, RunRecord, Shard};

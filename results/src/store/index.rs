@@ -10,9 +10,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use checker::Verdict;
 use rusqlite::{Connection, Result, TransactionBehavior, params};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
-use super::scan::{IndexedBatch, Scan, Source};
+use super::scan::{IndexedBatch, IndexedRun, Scan, Source};
 
 const INDEX_FILE: &str = "index.sqlite";
 /// Creating `runs_by_time` fails for an index from an older version, which is then rebuilt.
@@ -82,29 +82,6 @@ pub enum SortKey {
     Verdict,
     /// The most serious anomaly.
     Anomalies,
-}
-
-/// The indexed information about one run.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct IndexedRun {
-    /// The run directory, relative to the root of the store.
-    pub path: String,
-    /// The finish time, in milliseconds since the Unix epoch.
-    pub time_ms: i64,
-    /// The workload name.
-    pub workload: String,
-    /// The program's command, or its name in a campaign.
-    pub program: String,
-    /// The seed. Empty if the run has no readable verdict.
-    pub seed: String,
-    /// The verdict.
-    pub verdict: Verdict,
-    /// The anomaly or check that failed.
-    pub cause: String,
-    /// All kinds of anomalies in the run, separated by spaces, with safety violations first.
-    pub anomalies: String,
-    /// A short explanation of the verdict.
-    pub summary: String,
 }
 
 /// One page of the runs that match a filter.

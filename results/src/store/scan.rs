@@ -8,7 +8,6 @@ use std::path::Path;
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
-use super::index::IndexedRun;
 use crate::campaign::{CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records};
 use crate::document::VerdictDocument;
 use crate::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, SUBMISSIONS_DIR};
@@ -19,6 +18,29 @@ use crate::run_dir::{DirLock, PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_json};
 const MAX_DEPTH: usize = 12;
 /// Maximum length of an indexed summary.
 const MAX_SUMMARY_CHARS: usize = 400;
+
+/// The indexed information about one run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct IndexedRun {
+    /// The run directory, relative to the root of the store.
+    pub path: String,
+    /// The finish time, in milliseconds since the Unix epoch.
+    pub time_ms: i64,
+    /// The workload name.
+    pub workload: String,
+    /// The program's command, or its name in a campaign.
+    pub program: String,
+    /// The seed. Empty if the run has no readable verdict.
+    pub seed: String,
+    /// The verdict.
+    pub verdict: Verdict,
+    /// The anomaly or check that failed.
+    pub cause: String,
+    /// All kinds of anomalies in the run, separated by spaces, with safety violations first.
+    pub anomalies: String,
+    /// A short explanation of the verdict.
+    pub summary: String,
+}
 
 /// The type of a result that consists of many runs.
 #[derive(

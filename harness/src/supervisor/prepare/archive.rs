@@ -1,6 +1,6 @@
-//! Reads zip and tar archives, and passes their entries to a [`Stager`].
+//! Reads uploads, including zip and tar archives, and passes their entries to a [`Stager`].
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek};
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use results::run_dir::open_regular_file;
 use tar::EntryType;
 
 use super::stage::{Stager, invalid_data};
-use super::upload::decode_name;
+use super::upload::{Upload, decode_name, walk};
 
 /// The extensions of archives. The last ones are recognized only to give a clear error.
 const EXTENSIONS: [&str; 8] = [
@@ -29,8 +29,45 @@ pub fn is_archive(path: &Path) -> bool {
     EXTENSIONS.iter().any(|extension| name.ends_with(extension))
 }
 
+impl Stager {
+    /// Copies a file or the contents of a directory, or unpacks an archive.
+    pub(super) fn add_upload(&mut self, upload: &Upload) -> io::Result<()> {
+        let root = upload.path();
+        if is_archive(Path::new(&upload.name)) && !root.is_dir() {
+            return unpack(root, self);
+        }
+        if root.is_symlink() || !root.is_dir() {
+            return self.copy_file(&upload.name, root);
+        }
+        for entry in walk(root).skip(1) {
+            let entry = entry?;
+            let names = entry.path().strip_prefix(root).unwrap_or(root).iter();
+            let name = names.map(decode_name).collect::<Vec<_>>().join("/");
+            match entry.file_type() {
+                kind if kind.is_dir() => self.add_dir(&name)?,
+                kind if kind.is_file() => self.copy_file(&name, entry.path())?,
+                kind if kind.is_symlink() => self.add_link(&name, entry.path().read_link()?)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces an archive that was added earlier with its contents.
+    pub(super) fn unpack_in_place(&mut self, archive: &Path) -> io::Result<()> {
+        let dir = archive.parent().unwrap_or(archive).to_owned();
+        // Entries whose names start with `._` are skipped, so none can overwrite the archive.
+        let moved = dir.join("._archive");
+        fs::rename(archive, &moved)?;
+        let root = std::mem::replace(&mut self.root, dir);
+        let unpacked = unpack(&moved, self);
+        self.root = root;
+        unpacked.and_then(|()| fs::remove_file(moved))
+    }
+}
+
 /// Unpacks the archive at `path`. The format is detected from the contents.
-pub(super) fn unpack(path: &Path, stager: &mut Stager) -> io::Result<()> {
+fn unpack(path: &Path, stager: &mut Stager) -> io::Result<()> {
     let mut file = open_regular_file(path, MAX_STREAM_BYTES)?;
     let mut head = Vec::new();
     file.by_ref().take(262).read_to_end(&mut head)?;

@@ -5,7 +5,8 @@
 //! uploads ──► stage ──► Project ──► entry point ──► Recipe ──► build ──► Program
 //! ```
 //!
-//! - `upload`, `archive`, `stage`: list the files, and copy or unpack them within limits.
+//! - `upload`, `related_files`, `archive`, `stage`: list the files, and copy or unpack them within
+//!   limits.
 //! - `language`, `project`, `entry_point`: classify the source files and choose the one to run.
 //! - `recipe`: the build command and the command line for each language.
 //! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
@@ -22,6 +23,7 @@ mod failure;
 mod language;
 mod project;
 mod recipe;
+mod related_files;
 mod stage;
 #[cfg(test)]
 mod tests;
@@ -75,7 +77,7 @@ pub async fn prepare_program(
             Recipe::for_file(path, language).into_program()?
         }
         Some(language) => {
-            let (uploads, entry) = upload::project_of(path, language);
+            let (uploads, entry) = related_files::project_of(path, language);
             cache::build(&uploads, exercise, &options.with_entry(&entry)).await?
         }
     };

@@ -10,8 +10,7 @@ use results::run_dir::open_regular_file;
 use serde_json::Value;
 
 use super::language::Language;
-use super::stage::MAX_ENTRIES;
-use super::upload::walk;
+use super::upload::{MAX_ENTRIES, walk};
 
 /// Number of bytes of each file that are searched for imports and `main` functions.
 const MAX_TEXT_BYTES: u64 = 256 << 10;

@@ -8,50 +8,18 @@ use std::path::{Path, PathBuf};
 
 use results::run_dir::open_regular_file;
 
-use super::archive;
-use super::upload::{Upload, decode_name, walk};
+use super::upload::is_clutter;
 
-/// Maximum total size of a submission's files, after unpacking.
-pub(super) const MAX_BYTES: u64 = 512 << 20;
-/// Maximum number of files, directories and links in a submission.
-pub(super) const MAX_ENTRIES: usize = 50_000;
 /// Maximum length of a path inside a submission, in bytes.
 const MAX_PATH_BYTES: usize = 1024;
 /// Maximum size of a script whose line endings are repaired.
 const MAX_SCRIPT_BYTES: u64 = 1 << 20;
 
-/// Files and directories that editors, operating systems and tools leave behind.
-const CLUTTER: [&str; 13] = [
-    ".DS_Store",
-    ".built",
-    ".git",
-    ".gradle",
-    ".idea",
-    ".venv",
-    ".vscode",
-    "Thumbs.db",
-    "__MACOSX",
-    "__pycache__",
-    "desktop.ini",
-    "runs",
-    "venv",
-];
-
-/// Returns whether a relative path is, or is inside, something that no build needs.
-pub(super) fn is_clutter(path: &Path) -> bool {
-    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
-    let is_cargo_output = |pair: &[std::borrow::Cow<'_, str>]| {
-        pair[0] == "target" && (pair[1] == "debug" || pair[1] == "release")
-    };
-    let is_listed = |name: &str| CLUTTER.contains(&name) || name.starts_with("._");
-    names.iter().any(|name| is_listed(name)) || names.windows(2).any(is_cargo_output)
-}
-
 /// A writer that confines entries to one directory and enforces the limits.
 ///
 /// Symbolic links are created last, so no entry can be written through one.
 pub(super) struct Stager {
-    root: PathBuf,
+    pub(super) root: PathBuf,
     /// The initial values of `remaining_bytes` and `remaining_entries`.
     limits: (u64, usize),
     remaining_bytes: u64,
@@ -73,42 +41,7 @@ impl Stager {
         })
     }
 
-    /// Copies a file or the contents of a directory, or unpacks an archive.
-    pub(super) fn add_upload(&mut self, upload: &Upload) -> io::Result<()> {
-        let root = upload.path();
-        if archive::is_archive(Path::new(&upload.name)) && !root.is_dir() {
-            return archive::unpack(root, self);
-        }
-        if root.is_symlink() || !root.is_dir() {
-            return self.copy_file(&upload.name, root);
-        }
-        for entry in walk(root).skip(1) {
-            let entry = entry?;
-            let names = entry.path().strip_prefix(root).unwrap_or(root).iter();
-            let name = names.map(decode_name).collect::<Vec<_>>().join("/");
-            match entry.file_type() {
-                kind if kind.is_dir() => self.add_dir(&name)?,
-                kind if kind.is_file() => self.copy_file(&name, entry.path())?,
-                kind if kind.is_symlink() => self.add_link(&name, entry.path().read_link()?)?,
-                _ => {}
-            }
-        }
-        Ok(())
-    }
-
-    /// Replaces an archive that was added earlier with its contents.
-    pub(super) fn unpack_in_place(&mut self, archive: &Path) -> io::Result<()> {
-        let dir = archive.parent().unwrap_or(archive).to_owned();
-        // Entries whose names start with `._` are skipped, so none can overwrite the archive.
-        let moved = dir.join("._archive");
-        fs::rename(archive, &moved)?;
-        let root = std::mem::replace(&mut self.root, dir);
-        let unpacked = archive::unpack(&moved, self);
-        self.root = root;
-        unpacked.and_then(|()| fs::remove_file(moved))
-    }
-
-    fn copy_file(&mut self, name: &str, from: &Path) -> io::Result<()> {
+    pub(super) fn copy_file(&mut self, name: &str, from: &Path) -> io::Result<()> {
         let file = open_regular_file(from, u64::MAX)?;
         let mode = file.metadata()?.permissions().mode();
         self.add_file(name, mode, file)

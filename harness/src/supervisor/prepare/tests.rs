@@ -127,7 +127,7 @@ fn java_file_in_latin_1_has_its_package_and_class_name() {
         file
     };
     let packaged = write("hw1/edu/Node.java", &format!("package edu;\n{JAVA}"));
-    let (_, entry) = upload::project_of(&packaged, language::Language::Java);
+    let (_, entry) = related_files::project_of(&packaged, language::Language::Java);
     assert_eq!(entry, Path::new("edu/Node.java"));
 
     write("in/rene.java", JAVA);

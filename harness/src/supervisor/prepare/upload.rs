@@ -4,7 +4,7 @@ use std::ffi::{OsStr, OsString};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use results::campaign::RECORDS_FILE;
 use results::outcome::{CLASS_FILE, GRADE_FILE};
@@ -13,9 +13,38 @@ use serde::{Deserialize, Serialize};
 use walkdir::{DirEntry, WalkDir};
 
 use super::language::Language;
-use super::project::{java_package, read_source};
-use super::stage::{MAX_BYTES, MAX_ENTRIES, is_clutter};
-use crate::supervisor::sandbox_policy::is_shared;
+
+/// Maximum total size of a submission's files, after unpacking.
+pub(super) const MAX_BYTES: u64 = 512 << 20;
+/// Maximum number of files, directories and links in a submission.
+pub(super) const MAX_ENTRIES: usize = 50_000;
+
+/// Files and directories that editors, operating systems and tools leave behind.
+const CLUTTER: [&str; 13] = [
+    ".DS_Store",
+    ".built",
+    ".git",
+    ".gradle",
+    ".idea",
+    ".venv",
+    ".vscode",
+    "Thumbs.db",
+    "__MACOSX",
+    "__pycache__",
+    "desktop.ini",
+    "runs",
+    "venv",
+];
+
+/// Returns whether a relative path is, or is inside, something that no build needs.
+pub(super) fn is_clutter(path: &Path) -> bool {
+    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
+    let is_cargo_output = |pair: &[std::borrow::Cow<'_, str>]| {
+        pair[0] == "target" && (pair[1] == "debug" || pair[1] == "release")
+    };
+    let is_listed = |name: &str| CLUTTER.contains(&name) || name.starts_with("._");
+    names.iter().any(|name| is_listed(name)) || names.windows(2).any(is_cargo_output)
+}
 
 /// A file, directory or archive that is part of a submission.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,71 +140,4 @@ fn hash_files(uploads: &[Upload], is_included: impl Fn(&DirEntry) -> bool) -> St
         }
     }
     hasher.finalize().to_hex().to_string()
-}
-
-/// Returns the files that are needed to build or run the source file at the absolute path `file`,
-/// and its path among them.
-///
-/// These are the enclosing Go module, Cargo workspace or Maven project if there is one, and
-/// otherwise the nearby files that the language can refer to.
-pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathBuf) {
-    let dir = file.parent().unwrap_or(file);
-    let dir = dir.canonicalize().unwrap_or(dir.to_owned());
-    let file = dir.join(file.file_name().unwrap_or_default());
-    let relative = |path: &Path, root: &Path| path.strip_prefix(root).unwrap_or(path).to_owned();
-    if let Some(root) = manifest_root(&dir, language) {
-        return (vec![Upload::new(root)], relative(&file, root));
-    }
-    let text = read_source(file.canonicalize().as_ref().unwrap_or(&file));
-    let package_depth = java_package(&text).map_or(0, |name| name.split('.').count());
-    let root = match language {
-        Language::Java => dir.ancestors().nth(package_depth).unwrap_or(&dir),
-        _ => &dir,
-    };
-    let max_depth = match language {
-        _ if is_shared(root) || language == Language::Go => 1 + package_depth,
-        _ => 4 + package_depth,
-    };
-    let is_related = |entry: &DirEntry| {
-        let extension = entry.path().extension().and_then(OsStr::to_str);
-        let related = Language::from_extension(entry.path());
-        let is_library = match language {
-            Language::C | Language::Cpp => matches!(extension, Some("h" | "hpp" | "c")),
-            Language::Java => related == Some(Language::Jar),
-            Language::Shell => !is_shared(root),
-            _ => false,
-        };
-        entry.file_type().is_file() && (related == Some(language) || is_library)
-    };
-    let nearby = WalkDir::new(root).max_depth(max_depth).sort_by_file_name();
-    let nearby = nearby.into_iter();
-    let nearby = nearby.filter_entry(|entry| !is_clutter(&relative(entry.path(), root)));
-    let nearby = nearby.take(MAX_ENTRIES).flatten().filter(is_related);
-    let others = nearby.map(DirEntry::into_path).filter(|path| *path != file);
-    let upload = |path: PathBuf| {
-        let name = decode_name(relative(&path, root).as_os_str());
-        Upload::with_name(&path.canonicalize().unwrap_or(path), name)
-    };
-    let uploads = others.chain([file.clone()]).map(upload).collect();
-    (uploads, relative(&file, root))
-}
-
-/// Returns the root of the project that contains `dir`, as identified by its build manifest.
-fn manifest_root(dir: &Path, language: Language) -> Option<&Path> {
-    let mut ancestors = dir.ancestors().take_while(|dir| !is_shared(dir));
-    match language {
-        Language::Go => ancestors.find(|dir| dir.join("go.mod").is_file()),
-        Language::Java => ancestors.find(|dir| dir.join("pom.xml").is_file()),
-        Language::Rust => {
-            let package = ancestors
-                .clone()
-                .find(|dir| dir.join("Cargo.toml").is_file())?;
-            let is_workspace = |dir: &&Path| {
-                let manifest = std::fs::read_to_string(dir.join("Cargo.toml"));
-                manifest.is_ok_and(|text| text.contains("[workspace]"))
-            };
-            Some(ancestors.find(is_workspace).unwrap_or(package))
-        }
-        _ => None,
-    }
 }

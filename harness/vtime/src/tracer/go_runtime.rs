@@ -1,7 +1,7 @@
 //! Recognizes the monitor thread of a Go program and extends its sleeps while it has no work. See
 //! `model/go_monitor.rs`.
 
-use super::state::{ThreadId, TimerKey, WaitReason};
+use super::state::{GoRuntime, ThreadId, TimerKey, WaitReason};
 use super::{World, executables};
 use crate::command::{SchedulingPolicy, TimeNs};
 use crate::model::futex::FutexKey;
@@ -13,18 +13,6 @@ const NETPOLL_EVENTS: u64 = 128;
 
 /// The futex operation with which idle Go threads wait.
 const FUTEX_WAIT_PRIVATE: u64 = (libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG) as u64;
-
-/// The tracer's knowledge of whether a process runs the Go runtime.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) enum GoRuntime {
-    /// No thread has slept like Go's monitor thread yet.
-    #[default]
-    Unknown,
-    /// The executable is not recognized as a Go program.
-    Absent,
-    /// The process is a Go program with this monitor thread.
-    Present(ThreadId, GoMonitor),
-}
 
 impl World {
     /// Returns the deadline of a `nanosleep` call. It is later than requested only if the caller is

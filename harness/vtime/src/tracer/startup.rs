@@ -5,9 +5,9 @@ use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
 
 use super::World;
-use super::go_runtime::GoRuntime;
 use super::state::{
-    PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState, WaitReason,
+    GoRuntime, PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState,
+    WaitReason,
 };
 use super::syscalls::filter;
 use crate::arch::page::{ADDRESS, encode_vdso_redirect};

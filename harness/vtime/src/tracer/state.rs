@@ -8,16 +8,28 @@ use std::rc::Rc;
 
 use bytes::BytesMut;
 
-use super::go_runtime::GoRuntime;
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
 use crate::image::page::PageState;
 use crate::model::clock::NodeClock;
 use crate::model::entropy::Entropy;
 use crate::model::files::FileTable;
+use crate::model::go_monitor::GoMonitor;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::signals::SignalActions;
 use crate::sys::trace::Tid;
+
+/// The tracer's knowledge of whether a process runs the Go runtime.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) enum GoRuntime {
+    /// No thread has slept like Go's monitor thread yet.
+    #[default]
+    Unknown,
+    /// The executable is not recognized as a Go program.
+    Absent,
+    /// The process is a Go program with this monitor thread.
+    Present(ThreadId, GoMonitor),
+}
 
 /// Identifier of a thread within a `World`. Never reused.
 pub(crate) type ThreadId = u32;

@@ -9,8 +9,9 @@ use super::log::{Op, OpId};
 use super::{FORWARD_TIMER, Raft, Role, log_bug};
 use crate::bugs::Bug;
 use crate::runtime::context::Context;
+use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
-use crate::runtime::node::{ErrorReply, HandlerResult};
+use crate::runtime::node::HandlerResult;
 use crate::state_machine::{Kv, Response, StateMachine, parse_command};
 
 /// Time after which a command is forwarded again.

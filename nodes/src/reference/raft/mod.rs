@@ -68,6 +68,15 @@ impl Variant {
     }
 }
 
+/// The response to `append_entries` or `install_snapshot`.
+#[derive(serde::Serialize, serde::Deserialize)]
+struct AppendEntriesResponse {
+    term: u64,
+    success: bool,
+    /// On success, the last matching index. On failure, the `prev_log_index` to try next.
+    index: usize,
+}
+
 enum Role {
     /// A follower, with the ID of the current term's leader if it is known.
     Follower(Option<String>),

@@ -9,7 +9,8 @@ use super::log::{Entry, Log, Op, OpId};
 use super::snapshot::InstallSnapshot;
 use super::transfer::Transfer;
 use super::{
-    ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, HEARTBEAT_TIMER, Raft, Role, WRITE_TIMER, log_bug,
+    AppendEntriesResponse, ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, HEARTBEAT_TIMER, Raft, Role,
+    WRITE_TIMER, log_bug,
 };
 use crate::bugs::Bug;
 use crate::runtime::context::Context;
@@ -29,15 +30,6 @@ struct AppendEntries<'a> {
     prev_log_term: u64,
     entries: Cow<'a, [Entry]>,
     leader_commit: usize,
-}
-
-/// The response to `append_entries` or `install_snapshot`.
-#[derive(Serialize, Deserialize)]
-pub(super) struct AppendEntriesResponse {
-    pub(super) term: u64,
-    pub(super) success: bool,
-    /// On success, the last matching index. On failure, the `prev_log_index` to try next.
-    pub(super) index: usize,
 }
 
 /// The state of a leader.

@@ -3,9 +3,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::Raft;
 use super::log::{Log, Snapshot, Voters};
-use super::replication::AppendEntriesResponse;
+use super::{AppendEntriesResponse, Raft};
 use crate::runtime::context::Context;
 use crate::runtime::message::Message;
 use crate::runtime::node::HandlerResult;

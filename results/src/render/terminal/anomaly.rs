@@ -7,7 +7,7 @@ use checker::report::{Anomaly, CheckResult};
 use super::grid::{Cell, Grid};
 use super::message_body::format_body;
 use super::style::{Style, Tone};
-use super::text::format_paragraph;
+use super::text::{format_paragraph, join_sections};
 use crate::document::{Evidence, EvidenceMessage, EvidenceOp};
 use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::explanation_steps;
@@ -38,7 +38,7 @@ pub(in crate::render) fn render_evidence(
         render_section(check, anomaly, &table, style)
     };
     let sections = check.anomalies.iter().take(MAX_ANOMALIES).map(section);
-    let mut text = super::run::join_sections(sections.collect());
+    let mut text = join_sections(sections.collect());
     let more = check.anomalies.len().saturating_sub(MAX_ANOMALIES);
     if more > 0 && !text.is_empty() {
         let noun = if more == 1 { "anomaly" } else { "anomalies" };

@@ -3,9 +3,8 @@
 use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
-use super::run::join_sections;
 use super::style::{Style, Tone};
-use super::text::{footer_line, wrap_to_terminal};
+use super::text::{footer_line, join_sections, wrap_to_terminal};
 use crate::campaign::{AnomalyCount, CampaignDir, CampaignDocument, Changes, Origin};
 use crate::quote::{escape_and_truncate_end, escape_control, shell_quote};
 

@@ -4,9 +4,8 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
-use super::run::join_sections;
 use super::style::{Style, Tone};
-use super::text::{format_paragraph, wrap_to_terminal};
+use super::text::{format_paragraph, join_sections, wrap_to_terminal};
 use crate::document::{ClassDocument, FailureGroup};
 use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
 

@@ -5,11 +5,11 @@ use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
 use super::nodes::last_lines;
-use super::run::{
-    failure_report, join_sections, render_cause, render_footer, render_sandbox, sandbox_warning,
-};
+use super::run::{failure_report, render_cause, render_footer, render_sandbox, sandbox_warning};
 use super::style::{Style, Tone};
-use super::text::{display_width, footer_line, format_paragraph, indent_lines, wrap};
+use super::text::{
+    display_width, footer_line, format_paragraph, indent_lines, join_sections, wrap,
+};
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
 

@@ -8,7 +8,7 @@ use super::grid::{Cell, Grid};
 use super::nodes::{render_relevant_stderr, render_stderr_tails};
 use super::stats::{render_stats, stats_line};
 use super::style::{Style, Tone};
-use super::text::{footer_line, format_paragraph};
+use super::text::{footer_line, format_paragraph, join_sections};
 use crate::document::{DeterminismLevel, SandboxInfo, SandboxLevel, VerdictDocument};
 
 /// Renders the report for a single run.
@@ -95,13 +95,6 @@ pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> 
     );
     parts.push(render_stderr_tails(run, style));
     join_sections(parts)
-}
-
-/// Joins the non-empty sections with a blank line between them. Each section must end with a
-/// newline.
-pub(super) fn join_sections(parts: Vec<String>) -> String {
-    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-    parts.join("\n")
 }
 
 fn render_headline(run: &VerdictDocument, style: Style) -> String {

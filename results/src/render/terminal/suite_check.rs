@@ -3,9 +3,8 @@
 use checker::Verdict;
 
 use super::grid::{Cell, Grid};
-use super::run::join_sections;
 use super::style::{Style, Tone};
-use super::text::{footer_line, wrap_to_terminal};
+use super::text::{footer_line, join_sections, wrap_to_terminal};
 use crate::document::{SuiteCheckDocument, VariantOutcome, VariantResult};
 
 /// Renders a row for each variant with the items that it fails, followed by the problems found in

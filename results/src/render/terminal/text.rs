@@ -53,6 +53,13 @@ pub(crate) fn format_duration_ms(ms: f64) -> String {
     }
 }
 
+/// Joins the non-empty sections with a blank line between them. Each section must end with a
+/// newline.
+pub(super) fn join_sections(parts: Vec<String>) -> String {
+    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+    parts.join("\n")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,8 +1,5 @@
 //! Links each value written by a compare-and-set to the value that it overwrote.
 
-use std::hash::Hash;
-
-use super::values::{ValueClusters, expected_value};
 use super::{Contradiction, NONE};
 
 /// The predecessor and successor of each cluster. Empty if the history has no compare-and-sets.
@@ -60,36 +57,18 @@ impl Chains {
     pub(super) fn is_overwritten_by_cas(&self, id: u32) -> bool {
         self.link(id).is_overwritten
     }
-}
 
-impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
-    /// Links every compare-and-set that definitely succeeded to the value that it overwrote.
-    ///
-    /// Fails if that value was never written, or if two compare-and-sets overwrote it.
-    pub(super) fn link_chains(&mut self) -> Result<(), Contradiction> {
-        let all = 0..self.chains.len() as u32;
-        let mut worklist: Vec<u32> = all.filter(|id| self.is_definitely_written(*id)).collect();
-        while let Some(id) = worklist.pop() {
-            let Some(value) = self.writer(id).and_then(|w| expected_value(&w.op)) else {
-                continue;
-            };
-            let Some(from) = self.cluster_id(value) else {
-                let op = self.cluster(id).writer;
-                return Err(Contradiction::ThinAirRead { op });
-            };
-            let was_present = self.is_definitely_written(from);
-            self.chains.links[id as usize].predecessor = from;
-            let previous = &mut self.chains.links[from as usize];
-            if previous.successor != NONE {
-                let clusters = [previous.successor, id];
-                return Err(Contradiction::DoubleCas { clusters });
-            }
-            previous.successor = id;
-            previous.is_overwritten = true;
-            if !was_present {
-                worklist.push(from);
-            }
+    /// Records that the compare-and-set of cluster `id` overwrote the value of cluster `from`.
+    /// Fails if another one already did.
+    pub(super) fn connect(&mut self, from: u32, id: u32) -> Result<(), Contradiction> {
+        self.links[id as usize].predecessor = from;
+        let previous = &mut self.links[from as usize];
+        if previous.successor != NONE {
+            let clusters = [previous.successor, id];
+            return Err(Contradiction::DoubleCas { clusters });
         }
+        previous.successor = id;
+        previous.is_overwritten = true;
         Ok(())
     }
 }

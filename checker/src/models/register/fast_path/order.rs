@@ -2,7 +2,8 @@
 
 use super::NONE;
 use super::blocks::Blocks;
-use super::values::{ValueClusters, read_value};
+use super::reads_and_writes::read_value;
+use super::values::ValueClusters;
 use crate::history::TimedOp;
 use crate::models::register::spec::RegisterOp;
 

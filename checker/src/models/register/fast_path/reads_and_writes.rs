@@ -4,7 +4,6 @@
 //! work. Operations are therefore classified once, without branching on read versus write, and
 //! later passes iterate over one of the two lists.
 
-use super::values::{read_value, written_value};
 use crate::history::TimedOp;
 use crate::models::register::spec::RegisterOp;
 
@@ -61,6 +60,41 @@ impl ReadsAndWrites {
     pub(super) fn reads(&self) -> impl Iterator<Item = u32> {
         let from = self.indices.len() - self.read_count;
         self.indices[from..].iter().rev().copied()
+    }
+}
+
+/// Returns the value that `op` may have written. A compare-and-set that leaves the value unchanged
+/// is not a write.
+pub(super) fn written_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
+    match *op {
+        RegisterOp::Write(value) => Some(value),
+        RegisterOp::Cas {
+            from,
+            to,
+            succeeded,
+        } if from != to && succeeded != Some(false) => Some(to),
+        _ => None,
+    }
+}
+
+/// Returns the value that `op` read and left unchanged.
+pub(super) fn read_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
+    match *op {
+        RegisterOp::Read(value) => Some(value),
+        RegisterOp::Cas {
+            from,
+            to,
+            succeeded: Some(true),
+        } if from == to => Some(from),
+        _ => None,
+    }
+}
+
+/// Returns the expected value if `op` is a compare-and-set.
+pub(super) fn expected_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
+    match *op {
+        RegisterOp::Cas { from, .. } => Some(from),
+        _ => None,
     }
 }
 

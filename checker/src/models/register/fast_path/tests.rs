@@ -3,7 +3,7 @@
 
 use rand::RngExt;
 
-use super::values::{expected_value, read_value, written_value};
+use super::reads_and_writes::{expected_value, read_value, written_value};
 use super::*;
 use crate::history::NEVER;
 use crate::linearizability::Model;

@@ -3,7 +3,7 @@
 use std::hash::Hash;
 
 use super::chains::Chains;
-use super::reads_and_writes::ReadsAndWrites;
+use super::reads_and_writes::{ReadsAndWrites, expected_value, read_value, written_value};
 use super::value_index::ValueIndex;
 use super::{Contradiction, NONE};
 use crate::history::{NEVER, TimedOp};
@@ -126,6 +126,29 @@ impl<'a, V: Copy + Eq + Hash> ValueClusters<'a, V> {
         Ok(())
     }
 
+    /// Links every compare-and-set that definitely succeeded to the value that it overwrote.
+    ///
+    /// Fails if that value was never written, or if two compare-and-sets overwrote it.
+    pub(super) fn link_chains(&mut self) -> Result<(), Contradiction> {
+        let all = 0..self.chains.len() as u32;
+        let mut worklist: Vec<u32> = all.filter(|id| self.is_definitely_written(*id)).collect();
+        while let Some(id) = worklist.pop() {
+            let Some(value) = self.writer(id).and_then(|w| expected_value(&w.op)) else {
+                continue;
+            };
+            let Some(from) = self.cluster_id(value) else {
+                let op = self.cluster(id).writer;
+                return Err(Contradiction::ThinAirRead { op });
+            };
+            let was_present = self.is_definitely_written(from);
+            self.chains.connect(from, id)?;
+            if !was_present {
+                worklist.push(from);
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the value of cluster `id`.
     pub(super) fn value(&self, id: u32) -> V {
         written_value_or_initial(self.initial, self.ops, self.cluster(id).writer)
@@ -151,39 +174,4 @@ fn written_value_or_initial<V: Copy + Eq>(
     timed
         .and_then(|timed| written_value(&timed.op))
         .unwrap_or(initial)
-}
-
-/// Returns the value that `op` may have written. A compare-and-set that leaves the value unchanged
-/// is not a write.
-pub(super) fn written_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
-    match *op {
-        RegisterOp::Write(value) => Some(value),
-        RegisterOp::Cas {
-            from,
-            to,
-            succeeded,
-        } if from != to && succeeded != Some(false) => Some(to),
-        _ => None,
-    }
-}
-
-/// Returns the value that `op` read and left unchanged.
-pub(super) fn read_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
-    match *op {
-        RegisterOp::Read(value) => Some(value),
-        RegisterOp::Cas {
-            from,
-            to,
-            succeeded: Some(true),
-        } if from == to => Some(from),
-        _ => None,
-    }
-}
-
-/// Returns the expected value if `op` is a compare-and-set.
-pub(super) fn expected_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
-    match *op {
-        RegisterOp::Cas { from, .. } => Some(from),
-        _ => None,
-    }
 }

@@ -9,7 +9,8 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
 
-use super::values::{ValueClusters, read_value, written_value};
+use super::reads_and_writes::{read_value, written_value};
+use super::values::ValueClusters;
 use super::{Contradiction, NONE};
 use crate::history::{NEVER, TimedOp};
 use crate::linearizability::fast_path::Witness;

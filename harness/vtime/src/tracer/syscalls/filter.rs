@@ -4,7 +4,7 @@
 
 use libc::sock_filter;
 
-use super::{disk, fsync};
+use super::fsync;
 use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::arch::{AUDIT_ARCH, legacy};
 use crate::image::page::UNTRAPPED_SYSCALL_IP;
@@ -178,11 +178,39 @@ const TRAPPED_ON_NETWORK: &[i64] = &[
     libc::SYS_uname,
 ];
 
+/// System calls that are trapped only if disks are simulated. The filter also traps `mmap` for
+/// writable shared mappings of files. `sync_file_range` is absent, because it guarantees nothing.
+pub(super) const TRAPPED_ON_DISKS: &[i64] = &[
+    libc::SYS_write,
+    libc::SYS_pwrite64,
+    libc::SYS_writev,
+    libc::SYS_pwritev,
+    libc::SYS_pwritev2,
+    libc::SYS_fsync,
+    libc::SYS_fdatasync,
+    libc::SYS_msync,
+    libc::SYS_sync,
+    libc::SYS_syncfs,
+    libc::SYS_ftruncate,
+    libc::SYS_truncate,
+    libc::SYS_fallocate,
+    libc::SYS_sendfile,
+    libc::SYS_splice,
+    libc::SYS_copy_file_range,
+    libc::SYS_openat2,
+    legacy::SYS_creat,
+    legacy::SYS_mkdir,
+    libc::SYS_mkdirat,
+    legacy::SYS_rmdir,
+    legacy::SYS_symlink,
+    libc::SYS_symlinkat,
+];
+
 /// Returns whether a system call is trapped regardless of its arguments.
 pub(crate) fn is_trapped(call: i64, has_hosts: bool, has_disks: bool) -> bool {
     TRAPPED.contains(&call)
         || has_hosts && TRAPPED_ON_NETWORK.contains(&call)
-        || has_disks && disk::SYSCALLS.contains(&call)
+        || has_disks && TRAPPED_ON_DISKS.contains(&call)
 }
 
 /// Builds the BPF program that all nodes use.
@@ -200,7 +228,7 @@ pub(crate) fn build_program(has_hosts: bool, has_disks: bool) -> Vec<sock_filter
     for (calls, action) in [
         (TRAPPED, TRAP),
         (if has_hosts { TRAPPED_ON_NETWORK } else { &[] }, TRAP),
-        (if has_disks { disk::SYSCALLS } else { &[] }, TRAP),
+        (if has_disks { TRAPPED_ON_DISKS } else { &[] }, TRAP),
         (UNSUPPORTED, FAIL_ENOSYS),
         (fsync::SYSCALLS, SKIP),
     ] {

@@ -10,38 +10,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::{NODE_SHM_DIR, Syscall, SyscallAction, filter};
-use crate::arch::legacy;
 use crate::model::disk::SyncScope;
 use crate::tracer::World;
 use crate::tracer::state::WaitReason;
-
-/// System calls that are trapped only if disks are simulated. The filter also traps `mmap` for
-/// writable shared mappings of files. `sync_file_range` is absent, because it guarantees nothing.
-pub(super) const SYSCALLS: &[i64] = &[
-    libc::SYS_write,
-    libc::SYS_pwrite64,
-    libc::SYS_writev,
-    libc::SYS_pwritev,
-    libc::SYS_pwritev2,
-    libc::SYS_fsync,
-    libc::SYS_fdatasync,
-    libc::SYS_msync,
-    libc::SYS_sync,
-    libc::SYS_syncfs,
-    libc::SYS_ftruncate,
-    libc::SYS_truncate,
-    libc::SYS_fallocate,
-    libc::SYS_sendfile,
-    libc::SYS_splice,
-    libc::SYS_copy_file_range,
-    libc::SYS_openat2,
-    legacy::SYS_creat,
-    legacy::SYS_mkdir,
-    libc::SYS_mkdirat,
-    legacy::SYS_rmdir,
-    legacy::SYS_symlink,
-    libc::SYS_symlinkat,
-];
 
 /// Records the call's effect on the node's disk. Returns `None` if another handler must decide on
 /// the action.
@@ -72,7 +43,7 @@ fn has_handler(world: &World, call: &Syscall) -> bool {
         libc::SYS_write => call.args[2] as u32 >= filter::LARGE_WRITE_BYTES,
         libc::SYS_mmap => false,
         number => {
-            !SYSCALLS.contains(&number)
+            !filter::TRAPPED_ON_DISKS.contains(&number)
                 || filter::is_trapped(number, !world.network.hosts.is_empty(), false)
         }
     }
