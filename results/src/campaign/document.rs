@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::anomalies::{AnomalyCount, CellFailure};
 use super::records::{Cell, Records, Shard};
 
-/// The result of a campaign, as printed by `campaign --format json` and `merge --format json`.
+/// The result of a campaign, as printed by `campaign --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CampaignDocument {
     /// The name and version of this format.
