@@ -52,9 +52,6 @@ struct CampaignSection {
     /// Number of seeds for each combination of program and options.
     #[schemars(range(min = 1, max = MAX_RUNS))]
     seeds: Option<u32>,
-    /// Total number of runs, divided evenly among the combinations.
-    #[schemars(range(min = 1, max = MAX_RUNS))]
-    runs: Option<u32>,
     /// Time budget in minutes. No new run starts after it expires.
     #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
     minutes: Option<f64>,
@@ -356,33 +353,21 @@ impl CampaignSection {
                                       self-check",
             );
         }
-        let (per_cell, remainder) = match (self.seeds, self.runs, self.minutes) {
-            (Some(_), Some(_), _) => {
-                return at.error("runs", "`seeds` and `runs` cannot be used together");
-            }
-            (Some(seeds), ..) => (seeds, 0),
-            (_, Some(runs), _) => (runs / count, runs % count),
-            (.., Some(_)) => (MAX_TIMED_SEEDS.min(MAX_RUNS / count), 0),
-            _ => (DEFAULT_SEEDS, 0),
+        let per_cell = match (self.seeds, self.minutes) {
+            (Some(seeds), _) => seeds,
+            (None, Some(_)) => MAX_TIMED_SEEDS.min(MAX_RUNS / count),
+            (None, None) => DEFAULT_SEEDS,
         };
-        if per_cell == 0 {
-            at.error(
-                "runs",
-                format!(
-                    "`runs` must be at least {count}, the number of combinations of programs \
-                         and options"
-                ),
-            );
-        } else if per_cell.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
+        if per_cell.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
             at.error(
                 "seeds",
                 format!("a campaign is limited to {MAX_CELLS} combinations and {MAX_RUNS} runs"),
             );
         }
-        for (number, cell) in (0..).zip(cells) {
+        for cell in cells {
             cell.planned_runs = match cell.control.and(self.minutes) {
                 Some(_) => per_cell.min(MAX_TIMED_CONTROL_SEEDS),
-                None => per_cell + u32::from(number < remainder),
+                None => per_cell,
             };
         }
     }

@@ -32,12 +32,12 @@ fn expands_lists_and_appends_controls() {
             .collect()
     };
     assert_eq!(
-        cells("runs = 9").join(", "),
-        "a node_count=3 3, a node_count=5 2, b node_count=3 2, b node_count=5 2, no-gossip  5, reference  3"
+        cells("seeds = 2").join(", "),
+        "a node_count=3 2, a node_count=5 2, b node_count=3 2, b node_count=5 2, no-gossip  5, reference  3"
     );
     assert_eq!(
-        cells("runs = 9\nmust_fail = 'a'").join(", "),
-        "b node_count=3 5, b node_count=5 4, a node_count=3 4, a node_count=5 4, reference  3"
+        cells("seeds = 2\nmust_fail = 'a'").join(", "),
+        "b node_count=3 2, b node_count=5 2, a node_count=3 2, a node_count=5 2, reference  3"
     );
 }
 
@@ -75,8 +75,7 @@ fn shares_time_fairly_and_favors_failing_cells() {
 #[test]
 fn reports_invalid_campaign_files() {
     for (head, run, expected) in [
-        ("seeds = 2\nruns = 9", RUN, "cannot be used together"),
-        ("runs = 3", RUN, "must be at least 4,"),
+        ("seeds = 5000000", RUN, "is limited to"),
         ("must_fail = 'c'", RUN, "unknown program `c`"),
         ("must_fail = 'a'\nmust_pass = 'b'", RUN, "nothing to test"),
         (
@@ -129,7 +128,7 @@ proptest! {
 #[test]
 fn accepts_workload_alias() {
     let run = "workload = 'counter'\n[[program]]\nname = 'c'\nbin = './c'\nworkloads = ['counter']";
-    let cells = parse("runs = 9", run).expect("a campaign").cells;
+    let cells = parse("seeds = 2", run).expect("a campaign").cells;
     let cell = cells.iter().find(|cell| cell.program.name == "c");
     assert_eq!(cell.expect("a cell").options.workload, "g-counter");
 }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Case, CountedLine, DEFAULT_TIMEOUT_MS, non_blank_lines};
+use super::{Case, CountedLine, DEFAULT_TIMEOUT_MS};
 use crate::options::{MAX_DURATION_MS, unknown_name_message};
 use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::TableCursor;
@@ -23,10 +23,7 @@ pub(crate) struct RawCase {
     input: String,
     /// The lines expected on stdout: JSON with variables, plain text, or a /regular expression/.
     output: String,
-    /// Lines that must not appear on stdout.
-    #[serde(default)]
-    never: String,
-    /// Lines that must appear a given number of times.
+    /// Lines that must appear a given number of times. With `times = 0`, a line must not appear.
     #[serde(default)]
     count: Vec<RawCount>,
     /// Whether to also check the order of lines and the `msg_id` of responses.
@@ -65,17 +62,8 @@ impl RawCase {
         let parsed =
             parsed.map_err(|error| at.error_at_substring("output", &error.line, error.to_string()));
         let mut case = parsed.unwrap_or_default();
-        let never = non_blank_lines(&self.never)
-            .into_iter()
-            .map(|line| ("never", line, "0".to_owned()));
-        let counts = self.count.iter().map(|one| {
-            (
-                "count",
-                to_plain_string(&one.line),
-                to_plain_string(&one.times),
-            )
-        });
-        for (key, line, times) in never.chain(counts) {
+        for count in &self.count {
+            let (line, times) = (to_plain_string(&count.line), to_plain_string(&count.times));
             let (min, max) = times.split_once("..").unwrap_or((&times, &times));
             let max = if max.is_empty() {
                 Ok(usize::MAX)
@@ -83,7 +71,7 @@ impl RawCase {
                 max.parse()
             };
             match (case.parse_counted_line(&line), min.parse(), max) {
-                (Err(error), ..) => at.error_at_substring(key, &line, error.to_string()),
+                (Err(error), ..) => at.error_at_substring("count", &line, error.to_string()),
                 (Ok(line), Ok(min), Ok(max)) if min <= max => {
                     case.counted.push(CountedLine {
                         line,
@@ -91,7 +79,7 @@ impl RawCase {
                     });
                 }
                 _ => at.error_at_substring(
-                    key,
+                    "count",
                     "times",
                     "`times`: expected a number, \"2..4\", or \"2..\"",
                 ),

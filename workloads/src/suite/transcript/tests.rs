@@ -62,7 +62,8 @@ fn variable_binding_backtracks() {
 
 #[test]
 fn checks_counted_and_forbidden_lines() {
-    let more = "never = '{\"n\":\"{x: > 5}\"}'\ncount = [{ line = { n = 1 }, times = '2..3' }]";
+    let more = "count = [{ line = { n = '{x: > 5}' }, times = 0 }, \
+                { line = { n = 1 }, times = '2..3' }]";
     let case = case("", "", more).expect("the case is valid");
     let note = |all: &[u8]| {
         case.check(
@@ -102,7 +103,11 @@ fn reports_invalid_cases() {
             "refers to `x`, which no earlier line captures",
         ),
         (r#"{"a":".*"}"#, "", "use \"{_}\""),
-        ("", "never = '{\"a\": 1'", "is not valid JSON"),
+        (
+            "",
+            "count = [{ line = '{\"a\": 1', times = 0 }]",
+            "is not valid JSON",
+        ),
         (
             "",
             "count = [{ line = 'a', times = 'often' }]",
