@@ -140,9 +140,9 @@ fn measure(change: &Change, bug: Option<&str>) -> Totals {
         let mut count_restarts = |event: &Event| {
             if let Event::Fault(it) = event
                 && !it.is_start
-                && matches!(it.fault, Fault::Kill | Fault::Power)
+                && matches!(it.spec.kind, Fault::Kill | Fault::Power)
             {
-                totals.messages += RESTART_MESSAGES * it.nodes.len() as u64;
+                totals.messages += RESTART_MESSAGES * it.spec.nodes.len() as u64;
             }
         };
         let report = simulate_plan(&plan, node, bug, &mut count_restarts).expect("a run");

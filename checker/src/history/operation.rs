@@ -126,6 +126,8 @@ impl Operation {
 /// One event in `history.jsonl`. The field names follow Jepsen's history format.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct HistoryLine {
+    /// The position of this event among all events of the history and the journal, from 0.
+    pub seq: u64,
     /// The 0-based index of this event in the history.
     pub index: u64,
     /// The time of the event, in nanoseconds since the start of the run.
@@ -159,9 +161,12 @@ pub struct HistoryLine {
     pub commit_ts: Option<i64>,
 }
 
-impl From<&Invocation> for HistoryLine {
-    fn from(op: &Invocation) -> Self {
+impl HistoryLine {
+    /// Creates the line for the start of an operation.
+    #[must_use]
+    pub fn invocation(seq: u64, op: &Invocation) -> Self {
         Self {
+            seq,
             index: op.index,
             time: op.time_ns,
             process: op.process,
@@ -176,10 +181,10 @@ impl From<&Invocation> for HistoryLine {
             commit_ts: None,
         }
     }
-}
 
-impl From<&Operation> for HistoryLine {
-    fn from(op: &Operation) -> Self {
+    /// Creates the line for the end of an operation.
+    #[must_use]
+    pub fn completion(seq: u64, op: &Operation) -> Self {
         Self {
             index: op.completion.index,
             time: op.completion.time_ns,
@@ -188,7 +193,37 @@ impl From<&Operation> for HistoryLine {
             message: op.completion.message,
             error: op.completion.error.clone(),
             commit_ts: op.completion.commit_ts,
-            ..Self::from(&op.invocation)
+            ..Self::invocation(seq, &op.invocation)
+        }
+    }
+}
+
+impl From<HistoryLine> for Invocation {
+    fn from(line: HistoryLine) -> Self {
+        Self {
+            index: line.index,
+            time_ns: line.time,
+            process: line.process,
+            f: line.f,
+            key: line.key,
+            value: line.value,
+            node: line.node.unwrap_or_default(),
+            message: line.message,
+            is_final: line.is_final,
+        }
+    }
+}
+
+impl From<HistoryLine> for Completion {
+    fn from(line: HistoryLine) -> Self {
+        Self {
+            index: line.index,
+            time_ns: line.time,
+            kind: line.kind,
+            value: line.value,
+            message: line.message,
+            error: line.error,
+            commit_ts: line.commit_ts,
         }
     }
 }

@@ -91,10 +91,6 @@ mod tests {
     #[test]
     fn rules_apply_to_nested_messages() {
         assert_eq!(
-            display_text("partition: nothing passes n1>n0 (ends)"),
-            "partition: all messages dropped on n1>n0 (ends)"
-        );
-        assert_eq!(
             display_text(
                 "n0 ended by itself before it answered init: exit code 1, \
                  and nothing on its stderr."

@@ -17,7 +17,7 @@ pub(super) fn log_event(event: &Event) {
         }
         Event::Message(message) => log_message(message),
         Event::Fault(event) => {
-            let fault = &event.description;
+            let fault = tracing::field::display(&event.spec);
             match event.is_start {
                 true => debug!(time_ns, fault, "fault injected"),
                 false => debug!(time_ns, fault, "fault healed"),

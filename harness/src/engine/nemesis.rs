@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use workloads::event::{DropReason, NodeEventKind};
+use workloads::event::{DropReason, NodeEventKind, Selection};
 use workloads::scenario::{ExpectedText, ResponseCount};
 
 use super::phases::Phase;
@@ -168,16 +168,17 @@ impl<'a> Engine<'a> {
             self.nemesis.await_responses(index, responses);
         }
         if fault.aim.is_at_leader && !self.nemesis.aimed.contains_key(&index) {
-            let (node, role) = match self.adapters.leader.current {
-                Some(leader) => (leader, "the leader"),
-                None => (self.busiest_node(), "the busiest node"),
+            let (node, selection) = match self.adapters.leader.current {
+                Some(leader) => (leader, Selection::Leader),
+                None => (self.busiest_node(), Selection::BusiestNode),
             };
-            let name = format!("{} ({role})", plan.node_ids[node]);
-            self.nemesis.aimed.insert(index, fault.at_node(node, &name));
+            self.nemesis
+                .aimed
+                .insert(index, fault.at_node(node, selection));
         }
         let fault = &*self.fault(index);
         let victims = self.victims(fault).into_iter();
-        self.record_fault(fault, true);
+        self.record_fault(index, fault, true);
         match &fault.action {
             FaultAction::Links { links, effect } => {
                 self.router.links.add_fault(index, links, *effect);
@@ -203,7 +204,7 @@ impl<'a> Engine<'a> {
         }
         let fault = &*self.fault(index);
         let victims = self.victims(fault).into_iter();
-        self.record_fault(fault, false);
+        self.record_fault(index, fault, false);
         self.adapters.on_healed(self.now_ns);
         match &fault.action {
             FaultAction::Links { .. } => self.router.links.remove_fault(index),

@@ -1,10 +1,9 @@
 //! Power loss: kills nodes, rolls back their disks, and starts the faults that wait for a sync.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use checker::formatting::format_truncated_list;
-use vtime::LostChange;
-use workloads::event::NodeEventKind;
+use workloads::event::{LostChange, NodeEventKind};
 
 use super::node_state::NodeState;
 use super::phases::Phase;
@@ -94,12 +93,31 @@ impl Engine<'_> {
     }
 
     /// Records the changes that a node's disk has lost.
-    pub(super) fn on_changes_lost(&mut self, node: usize, changes: &[LostChange]) {
+    pub(super) fn on_changes_lost(&mut self, node: usize, changes: &[vtime::LostChange]) {
         if changes.is_empty() {
             return;
         }
-        let changes = changes.iter().map(ToString::to_string);
-        let description = format_truncated_list(changes, MAX_LISTED_CHANGES);
-        self.record_node_event(node, NodeEventKind::LostChanges(description));
+        let total = changes.len();
+        let listed = changes.iter().take(MAX_LISTED_CHANGES);
+        let changes = listed.map(to_recorded_change).collect();
+        self.record_node_event(node, NodeEventKind::LostChanges { changes, total });
+    }
+}
+
+/// Converts the paths of a change to strings, because JSON cannot hold invalid UTF-8.
+fn to_recorded_change(change: &vtime::LostChange) -> LostChange {
+    let text = |path: &Path| path.to_string_lossy().into_owned();
+    match change {
+        vtime::LostChange::Bytes(path, count) => LostChange::Bytes {
+            path: text(path),
+            count: *count,
+        },
+        vtime::LostChange::Truncation(path) => LostChange::Truncation(text(path)),
+        vtime::LostChange::Creation(path) => LostChange::Creation(text(path)),
+        vtime::LostChange::Removal(path) => LostChange::Removal(text(path)),
+        vtime::LostChange::Rename(from, to) => LostChange::Rename {
+            from: text(from),
+            to: text(to),
+        },
     }
 }

@@ -147,7 +147,7 @@ impl Engine<'_> {
             message,
             op,
         };
-        self.record_node_event(node, NodeEventKind::Problem(event));
+        self.record_node_event(node, NodeEventKind::Problem(Box::new(event)));
         let is_test_broken = match problem.category() {
             ProblemCategory::Start => self.plan.has_adapters(),
             ProblemCategory::Note => false,
@@ -158,22 +158,13 @@ impl Engine<'_> {
         }
     }
 
-    /// Records the start or end of a fault.
-    pub(super) fn record_fault(&mut self, fault: &PlannedFault, is_start: bool) {
-        let ids = &self.endpoint_names;
-        let nodes = fault
-            .action
-            .nodes()
-            .into_iter()
-            .map(|i| ids[i].to_string())
-            .collect();
-        let description = format!("{}: {}", fault.fault, fault.what);
+    /// Records the start or end of the fault with the index `id`.
+    pub(super) fn record_fault(&mut self, id: usize, fault: &PlannedFault, is_start: bool) {
         self.emit(Event::Fault(FaultEvent {
             time_ns: self.now_ns,
-            fault: fault.fault,
+            id,
             is_start,
-            description,
-            nodes,
+            spec: Box::new(self.plan.fault_spec(fault)),
         }));
     }
 }

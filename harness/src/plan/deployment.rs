@@ -100,7 +100,7 @@ impl Plan {
         let end_s = timed
             .for_s
             .map_or(limit_s, |for_s| limit_s.min(at_s + for_s));
-        let (what, action) =
+        let (partition, action) =
             sample_action(timed.kind, &self.options, &self.options.node_ids(), random);
         let mut fault = PlannedFault {
             begin_ns: (at_s * 1e9).round() as u64,
@@ -108,12 +108,12 @@ impl Plan {
             trigger: Trigger::MainPhase,
             until: Until::Recovery,
             fault: timed.kind,
-            what,
+            partition,
             action,
             aim: Aim::default(),
         };
         self.retarget(&mut fault, timed.victim, random);
-        fault.restrict_to_process(timed.process.clone());
+        fault.aim.process.clone_from(&timed.process);
         fault
     }
 

@@ -5,7 +5,7 @@
 
 use workloads::options::{Fault, Liveness};
 
-use super::{Aim, FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until};
+use super::{Aim, FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until, partition};
 
 impl Plan {
     /// Returns one permanent fault for each node of a random, largest minority.
@@ -18,7 +18,6 @@ impl Plan {
         random.shuffle(&mut nodes);
         let can_kill = self.options.nemesis.contains(&Fault::Kill);
         let to_fault = |&node: &usize| {
-            let id = &self.node_ids[node];
             let others = || (0..count).filter(|other| *other != node);
             let cut = |links| FaultAction::Links {
                 links,
@@ -27,17 +26,17 @@ impl Plan {
                     ..LinkEffect::default()
                 },
             };
-            let (fault, what, action) = match random.below(3 + u64::from(can_kill)) {
-                0 => (Fault::Pause, id.clone(), FaultAction::Pause(vec![node])),
+            let (fault, action) = match random.below(3 + u64::from(can_kill)) {
+                0 => (Fault::Pause, FaultAction::Pause(vec![node])),
                 1 => {
                     let links = others().map(|to| (node, to)).collect();
-                    (Fault::Oneway, format!("{id} cannot send"), cut(links))
+                    (Fault::Oneway, cut(links))
                 }
                 2 => {
                     let links = others().flat_map(|it| [(node, it), (it, node)]).collect();
-                    (Fault::Isolate, id.clone(), cut(links))
+                    (Fault::Isolate, cut(links))
                 }
-                _ => (Fault::Kill, id.clone(), FaultAction::Kill(vec![node])),
+                _ => (Fault::Kill, FaultAction::Kill(vec![node])),
             };
             PlannedFault {
                 begin_ns: 0,
@@ -45,7 +44,7 @@ impl Plan {
                 trigger: Trigger::Recovery { node },
                 until: Until::RunEnds,
                 fault,
-                what: format!("{what}, until the run ends"),
+                partition: (fault == Fault::Isolate).then(|| partition::isolating(vec![node])),
                 action,
                 aim: Aim::default(),
             }

@@ -1,9 +1,9 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
 mod deployment;
+mod fault_spec;
 mod fork;
 mod liveness;
-mod names;
 mod nemesis;
 mod omitted_ops;
 mod partition;

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
+use workloads::event::Partition;
 use workloads::options::{DEFAULT_NEMESIS_DELAY_MS, Fault};
 use workloads::random::{RandomStream, Seed};
 use workloads::scenario::{LinkFault, ResponseCount};
 
-use super::names::{format_links, format_nodes};
 use super::skew::ClockSkew;
 use super::{Aim, RareMessage, partition, power};
 
@@ -25,8 +25,9 @@ pub struct PlannedFault {
     pub until: Until,
     /// Kind of the fault.
     pub fault: Fault,
-    /// Description for reports.
-    pub what: String,
+    /// The topology that the links of `action` form, if the fault is a partition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partition: Option<Partition<usize>>,
     /// The effect of the fault.
     pub action: FaultAction,
     /// The leader or the single process that the action applies to, in a server scenario.
@@ -92,9 +93,9 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 /// The effect of a fault during its time window.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum FaultAction {
     /// Applies an effect to the messages on these directed links (from, to).
-    #[serde(rename = "links")]
     Links {
         /// The links, as pairs of node indexes.
         links: Vec<(usize, usize)>,
@@ -103,7 +104,6 @@ pub enum FaultAction {
     },
     /// Applies an effect to both directions of the TCP connections that one endpoint opens to
     /// another.
-    #[serde(rename = "connections")]
     Connections {
         /// The endpoint indexes of the client and of the server.
         link: (usize, usize),
@@ -112,19 +112,14 @@ pub enum FaultAction {
     },
     /// Holds back the messages that resemble the fault's trigger, until another rare message has
     /// been sent to the same node. The link (from, to) is replaced by that of the trigger.
-    #[serde(rename = "hold")]
     Hold((usize, usize)),
     /// Kills these nodes, and restarts them at the end.
-    #[serde(rename = "kill")]
     Kill(Vec<usize>),
     /// Kills these nodes, undoes unsynced changes to their files, and restarts them at the end.
-    #[serde(rename = "power")]
     Power(Vec<usize>),
     /// Pauses these nodes, and resumes them at the end.
-    #[serde(rename = "pause")]
     Pause(Vec<usize>),
     /// Skews the clocks of these nodes, and corrects them at the end.
-    #[serde(rename = "skew")]
     Skew {
         /// The nodes.
         nodes: Vec<usize>,
@@ -232,14 +227,14 @@ pub(super) fn generate_schedule(
                 (0.5 + random.next_f64()) * mean_length_ns
             };
             let until_ns = (at_ns + length_ns).min(end_ns);
-            let (description, action) = sample_action(fault, options, ids, &mut random);
+            let (partition, action) = sample_action(fault, options, ids, &mut random);
             let planned = PlannedFault {
                 begin_ns: at_ns as u64,
                 end_ns: until_ns as u64,
                 trigger: Trigger::MainPhase,
                 until: Until::Recovery,
                 fault,
-                what: description,
+                partition,
                 action,
                 aim: Aim::default(),
             };
@@ -251,81 +246,44 @@ pub(super) fn generate_schedule(
     all
 }
 
-/// Samples the effect of a fault on the nodes `ids`, and returns it with its description.
+/// Samples the effect of a fault on the nodes `ids`, and the topology if it is a partition.
 pub(super) fn sample_action(
     fault: Fault,
     options: &RunOptions,
     ids: &[String],
     random: &mut RandomStream,
-) -> (String, FaultAction) {
+) -> (Option<Partition<usize>>, FaultAction) {
     let nodes = ids.len();
     let scale = |ms: u64| (ms as f64 * delay_scale(options)).round() as u64;
-    match fault {
+    let action = match fault {
         Fault::Partition | Fault::Isolate => {
-            let sampled = match fault {
-                Fault::Isolate => partition::isolate_one(ids, random),
-                _ => partition::sample(ids, random),
+            let (partition, links) = match fault {
+                Fault::Isolate => partition::isolate_one(nodes, random),
+                _ => partition::sample(nodes, random),
             };
-            let effect = LinkEffect {
-                cut: true,
-                ..LinkEffect::default()
-            };
-            (
-                sampled.description,
-                FaultAction::Links {
-                    links: sampled.cut_links,
-                    effect,
-                },
-            )
+            return (Some(partition), fault_on_links(links, |e| e.cut = true));
         }
-        Fault::Oneway => {
-            let links = sample_one_way_links(nodes, random);
-            let effect = LinkEffect {
-                cut: true,
-                ..LinkEffect::default()
-            };
-            (
-                format!("nothing passes {}", format_links(&links, ids)),
-                FaultAction::Links { links, effect },
-            )
-        }
-        Fault::Loss => {
-            let percent = random.between(10, 50);
-            fault_on_all_links(nodes, format!("{percent}% of messages lost"), |e| {
-                e.loss_percent = percent;
-            })
-        }
-        Fault::Duplicate => {
-            let percent = random.between(20, 60);
-            let description = format!("{percent}% of messages arrive twice");
-            fault_on_all_links(nodes, description, |e| e.duplicate_percent = percent)
-        }
-        Fault::Reorder => {
-            let (percent, ms) = (random.between(20, 60), scale(random.between(20, 200)));
-            let description = format!("{percent}% of messages held back by up to {ms} ms");
-            fault_on_all_links(nodes, description, |e| {
-                (e.reorder_percent, e.reorder_ms) = (percent, ms);
-            })
-        }
+        Fault::Oneway => fault_on_links(sample_one_way_links(nodes, random), |e| e.cut = true),
+        Fault::Loss => fault_on_links(all_links(nodes), |e| {
+            e.loss_percent = random.between(10, 50);
+        }),
+        Fault::Duplicate => fault_on_links(all_links(nodes), |e| {
+            e.duplicate_percent = random.between(20, 60);
+        }),
+        Fault::Reorder => fault_on_links(all_links(nodes), |e| {
+            e.reorder_percent = random.between(20, 60);
+            e.reorder_ms = scale(random.between(20, 200));
+        }),
         Fault::Delay => sample_delay(nodes, scale(random.between(50, 500)), random),
-        Fault::Kill => {
-            let victims = sample_victims(nodes, random);
-            (format_nodes(&victims, ids), FaultAction::Kill(victims))
-        }
-        Fault::Power => {
-            let victims = power::sample_victims(nodes, random);
-            (format_nodes(&victims, ids), FaultAction::Power(victims))
-        }
-        Fault::Pause => {
-            let victims = sample_victims(nodes, random);
-            (format_nodes(&victims, ids), FaultAction::Pause(victims))
-        }
-        Fault::Skew => {
-            let (nodes, change) = (sample_victims(nodes, random), ClockSkew::sample(random));
-            let description = change.describe(&nodes, ids);
-            (description, FaultAction::Skew { nodes, change })
-        }
-    }
+        Fault::Kill => FaultAction::Kill(sample_victims(nodes, random)),
+        Fault::Power => FaultAction::Power(power::sample_victims(nodes, random)),
+        Fault::Pause => FaultAction::Pause(sample_victims(nodes, random)),
+        Fault::Skew => FaultAction::Skew {
+            nodes: sample_victims(nodes, random),
+            change: ClockSkew::sample(random),
+        },
+    };
+    (None, action)
 }
 
 /// Returns the factor by which `nemesis_delay` stretches the delays that faults add.
@@ -335,34 +293,19 @@ pub(super) fn delay_scale(options: &RunOptions) -> f64 {
         .map_or(1.0, |ms| ms / DEFAULT_NEMESIS_DELAY_MS)
 }
 
-fn fault_on_all_links(
-    nodes: usize,
-    description: String,
-    set: impl FnOnce(&mut LinkEffect),
-) -> (String, FaultAction) {
+fn fault_on_links(links: Vec<(usize, usize)>, set: impl FnOnce(&mut LinkEffect)) -> FaultAction {
     let mut effect = LinkEffect::default();
     set(&mut effect);
-    (
-        description,
-        FaultAction::Links {
-            links: all_links(nodes),
-            effect,
-        },
-    )
+    FaultAction::Links { links, effect }
 }
 
 /// Samples a fault that delays messages on half of all links.
-fn sample_delay(nodes: usize, ms: u64, random: &mut RandomStream) -> (String, FaultAction) {
+fn sample_delay(nodes: usize, ms: u64, random: &mut RandomStream) -> FaultAction {
     let mut links = all_links(nodes);
     random.shuffle(&mut links);
     links.truncate(links.len().div_ceil(2));
     links.sort_unstable();
-    let effect = LinkEffect {
-        delay_ms: ms,
-        ..LinkEffect::default()
-    };
-    let description = format!("{} links slower by {ms} ms", links.len());
-    (description, FaultAction::Links { links, effect })
+    fault_on_links(links, |e| e.delay_ms = ms)
 }
 
 fn all_links(nodes: usize) -> Vec<(usize, usize)> {

@@ -3,7 +3,6 @@
 use workloads::options::Fault;
 use workloads::random::RandomStream;
 
-use super::names::format_nodes;
 use super::{FaultAction, Plan, PlannedFault, Trigger, Until};
 
 /// The time for which the nodes stay down after the power loss of `power_at_sync`.
@@ -44,7 +43,7 @@ pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
         },
         until: Until::Recovery,
         fault: Fault::Power,
-        what: format_nodes(&nodes, ids),
+        partition: None,
         aim: super::Aim::default(),
         action: FaultAction::Power(nodes),
     }

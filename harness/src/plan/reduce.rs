@@ -3,7 +3,7 @@
 
 use workloads::options::LatencyDist;
 
-use super::{FaultAction, OmittedOps, Plan, PlannedFault, names};
+use super::{FaultAction, OmittedOps, Plan, PlannedFault};
 
 impl Plan {
     /// Returns a copy with `faults` as its fault schedule. Fault kinds that no longer occur are
@@ -56,7 +56,7 @@ impl Plan {
         let faults = self
             .faults
             .iter()
-            .filter_map(|f| f.restrict_to_nodes(&self.node_ids[..count.min(self.node_ids.len())]));
+            .filter_map(|f| f.restrict_to_nodes(count));
         let mut plan = self.with_faults(faults.collect());
         plan.node_ids.truncate(count);
         plan.options.node_count = count;
@@ -116,9 +116,8 @@ impl PlannedFault {
         (self.end_ns - self.begin_ns).div_ceil(1_000_000)
     }
 
-    /// Restricts the fault to the nodes `ids`. Returns `None` if it affects none of them.
-    fn restrict_to_nodes(&self, ids: &[String]) -> Option<Self> {
-        let count = ids.len();
+    /// Restricts the fault to the first `count` nodes. Returns `None` if it affects none of them.
+    fn restrict_to_nodes(&self, count: usize) -> Option<Self> {
         let action = match &self.action {
             FaultAction::Links { links, effect } => {
                 let inside = |(from, to): &&(usize, usize)| *from < count && *to < count;
@@ -138,31 +137,13 @@ impl PlannedFault {
             },
         };
         let is_effective = !action.nodes().is_empty();
+        // The remaining links of a partition no longer form its topology.
+        let keeps_topology = action == self.action || self.aim.is_at_leader;
         is_effective.then(|| Self {
-            what: self.describe_reduced(&action, ids),
+            partition: self.partition.clone().filter(|_| keeps_topology),
             action,
             ..self.clone()
         })
-    }
-
-    /// Returns the description of the fault after its action is reduced to `action`.
-    fn describe_reduced(&self, action: &FaultAction, ids: &[String]) -> String {
-        match action {
-            _ if *action == self.action || self.aim.is_at_leader => self.what.clone(),
-            FaultAction::Links { links, effect } if effect.cut => {
-                format!("nothing passes {}", names::format_links(links, ids))
-            }
-            FaultAction::Links { links, effect } if effect.delay_ms > 0 => {
-                format!("{} links slower by {} ms", links.len(), effect.delay_ms)
-            }
-            FaultAction::Links { .. } | FaultAction::Connections { .. } | FaultAction::Hold(_) => {
-                self.what.clone()
-            }
-            FaultAction::Kill(nodes) | FaultAction::Power(nodes) | FaultAction::Pause(nodes) => {
-                names::format_nodes(nodes, ids)
-            }
-            FaultAction::Skew { nodes, change } => change.describe(nodes, ids),
-        }
     }
 }
 
@@ -233,15 +214,15 @@ mod tests {
     fn description_omits_removed_nodes() {
         let plan = plan();
         let descriptions = |count: usize| -> Vec<String> {
-            let faults = plan.with_node_count(count).faults;
-            faults.into_iter().map(|f| f.what).collect()
+            let plan = plan.with_node_count(count);
+            Vec::from_iter(plan.faults.iter().map(|f| plan.fault_spec(f).to_string()))
         };
         for description in descriptions(2) {
             let names_removed_node = ["n2", "n3", "n4"].iter().any(|n| description.contains(n));
             assert!(!names_removed_node, "{description}");
         }
         assert!(
-            descriptions(2).contains(&"nothing passes n1>n0 n0>n1".to_owned()),
+            descriptions(2).contains(&"partition: all messages dropped on n1>n0 n0>n1".to_owned()),
             "{:?}",
             descriptions(2)
         );

@@ -2,7 +2,7 @@
 
 use workloads::options::Fault;
 use workloads::scenario::{
-    FailureMode, FaultTrigger, LinkFault, Process, Scenario, ScenarioFault, ScheduledFault, Signal,
+    FaultTrigger, LinkFault, Process, Scenario, ScenarioFault, ScheduledFault, Signal,
 };
 
 use super::{
@@ -60,21 +60,25 @@ impl Plan {
     pub(super) fn compile_fault(&self, scheduled: &ScheduledFault) -> Option<PlannedFault> {
         let names = self.endpoint_names();
         let index = |name: &str| names.iter().position(|other| *other == name);
-        let (fault, what, action) = match &scheduled.fault {
+        let (fault, action) = match &scheduled.fault {
             ScenarioFault::Signal { process, signal } => {
-                let (nodes, name) = (vec![index(process)?], process.clone());
+                let nodes = vec![index(process)?];
                 match signal {
-                    Signal::Kill => (Fault::Kill, name, FaultAction::Kill(nodes)),
-                    Signal::Pause => (Fault::Pause, name, FaultAction::Pause(nodes)),
+                    Signal::Kill => (Fault::Kill, FaultAction::Kill(nodes)),
+                    Signal::Pause => (Fault::Pause, FaultAction::Pause(nodes)),
                 }
             }
             ScenarioFault::Link { from, to, flaw } => {
-                let (fault, effect) = describe_link_fault(*flaw);
+                let fault = match flaw {
+                    LinkFault::Cut { .. } => Fault::Partition,
+                    LinkFault::Delay { .. } | LinkFault::Slow { .. } => Fault::Delay,
+                    LinkFault::Loss { .. } => Fault::Loss,
+                };
                 let action = FaultAction::Connections {
                     link: (index(from)?, index(to)?),
                     effect: *flaw,
                 };
-                (fault, format!("{from} to {to}, {effect}"), action)
+                (fault, action)
             }
         };
         let (trigger, begin_s) = match &scheduled.trigger {
@@ -95,37 +99,9 @@ impl Plan {
                 (None, None) => Until::RunEnds,
             },
             fault,
-            what,
+            partition: None,
             action,
             aim: Aim::default(),
         })
-    }
-}
-
-/// Returns the kind of a link fault, and a description of its effect.
-fn describe_link_fault(fault: LinkFault) -> (Fault, String) {
-    let verb = |mode| match mode {
-        FailureMode::Reset => "reset",
-        FailureMode::BlackHole => "black-holed",
-        FailureMode::Close => "closed",
-    };
-    match fault {
-        LinkFault::Cut { how } => (Fault::Partition, format!("connections are {}", verb(how))),
-        LinkFault::Delay { latency_ms } => (Fault::Delay, format!("{latency_ms} ms each way")),
-        LinkFault::Slow { bytes_per_s } => {
-            (Fault::Delay, format!("limited to {bytes_per_s} bytes/s"))
-        }
-        LinkFault::Loss {
-            probability,
-            how,
-            after_bytes,
-            count,
-        } => {
-            let percent = (probability * 1e4).round() / 1e2;
-            let mut text = format!("{percent}% of connections are {}", verb(how));
-            text.extend((after_bytes > 0).then(|| format!(" after {after_bytes} bytes")));
-            text.extend(count.map(|count| format!(" (at most {count})")));
-            (Fault::Loss, text)
-        }
     }
 }

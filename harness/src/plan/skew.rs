@@ -3,8 +3,6 @@
 use serde::{Deserialize, Serialize};
 use workloads::random::RandomStream;
 
-use super::names::format_nodes;
-
 /// The skew of a node's clocks. The default is no skew.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClockSkew {
@@ -35,20 +33,6 @@ impl ClockSkew {
             }
         }
     }
-
-    /// Describes this skew on `nodes` for reports.
-    pub(super) fn describe(self, nodes: &[usize], ids: &[String]) -> String {
-        let names = format_nodes(nodes, ids);
-        if self.drift_ppm == 0 {
-            let ms = self.offset_ns / 1_000_000;
-            let how = if ms > 0 { "ahead" } else { "behind" };
-            format!("wall clock {} ms {how} at {names}", ms.abs())
-        } else {
-            let how = if self.drift_ppm > 0 { "fast" } else { "slow" };
-            let percent = self.drift_ppm.abs() as f64 / 10_000.0;
-            format!("all clocks {percent}% too {how} at {names}")
-        }
-    }
 }
 
 #[cfg(test)]
@@ -69,18 +53,5 @@ mod tests {
             directions.insert((offset_ns.signum(), drift_ppm.signum()));
         }
         assert_eq!(directions.len(), 4);
-    }
-
-    #[test]
-    fn describes_offset_and_drift() {
-        let describe = |offset_ns, drift_ppm| {
-            let change = ClockSkew {
-                offset_ns,
-                drift_ppm,
-            };
-            change.describe(&[1, 3], &crate::plan::names::default_ids(9))
-        };
-        insta::assert_snapshot!(describe(-1_250_000_000, 0), @"wall clock 1250 ms behind at n1 n3");
-        insta::assert_snapshot!(describe(0, 12_000), @"all clocks 1.2% too fast at n1 n3");
     }
 }

@@ -2,18 +2,14 @@
 //! has just sent a rare message.
 
 use serde::{Deserialize, Serialize};
+use workloads::event::Selection;
 use workloads::options::{Fault, NemesisTarget};
 use workloads::random::RandomStream;
 use workloads::scenario::deployment::Victim;
 
-use super::names::format_nodes;
 use super::nemesis::delay_scale;
-use super::{FaultAction, Plan, PlanError, PlannedFault, Trigger};
+use super::{FaultAction, Plan, PlanError, PlannedFault, Trigger, partition};
 
-/// The text that stands for the target in the description of an aimed fault.
-const LEADER: &str = "the leader";
-/// The same for a fault that a message triggers.
-const SENDER: &str = "the sender";
 /// The longest time between a rare message and its fault, at the default `nemesis_delay`.
 const MAX_REACTION_NS: f64 = 20e6;
 
@@ -26,6 +22,9 @@ pub struct Aim {
     pub is_at_leader: bool,
     /// The name of the only process that is killed or paused on each node.
     pub process: Option<String>,
+    /// The rule by which the engine has chosen the target. `None` in a plan.
+    #[serde(skip)]
+    pub selection: Option<Selection>,
 }
 
 /// The messages that trigger a fault. A message is rare if its sender has not sent one of the same
@@ -88,7 +87,7 @@ impl Plan {
             if takes_one {
                 let on_target = self.processes_on(fault.action.nodes()[0]);
                 let names = Vec::from_iter(on_target.map(|it| self.processes[it].name.clone()));
-                fault.restrict_to_process(random.choose(&names).cloned().flatten());
+                fault.aim.process = random.choose(&names).cloned().flatten();
             }
         }
         Ok(())
@@ -112,14 +111,8 @@ impl Plan {
             timeout_ns: interval_ns,
         });
         match fault.fault {
-            Fault::Delay => {
-                fault.action = FaultAction::Hold((0, 1));
-                fault.what = "a rare message is held back".to_owned();
-            }
-            _ => {
-                self.retarget(fault, Victim::Leader, random);
-                fault.what = fault.what.replace(LEADER, SENDER);
-            }
+            Fault::Delay => fault.action = FaultAction::Hold((0, 1)),
+            _ => self.retarget(fault, Victim::Leader, random),
         }
     }
 
@@ -140,49 +133,36 @@ impl Plan {
                 vec![count + slot.unwrap_or_else(|| random.between(0, clients as u64 - 1) as usize)]
             }
         };
-        let mut ids = self.node_ids.clone();
         fault.aim.is_at_leader = victim == Victim::Leader;
-        if fault.aim.is_at_leader {
-            ids[0] = LEADER.to_owned();
-        }
-        fault.what = format_nodes(&targets, &ids);
         match &mut fault.action {
             FaultAction::Links { links, .. } => {
                 let all = (0..count).flat_map(|a| (0..count).map(move |b| (a, b)));
                 let is_cut = |(a, b): &_| a != b && (targets.contains(a) || targets.contains(b));
                 *links = all.filter(is_cut).collect();
+                fault.partition = Some(partition::isolating(targets));
             }
-            FaultAction::Skew { nodes, change } => {
-                fault.what = change.describe(&targets, &ids);
-                *nodes = targets;
-            }
-            FaultAction::Kill(nodes) | FaultAction::Power(nodes) | FaultAction::Pause(nodes) => {
-                *nodes = targets;
-            }
+            FaultAction::Kill(nodes)
+            | FaultAction::Power(nodes)
+            | FaultAction::Pause(nodes)
+            | FaultAction::Skew { nodes, .. } => *nodes = targets,
             FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
         }
     }
 }
 
 impl PlannedFault {
-    /// Limits a kill or pause to the process `name` of each node, if it is given.
-    pub(super) fn restrict_to_process(&mut self, name: Option<String>) {
-        if let Some(name) = &name {
-            self.what = format!("{name} on {}", self.what);
-        }
-        self.aim.process = name;
-    }
-
-    /// Returns this fault with node 0 and the node `target` exchanged. `name` describes that node.
+    /// Returns this fault with node 0 and the node `target` exchanged.
     #[must_use]
-    pub fn at_node(&self, target: usize, name: &str) -> Self {
+    pub fn at_node(&self, target: usize, selection: Selection) -> Self {
         let swap = |node: &mut usize| match *node {
             0 => *node = target,
             other if other == target => *node = 0,
             _ => {}
         };
         let mut fault = self.clone();
-        fault.what = self.what.replace(SENDER, LEADER).replace(LEADER, name);
+        fault.aim.selection = Some(selection);
+        let groups = fault.partition.iter_mut().flat_map(|it| &mut it.groups);
+        groups.flatten().for_each(swap);
         match &mut fault.action {
             FaultAction::Links { links, .. } => {
                 links.iter_mut().flat_map(|(a, b)| [a, b]).for_each(swap);

@@ -68,7 +68,9 @@ impl PlannedFault {
             let (begin, end) = (self.begin_ns, self.end_ns);
             return Some(format!("has an invalid time range: {begin} ns to {end} ns"));
         }
-        if let Some(node) = self.action.nodes().into_iter().find(|node| *node >= nodes) {
+        let groups = self.partition.iter().flat_map(|it| it.groups.concat());
+        let mut targets = self.action.nodes().into_iter().chain(groups);
+        if let Some(node) = targets.find(|node| *node >= nodes) {
             return Some(format!(
                 "targets node {node}, but the highest node index is {}",
                 nodes - 1
@@ -88,7 +90,7 @@ impl PlannedFault {
         };
         let is_valid = is_valid
             && !matches!(self.trigger, Trigger::Message(it) if it.reaction_ns > MAX_DURATION_NS);
-        (!is_valid).then(|| format!("has a value that is out of range: {}", self.what))
+        (!is_valid).then(|| format!("({}) has a value that is out of range", self.fault))
     }
 }
 

@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use checker::report::display_text;
-use results::run_dir::{JournalEvent, JournalLine};
+use results::run_dir::JournalLine;
 
 /// A journal line, prepared for display.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,8 +18,8 @@ impl DescribedLine {
     pub(super) fn new(line: &[u8]) -> Self {
         match JournalLine::parse(line) {
             Ok(parsed) => Self {
-                time_ns: Some(parsed.time),
-                text: describe_event(&parsed),
+                time_ns: Some(parsed.event.time_ns()),
+                text: parsed.event.to_string(),
             },
             Err(_) => Self::raw(line),
         }
@@ -51,25 +50,4 @@ pub(crate) fn format_seconds(time_ns: u64) -> String {
         time_ns / 1_000_000_000,
         time_ns % 1_000_000_000
     )
-}
-
-/// Describes the event of a journal line, without its time.
-pub(crate) fn describe_event(line: &JournalLine<'_>) -> String {
-    let src = line.src.as_deref().unwrap_or_default();
-    let dest = line.dest.as_deref().unwrap_or_default();
-    let reason = display_text(line.why.as_deref().unwrap_or_default());
-    let message = match line.id {
-        Some(id) => format!("message {id}"),
-        None => "a message".to_owned(),
-    };
-    match line.event {
-        JournalEvent::Send => {
-            let body = line.body.map_or("", |body| body.get());
-            format!("{src} sends {message} to {dest}: {body}")
-        }
-        JournalEvent::Deliver => format!("{message} from {src} reaches {dest}"),
-        JournalEvent::Drop => format!("{message} from {src} to {dest} is dropped: {reason}"),
-        JournalEvent::Fault => reason.into_owned(),
-        JournalEvent::Node => format!("{src}: {reason}"),
-    }
 }

@@ -6,12 +6,12 @@ use results::document::{
     DeterminismLevel, Evidence, LinkCounts, NodeExit, NodeReport, Stats, TimeMode,
 };
 use results::run_dir::EvidenceQuery;
+use results::run_dir::RecordingSummary;
 use results::{RunDir, VerdictDocument};
 use workloads::{Workload, checks};
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
-use super::recorder::RecordingSummary;
 use crate::driver;
 use crate::engine::{EngineOutcome, TrafficCounts};
 use crate::plan::Plan;

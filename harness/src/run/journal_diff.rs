@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use results::run_dir::{JournalLine, JournalReader, RunDirError};
+use workloads::Event;
 
 use super::describe::DescribedLine;
 
@@ -95,9 +96,12 @@ fn divergence_at(
 ) -> Comparison {
     let parse = |line: Option<&[u8]>| {
         line.and_then(|l| {
-            JournalLine::parse(l)
-                .ok()
-                .map(|p| (p.time, line_endpoints(&p)))
+            JournalLine::parse(l).ok().map(|p| {
+                (
+                    p.event.time_ns(),
+                    Vec::from_iter(event_endpoints(&p.event).map(str::to_owned)),
+                )
+            })
         })
     };
     let (parsed_a, parsed_b) = (parse(a), parse(b));
@@ -127,10 +131,14 @@ fn divergence_at(
     }))
 }
 
-/// Returns the nodes and clients that a line involves: the sender and receiver, or a single node.
-fn line_endpoints(line: &JournalLine<'_>) -> Vec<String> {
-    let names = [line.src.as_deref(), line.dest.as_deref()];
-    names.into_iter().flatten().map(str::to_owned).collect()
+/// Returns the nodes and clients that an event involves: the sender and receiver, or a single node.
+fn event_endpoints(event: &Event) -> impl Iterator<Item = &str> {
+    let names = match event {
+        Event::Message(message) => [Some(&*message.src), Some(&*message.dest)],
+        Event::Node(event) => [Some(&*event.node), None],
+        _ => [None, None],
+    };
+    names.into_iter().flatten()
 }
 
 /// The most recent journal lines for each node and client.
@@ -152,10 +160,7 @@ impl RecentLines {
             return;
         };
         let shared: Rc<[u8]> = line.into();
-        for name in [parsed.src.as_deref(), parsed.dest.as_deref()]
-            .into_iter()
-            .flatten()
-        {
+        for name in event_endpoints(&parsed.event) {
             if !self.by_endpoint.contains_key(name) {
                 if self.by_endpoint.len() >= MAX_ENDPOINTS {
                     continue;

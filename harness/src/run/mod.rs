@@ -24,12 +24,10 @@ pub(crate) mod describe;
 pub(crate) mod diff_summary;
 mod document;
 pub mod environment;
-mod event_reader;
 mod host;
 mod journal_diff;
 mod recheck;
 pub mod recorded_run;
-mod recorder;
 pub mod report;
 pub mod transcript;
 mod verify;
@@ -39,7 +37,7 @@ use std::time::Instant;
 
 use checker::Verdict;
 use results::document::EnvironmentDocument;
-use results::run_dir::{NODES_DIR, RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
+use results::run_dir::{EventWriter, NODES_DIR, RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
 use results::{RunDir, VerdictDocument};
 use workloads::checks::RunReport;
 use workloads::random::Seed;
@@ -61,7 +59,6 @@ pub use describe::DescribedLine;
 use host::Host;
 pub use journal_diff::{Comparison, Divergence, compare_journals};
 pub use recheck::recheck;
-use recorder::RunRecorder;
 pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, depends_on_other_runs, with_check};
 
 /// The parameters of a run.
@@ -213,7 +210,7 @@ pub(crate) async fn run_with_milestones(
         let environment = capture_environment(&selected_clock, workload, program, &nodes_dir);
         directory.write_environment(&environment)?;
     }
-    let mut recorder = RunRecorder::create(&directory)?;
+    let mut recorder = EventWriter::create(&directory)?;
     let mut host = Host::open(selected_clock, plan, workload, &nodes_dir).await?;
     let mut spec = RunSpec {
         plan,

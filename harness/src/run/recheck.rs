@@ -2,11 +2,10 @@
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::run_dir::{EvidenceQuery, RunDirError};
+use results::run_dir::{EventReader, EvidenceQuery, RunDirError};
 use workloads::checks::RunChecks;
 use workloads::{RunSetup, resolve_workload};
 
-use super::event_reader::replay_events;
 use super::{RunError, depends_on_other_runs};
 use crate::run::recorded_run::RecordedRun;
 
@@ -29,7 +28,9 @@ pub fn recheck(
         node_ids: &plan.node_ids,
     };
     let mut checks = RunChecks::new(workload, &setup);
-    replay_events(directory, plan, &mut |event| checks.on_event(event))?;
+    for event in EventReader::open(directory)? {
+        checks.on_event(&event?);
+    }
     let ended_early = plan.options.stop_on_violation && checks.is_violated();
     if !verdict.is_complete() || ended_early {
         checks.on_interrupt();

@@ -284,13 +284,13 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(check(&verdict, "coverage")["figures"]["leader_changes"], 1);
     let journal = read_journal(&json!({"run_dir": starter.0.file_path("run")}));
-    let faults = journal.iter().filter(|line| line["body"]["begins"] == true);
+    let faults = journal.iter().filter(|line| line["state"] == "start");
     let faults: Vec<_> = faults.collect();
-    let names = Vec::from_iter(faults.iter().filter_map(|line| line["why"].as_str()));
-    assert!(
-        names[0].contains("n2 (the leader)") && names[1].contains("n1 (the leader)"),
-        "{names:?}"
-    );
+    for (fault, leader) in faults.iter().zip(["n2", "n1"]) {
+        let target = (&fault["nodes"], &fault["selection"]);
+        assert_eq!(target, (&json!([leader]), &json!("leader")));
+    }
+    assert!(faults.len() >= 2, "{faults:?}");
     let start_ns = faults[0]["time"].as_u64().expect("a time");
     let history = starter.history();
     let served = history

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use results::run_dir::JournalEvent;
 use serde_json::Value;
+use workloads::Event;
+use workloads::event::{FaultEffect, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
 use workloads::options::Fault;
 
 use super::proc::{self, find_pids_by_arg, poll_until, process_state};
 use super::program::{Program, python_node, python_script};
-use super::run::{JournalEntry, RunBuilder, RunOutput};
+use super::run::{RunBuilder, RunOutput, faults, messages};
 
 /// Returns a three-second run on five nodes, with frequent faults of the given kinds.
 fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> RunBuilder<'a> {
@@ -24,44 +25,41 @@ fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> R
 /// The (source, destination) links that a planned fault cuts.
 type Links = BTreeSet<(String, String)>;
 
-/// Returns each planned fault's description, as it appears in the journal, and the links that it
-/// affects.
-fn planned_fault_links(outcome: &RunOutput) -> Vec<(String, Links)> {
+/// Returns the links that each planned fault affects.
+fn planned_fault_links(outcome: &RunOutput) -> Vec<Links> {
     let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
     let plan: Value = serde_json::from_str(&plan).expect("JSON");
     let name = |index: &Value| format!("n{index}");
     let faults = plan["faults"].as_array().expect("faults").iter();
     let parse_fault = |fault: &Value| {
-        let kind = fault["fault"].as_str().expect("a kind");
-        let description = fault["what"].as_str().expect("a description");
         let links = fault["action"]["links"]["links"].as_array();
         let links = links.into_iter().flatten();
         let pairs = links.map(|link| (name(&link[0]), name(&link[1])));
-        (format!("{kind}: {description}"), pairs.collect())
+        pairs.collect()
     };
     faults.map(parse_fault).collect()
 }
 
-fn involves_client(line: &JournalEntry) -> bool {
+fn involves_client(line: &MessageEvent) -> bool {
     line.src.starts_with('c') || line.dest.starts_with('c')
 }
 
 /// Asserts that no message to or from a client was dropped, delayed or duplicated.
-fn assert_clients_unaffected(outcome: &RunOutput, journal: &[JournalEntry]) {
+fn assert_clients_unaffected(outcome: &RunOutput, journal: &[Event]) {
     let mut sent = None;
-    let mut messages = 0;
-    for line in journal.iter().filter(|line| involves_client(line)) {
+    let mut count = 0;
+    for line in messages(journal).filter(|line| involves_client(line)) {
         let at = (line.id, line.time_ns);
-        match line.event {
-            JournalEvent::Send => sent = Some(at),
-            JournalEvent::Deliver => {
+        match line.kind {
+            MessageEventKind::Send => sent = Some(at),
+            MessageEventKind::Deliver => {
                 assert_eq!(sent.take(), Some(at), "delivered late or twice: {line:?}");
-                messages += 1;
+                count += 1;
             }
-            _ => panic!("a client's message was lost: {line:?}\n{outcome}"),
+            MessageEventKind::Drop => panic!("a client's message was lost: {line:?}\n{outcome}"),
         }
     }
-    assert!(messages > 20, "only {messages} client messages");
+    assert!(count > 20, "only {count} client messages");
 }
 
 /// A node that sends a message to every peer for each request.
@@ -81,22 +79,22 @@ fn partition_drops_only_crossing_messages() {
     };
     let outcome = run_with_faults("echo", &node, "partition").output();
     outcome.assert_valid();
-    let journal = outcome.journal();
+    let journal = outcome.events();
     assert_clients_unaffected(&outcome, &journal);
     let planned = planned_fault_links(&outcome);
-    let mut active: Option<&(String, Links)> = None;
+    let mut active: Option<&FaultEvent> = None;
     let (mut dropped, mut delivered) = (0, 0);
-    for line in &journal {
-        let link = (line.src.clone(), line.dest.clone());
-        let is_cut = active.is_some_and(|(_, links)| links.contains(&link));
-        match line.event {
-            JournalEvent::Fault => {
-                let is_start = |description: &str| line.reason == format!("{description} (begins)");
-                active = planned
-                    .iter()
-                    .find(|(description, _)| is_start(description));
-            }
-            JournalEvent::Drop => {
+    for event in &journal {
+        if let Event::Fault(fault) = event {
+            active = fault.is_start.then_some(fault);
+        }
+        let Event::Message(line) = event else {
+            continue;
+        };
+        let link = (line.src.to_string(), line.dest.to_string());
+        let is_cut = active.is_some_and(|fault| planned[fault.id].contains(&link));
+        match line.kind {
+            MessageEventKind::Drop => {
                 assert!(is_cut, "dropped on a link that is not cut: {line:?}");
                 assert!(
                     crosses_partition(active, line),
@@ -104,11 +102,11 @@ fn partition_drops_only_crossing_messages() {
                 );
                 dropped += 1;
             }
-            JournalEvent::Deliver => {
+            MessageEventKind::Deliver => {
                 assert!(!is_cut, "delivered over a link that is cut: {line:?}");
                 delivered += u32::from(!involves_client(line));
             }
-            _ => {}
+            MessageEventKind::Send => {}
         }
     }
     assert!(
@@ -117,19 +115,17 @@ fn partition_drops_only_crossing_messages() {
     );
 }
 
-/// Returns whether the sender and receiver are on opposite sides of a partition such as
-/// `halves: n0 n1 | n2 n3 n4`. A ring partition has no sides, so any message qualifies.
-fn crosses_partition(partition: Option<&(String, Links)>, line: &JournalEntry) -> bool {
-    let Some((description, _)) = partition else {
+/// Returns whether the sender and receiver are on opposite sides of a partition. A ring has no
+/// sides, so any message qualifies.
+fn crosses_partition(fault: Option<&FaultEvent>, line: &MessageEvent) -> bool {
+    let Some(FaultEffect::Partition(partition)) = fault.and_then(|it| it.spec.effect.as_ref())
+    else {
         return false;
     };
-    let groups = description.rsplit(": ").next().unwrap_or_default();
-    let Some((left, right)) = groups.split_once(" | ") else {
-        return description.contains("ring");
+    let separates = |side: &Vec<String>| {
+        side.contains(&line.src.to_string()) != side.contains(&line.dest.to_string())
     };
-    let is_in = |group: &str, id: &str| group.split(' ').any(|member| member == id);
-    is_in(left, &line.src) != is_in(left, &line.dest)
-        && is_in(right, &line.src) != is_in(right, &line.dest)
+    partition.groups.len() == 1 || partition.groups.iter().all(separates)
 }
 
 #[test]
@@ -189,15 +185,17 @@ fn paused_node_is_stopped_and_resumed() {
     let outcome = running.wait();
     outcome.assert_valid();
     let mut paused = BTreeSet::new();
-    for line in outcome.journal() {
-        match line.event {
-            JournalEvent::Node if line.reason.contains("stopped") => {
-                paused.insert(line.src);
+    for event in outcome.events() {
+        match event {
+            Event::Node(it) if matches!(it.kind, NodeEventKind::Paused) => {
+                paused.insert(it.node);
             }
-            JournalEvent::Node if line.reason.contains("continued") => {
-                paused.remove(&line.src);
+            Event::Node(it) if matches!(it.kind, NodeEventKind::Resumed) => {
+                paused.remove(&it.node);
             }
-            JournalEvent::Deliver => assert!(!paused.contains(&line.dest), "{line:?}"),
+            Event::Message(it) if it.kind == MessageEventKind::Deliver => {
+                assert!(!paused.contains(&it.dest), "{it:?}");
+            }
             _ => {}
         }
     }
@@ -225,15 +223,9 @@ fn reference_node_passes_under_every_fault() {
     for (fault, run) in runs {
         let outcome = run.wait();
         assert_eq!(outcome.exit_code, Some(0), "{fault}: {outcome}");
-        let journal = outcome.journal();
-        let begins = journal
-            .iter()
-            .filter(|l| l.reason.ends_with("(begins)"))
-            .count();
-        let ends = journal
-            .iter()
-            .filter(|l| l.reason.ends_with("(ends)"))
-            .count();
+        let journal = outcome.events();
+        let begins = faults(&journal).filter(|it| it.is_start).count();
+        let ends = faults(&journal).count() - begins;
         assert!(
             begins > 0 && begins == ends,
             "{fault}: {begins} begin, {ends} end"

@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use results::RunDir;
-use results::run_dir::JournalEvent;
+use results::run_dir::EventReader;
 use serde_json::Value;
+use workloads::Event;
+use workloads::event::{FaultEvent, MessageEvent};
 
 use super::program::Program;
 use crate::support::{BINARY, Output, splitbrain_via};
@@ -27,18 +29,6 @@ pub(crate) struct RunOutput {
     pub(crate) document: Value,
     pub(crate) stderr: String,
     pub(crate) dir: PathBuf,
-}
-
-/// An owned, parsed line of the journal.
-#[derive(Debug)]
-pub(crate) struct JournalEntry {
-    pub(crate) time_ns: u64,
-    pub(crate) id: Option<u64>,
-    pub(crate) event: JournalEvent,
-    pub(crate) src: String,
-    pub(crate) dest: String,
-    pub(crate) body: String,
-    pub(crate) reason: String,
 }
 
 impl<'a> RunBuilder<'a> {
@@ -220,8 +210,8 @@ impl RunOutput {
     }
 
     /// Reads the run's journal.
-    pub(crate) fn journal(&self) -> Vec<JournalEntry> {
-        read_journal(&self.dir)
+    pub(crate) fn events(&self) -> Vec<Event> {
+        read_events(&self.dir)
     }
 }
 
@@ -235,27 +225,24 @@ impl std::fmt::Display for RunOutput {
     }
 }
 
-/// Reads the journal of a run directory, which may be incomplete.
-pub(crate) fn read_journal(dir: &Path) -> Vec<JournalEntry> {
-    let mut reader = RunDir::open(dir)
-        .and_then(|run| run.read_journal())
-        .expect("failed to open the journal");
-    let mut lines = Vec::new();
-    while let Some(bytes) = reader.next_line().expect("failed to read the journal") {
-        let line = results::run_dir::JournalLine::parse(bytes).expect("invalid journal line");
-        let text = |field: Option<std::borrow::Cow<'_, str>>| field.unwrap_or_default().into();
-        lines.push(JournalEntry {
-            time_ns: line.time,
-            id: line.id,
-            event: line.event,
-            body: line
-                .body
-                .map(|raw| raw.get().to_owned())
-                .unwrap_or_default(),
-            src: text(line.src),
-            dest: text(line.dest),
-            reason: text(line.why),
-        });
-    }
-    lines
+/// Reads the events of a run directory, which may be incomplete.
+pub(crate) fn read_events(dir: &Path) -> Vec<Event> {
+    let events = RunDir::open(dir).and_then(|run| EventReader::open(&run)?.collect());
+    events.expect("failed to read the events")
+}
+
+/// Iterates over the message events among `events`.
+pub(crate) fn messages(events: &[Event]) -> impl Iterator<Item = &MessageEvent> {
+    events.iter().filter_map(|event| match event {
+        Event::Message(message) => Some(message),
+        _ => None,
+    })
+}
+
+/// Iterates over the fault events among `events`.
+pub(crate) fn faults(events: &[Event]) -> impl Iterator<Item = &FaultEvent> {
+    events.iter().filter_map(|event| match event {
+        Event::Fault(fault) => Some(fault),
+        _ => None,
+    })
 }

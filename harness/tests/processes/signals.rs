@@ -7,10 +7,11 @@ use std::path::Path;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
+use workloads::event::MessageEventKind;
 
 use super::proc::{self, find_pids_by_arg, poll_until};
 use super::program::{Program, python_node};
-use super::run::{RunBuilder, RunHandle, RunOutput, read_journal};
+use super::run::{RunBuilder, RunHandle, RunOutput, messages, read_events};
 
 /// Creates a Python node with a unique marker argument by which its processes can be found. Returns
 /// the node and the marker.
@@ -67,8 +68,9 @@ fn assert_run_dir_is_readable(dir: &Path) {
         .map(|line| serde_json::from_str(line).expect("a line of the history"))
         .collect();
     assert!(lines.iter().filter(|line| line["type"] == "ok").count() > 5);
-    let journal = read_journal(dir);
-    let responses = journal.iter().filter(|line| line.body.contains("echo_ok"));
+    let journal = read_events(dir);
+    let responses = messages(&journal)
+        .filter(|it| it.body.get().contains("echo_ok") && it.kind == MessageEventKind::Send);
     assert!(responses.count() > 5, "too few responses in the journal");
 }
 

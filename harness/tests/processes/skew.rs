@@ -2,11 +2,12 @@
 
 use std::fs;
 
-use results::run_dir::JournalEvent;
 use serde_json::Value;
+use workloads::Event;
+use workloads::event::{MessageEvent, MessageEventKind};
 
 use super::program::{Program, python_node};
-use super::run::{JournalEntry, RunBuilder, RunOutput};
+use super::run::{RunBuilder, RunOutput, messages};
 use crate::support::host;
 
 /// The wall-clock time at the start of a virtual-time run (2024-01-01), in nanoseconds since the
@@ -90,14 +91,14 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
     Some(outcome)
 }
 
-fn clock_readings(journal: &[JournalEntry]) -> Vec<ClockReading> {
-    let sent = journal.iter().filter(|l| l.event == JournalEvent::Send);
-    let parse_reading = |line: &JournalEntry| {
-        let body: Value = serde_json::from_str(&line.body).expect("JSON");
+fn clock_readings(journal: &[Event]) -> Vec<ClockReading> {
+    let sent = messages(journal).filter(|it| it.kind == MessageEventKind::Send);
+    let parse_reading = |line: &MessageEvent| {
+        let body: Value = serde_json::from_str(line.body.get()).expect("JSON");
         let field = |clock: &str| body[clock].as_i64().expect("a number");
         (body["type"] == "clocks").then(|| ClockReading {
             time_ns: line.time_ns as i64,
-            node: line.src.clone(),
+            node: line.src.to_string(),
             wall_ns: field("wall"),
             monotonic_ns: field("monotonic"),
             pid: field("pid"),
@@ -106,33 +107,30 @@ fn clock_readings(journal: &[JournalEntry]) -> Vec<ClockReading> {
     sent.filter_map(parse_reading).collect()
 }
 
-/// Returns the planned skew faults with their times from the journal. Assumes that skew faults
-/// never overlap.
-fn skew_faults(outcome: &RunOutput, journal: &[JournalEntry]) -> Vec<SkewFault> {
+/// Returns the planned skew faults with their times from the journal.
+fn skew_faults(outcome: &RunOutput, journal: &[Event]) -> Vec<SkewFault> {
     let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
     let plan: Value = serde_json::from_str(&plan).expect("JSON");
-    let lines = journal.iter().filter(|l| l.event == JournalEvent::Fault);
-    let mut lines = lines.filter(|line| line.reason.starts_with("skew: "));
-    let mut next_event_time = |description: String| {
-        let line = lines.next().expect("every planned fault is in the journal");
-        assert_eq!(line.reason, description);
-        line.time_ns as i64
+    let event_time = |id, is_start| {
+        let event = super::run::faults(journal).find(|it| (it.id, it.is_start) == (id, is_start));
+        event
+            .expect("every planned fault is in the journal")
+            .time_ns as i64
     };
-    let mut parse_fault = |fault: &Value| {
+    let parse_fault = |(id, fault): (usize, &Value)| {
         let skew = fault["action"].get("skew")?;
-        let description = fault["what"].as_str()?;
         let number = |name: &str| skew["change"][name].as_i64();
         let nodes = skew["nodes"].as_array()?.iter();
         Some(SkewFault {
-            start_ns: next_event_time(format!("skew: {description} (begins)")),
-            end_ns: next_event_time(format!("skew: {description} (ends)")),
+            start_ns: event_time(id, true),
+            end_ns: event_time(id, false),
             nodes: nodes.map(|index| format!("n{index}")).collect(),
             offset_ns: number("offset_ns")?,
             drift_ppm: number("drift_ppm")?,
         })
     };
     let faults = plan["faults"].as_array().expect("faults");
-    faults.iter().filter_map(&mut parse_fault).collect()
+    faults.iter().enumerate().filter_map(parse_fault).collect()
 }
 
 /// Asserts that every reading matches the planned skew, on affected and unaffected nodes alike.
@@ -164,7 +162,7 @@ fn clocks_jump_or_drift_and_then_recover() {
     let Some(outcome) = run_with_skew(&node, "skew") else {
         return;
     };
-    let journal = outcome.journal();
+    let journal = outcome.events();
     let (readings, faults) = (clock_readings(&journal), skew_faults(&outcome, &journal));
     let jumps = faults.iter().filter(|fault| fault.offset_ns != 0).count();
     let drifts = faults.len() - jumps;
@@ -192,7 +190,7 @@ fn skew_persists_across_node_restart() {
     let Some(outcome) = run_with_skew(&node, "skew,kill") else {
         return;
     };
-    let journal = outcome.journal();
+    let journal = outcome.events();
     let (readings, faults) = (clock_readings(&journal), skew_faults(&outcome, &journal));
     assert_readings_match(&readings, &faults);
     let count_processes = |fault: &SkewFault| {

@@ -31,7 +31,7 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
     workspace_crate("protocol", "workloads/protocol", &[]),
     workspace_crate("workloads", "workloads", &["checker", "protocol"]),
     workspace_crate("nodes", "nodes", &["protocol"]),
-    workspace_crate("results", "results", &["checker"]),
+    workspace_crate("results", "results", &["checker", "workloads"]),
     workspace_crate("sandbox", "harness/sandbox", &[]),
     workspace_crate("vtime", "harness/vtime", &["sandbox"]),
     workspace_crate(

@@ -57,7 +57,8 @@ fn failing_crash_point_replays_and_names_the_lost_change() {
     while let Some(line) = journal.next_line().expect("a line") {
         text += &String::from_utf8_lossy(line);
     }
-    assert!(text.contains("the rename of count.tmp to count"), "{text}");
+    let rename = r#"{"rename":{"from":"count.tmp","to":"count"}}"#;
+    assert!(text.contains(rename), "{text}");
 }
 
 #[test]

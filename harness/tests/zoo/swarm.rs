@@ -5,7 +5,7 @@ use harness::plan::{Plan, Trigger};
 use harness::run::{simulate, simulate_plan};
 use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};
 use workloads::checks::RunReport;
-use workloads::event::MessageEventKind;
+use workloads::event::{MessageEventKind, Selection};
 use workloads::options::{Fault, Liveness, NemesisTarget};
 use workloads::random::Seed;
 use workloads::suite::{self, ItemKind};
@@ -120,10 +120,12 @@ fn kill_follows_the_message_that_triggers_it() {
             options.clone(),
             &mut |event| match event {
                 Event::Message(it) if it.kind == MessageEventKind::Send => sent.push(it.clone()),
-                Event::Fault(fault) if fault.is_start && fault.description.contains("message") => {
-                    let id = fault.description.trim_end_matches(')').rsplit(' ').next();
-                    let message = &sent[id.and_then(|it| it.parse::<usize>().ok()).expect("an ID")];
-                    assert_eq!(fault.nodes, [&*message.src]);
+                Event::Fault(fault) if fault.is_start => {
+                    let Some(Selection::Sender(Some(trigger))) = &fault.spec.selection else {
+                        return;
+                    };
+                    let message = &sent[trigger.id as usize];
+                    assert_eq!(fault.spec.nodes, [&*message.src]);
                     assert!(fault.time_ns - message.time_ns <= 20_000_000);
                     triggered += 1;
                 }

@@ -186,18 +186,3 @@ impl fmt::Display for ExitStatus {
         }
     }
 }
-
-impl fmt::Display for LostChange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Bytes(path, 1) => write!(f, "1 unsynced byte in {}", path.display()),
-            Self::Bytes(path, count) => write!(f, "{count} unsynced bytes in {}", path.display()),
-            Self::Truncation(path) => write!(f, "the truncation of {}", path.display()),
-            Self::Creation(path) => write!(f, "the creation of {}", path.display()),
-            Self::Removal(path) => write!(f, "the removal of {}", path.display()),
-            Self::Rename(from, to) => {
-                write!(f, "the rename of {} to {}", from.display(), to.display())
-            }
-        }
-    }
-}

@@ -15,7 +15,7 @@ pub(super) const FLUSH_INTERVAL_NS: u64 = 200_000_000;
 
 /// A buffered writer for `history.jsonl`.
 #[derive(Debug)]
-pub struct HistoryWriter {
+pub(super) struct HistoryWriter {
     path: PathBuf,
     file: BufWriter<File>,
     last_flush_ns: u64,
@@ -31,20 +31,13 @@ impl HistoryWriter {
         })
     }
 
-    /// Truncates the history file and returns a new writer for it.
-    pub fn reset(self) -> Result<Self, RunDirError> {
-        // Dropping the writer flushes its buffer, which must happen before the truncation.
-        drop(self.file);
-        Self::create(&self.path)
-    }
-
     /// Appends a line, and flushes if its timestamp is at least 200 ms after that of the last
     /// periodic flush.
-    pub fn write(&mut self, line: &HistoryLine) -> Result<(), RunDirError> {
+    pub(super) fn write(&mut self, line: &HistoryLine) -> Result<(), RunDirError> {
         serde_json::to_writer(&mut self.file, line)
             .map_err(std::io::Error::from)
             .and_then(|()| self.file.write_all(b"\n"))
-            .map_err(RunDirError::write(&self.path))?;
+            .map_err(|error| RunDirError::write(&self.path)(error))?;
         if line.time.saturating_sub(self.last_flush_ns) >= FLUSH_INTERVAL_NS {
             self.last_flush_ns = line.time;
             self.flush()?;
@@ -53,7 +46,7 @@ impl HistoryWriter {
     }
 
     /// Flushes the buffer to the file, so that the data survives if the process is killed.
-    pub fn flush(&mut self) -> Result<(), RunDirError> {
+    pub(super) fn flush(&mut self) -> Result<(), RunDirError> {
         self.file.flush().map_err(RunDirError::write(&self.path))
     }
 }
@@ -82,5 +75,16 @@ impl HistoryReader {
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, RunDirError> {
         read_line(&mut self.reader, &mut self.line).map_err(RunDirError::read(&self.path))?;
         Ok(self.line.strip_suffix(b"\n"))
+    }
+
+    /// Parses the next line, or returns `None` at the end of the file.
+    pub(super) fn next_parsed(&mut self) -> Result<Option<HistoryLine>, RunDirError> {
+        let line = self.next_line()?.map(serde_json::from_slice);
+        line.transpose().map_err(|error| self.parse_error(error))
+    }
+
+    pub(super) fn parse_error(&self, source: serde_json::Error) -> RunDirError {
+        let path = self.path.clone();
+        RunDirError::Parse { path, source }
     }
 }

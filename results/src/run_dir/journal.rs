@@ -1,15 +1,17 @@
-//! Reads and writes `journal.jsonl.zst`, which has one line per message event or fault. The journal
-//! is compressed with zstd and hashed with BLAKE3.
+//! Reads and writes `journal.jsonl.zst`, which has one line per message, fault or node event. The
+//! journal is compressed with zstd and hashed with BLAKE3.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
+use workloads::Event;
 use zstd::stream::read::Decoder;
 use zstd::stream::write::Encoder;
 
 use super::files::read_line;
 use super::history::FLUSH_INTERVAL_NS;
+use super::line::write_line;
 use super::{JournalLine, RunDirError};
 
 /// The fastest standard zstd level, because nodes are blocked while the journal is written.
@@ -24,7 +26,7 @@ const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 const MAX_COMPRESSION_RATIO: u64 = 1000;
 
 /// A streaming writer that hashes and compresses the journal in constant memory.
-pub struct JournalWriter {
+pub(super) struct JournalWriter {
     path: PathBuf,
     encoder: Encoder<'static, File>,
     hasher: blake3::Hasher,
@@ -48,30 +50,27 @@ impl JournalWriter {
 
     /// Appends a line, and flushes if its timestamp is at least 200 ms after that of the last
     /// periodic flush.
-    pub fn write(&mut self, line: &JournalLine<'_>) -> Result<(), RunDirError> {
-        line.write_to(&mut self.block);
-        self.maybe_flush(line.time)
-    }
-
-    /// Appends a line that is already serialized and ends with a newline. `time_ns` is its
-    /// timestamp.
-    pub fn write_raw(&mut self, time_ns: u64, line: &[u8]) -> Result<(), RunDirError> {
-        self.block.extend_from_slice(line);
-        self.maybe_flush(time_ns)
+    pub(super) fn write(&mut self, seq: u64, event: &Event) -> Result<(), RunDirError> {
+        let start = self.block.len();
+        if let Err(error) = write_line(seq, event, &mut self.block) {
+            self.block.truncate(start);
+            return Err(RunDirError::write(&self.path)(error.into()));
+        }
+        self.maybe_flush(event.time_ns())
     }
 
     /// Flushes the buffer to the file, so that the data survives if the process is killed.
     ///
     /// Flushing worsens compression, so call this on faults or when idle rather than after every
     /// line.
-    pub fn flush(&mut self) -> Result<(), RunDirError> {
+    pub(super) fn flush(&mut self) -> Result<(), RunDirError> {
         self.compress_block()
             .and_then(|()| self.encoder.flush())
             .map_err(RunDirError::write(&self.path))
     }
 
     /// Finishes the journal and returns the hash of its uncompressed bytes, `blake3:...`.
-    pub fn finish(mut self) -> Result<String, RunDirError> {
+    pub(super) fn finish(mut self) -> Result<String, RunDirError> {
         self.compress_block()
             .and_then(|()| self.encoder.do_finish())
             .map_err(RunDirError::write(&self.path))?;
@@ -185,6 +184,15 @@ impl JournalReader {
             self.truncated = true;
         }
         Ok(self.line.strip_suffix(b"\n"))
+    }
+
+    /// Parses the next line, or returns `None` at the end of the journal.
+    pub fn next_parsed(&mut self) -> Result<Option<JournalLine>, RunDirError> {
+        let line = self.next_line()?.map(JournalLine::parse);
+        line.transpose().map_err(|source| RunDirError::Parse {
+            path: self.path.clone(),
+            source,
+        })
     }
 
     /// Returns the line from the most recent call to `next_line`, if that call produced one.

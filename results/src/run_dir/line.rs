@@ -1,144 +1,237 @@
-//! The format of a journal line, and its serialization.
+//! The format of a journal line.
+//!
+//! Every line starts with `seq` and `time`, and has an `event` that determines its other fields.
+//! Lines hold no text of the harness, so the wording of messages does not affect the journal hash.
 
 use std::borrow::Cow;
-use std::io::Write;
+use std::sync::{Arc, LazyLock};
 
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use strum::IntoStaticStr;
+use workloads::Event;
+use workloads::event::{
+    CheckEvent, DropReason, Excerpt, FaultEvent, FaultSpec, MessageEvent, MessageEventKind,
+    MessageNote, NodeEvent, NodeEventKind, ProblemEvent,
+};
 
-/// The kind of event that a journal line records.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, IntoStaticStr)]
+/// The body of a message event whose line has none.
+static NO_BODY: LazyLock<Arc<RawValue>> = LazyLock::new(|| RawValue::NULL.to_owned().into());
+
+/// The `event` field of a journal line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase")]
-pub enum JournalEvent {
-    /// A message was sent.
+pub(crate) enum JournalEvent {
     Send,
-    /// A message was delivered.
     Deliver,
-    /// A message was lost.
     Drop,
-    /// The nemesis started or stopped a fault.
     Fault,
-    /// A node changed state or misbehaved.
     Node,
 }
 
-impl JournalEvent {
-    /// Returns the name of the event as it appears in the journal.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        self.into()
+impl From<MessageEventKind> for JournalEvent {
+    fn from(kind: MessageEventKind) -> Self {
+        match kind {
+            MessageEventKind::Send => Self::Send,
+            MessageEventKind::Deliver => Self::Deliver,
+            MessageEventKind::Drop => Self::Drop,
+        }
     }
 }
 
-/// One line of the journal. Fields that do not apply are omitted.
-///
-/// Every message event has `id`, `src` and `dest`, but only `send` includes the body. For fault and
-/// node events, `why` is a human-readable description and `body` holds the same information as
-/// JSON. For node events, `src` is the node's ID.
-#[derive(Debug, Clone, Deserialize)]
-pub struct JournalLine<'a> {
-    /// The time of the event, in nanoseconds since the start of the run.
-    pub time: u64,
-    /// The message ID, which is unique within the run.
+/// A parsed line of the journal.
+#[derive(Debug, Clone)]
+pub struct JournalLine {
+    /// The position of the event among all events of the history and the journal, from 0.
+    pub seq: u64,
+    /// The event. Only a `send` line stores the `body` and `is_internal` of its message. In other
+    /// message events they are `null` and `false`, until [`super::EventReader`] restores them.
+    pub event: Event,
+}
+
+/// The fields of every line, and those of a message line.
+#[derive(Deserialize)]
+struct CommonFields<'a> {
+    seq: u64,
+    time: u64,
+    event: JournalEvent,
+    id: Option<u64>,
+    #[serde(borrow, default)]
+    src: Cow<'a, str>,
+    #[serde(borrow, default)]
+    dest: Cow<'a, str>,
     #[serde(default)]
-    pub id: Option<u64>,
-    /// The kind of event.
-    pub event: JournalEvent,
-    /// The sender of the message, or the node concerned.
-    #[serde(default, borrow)]
-    pub src: Option<Cow<'a, str>>,
-    /// The receiver of the message.
-    #[serde(default, borrow)]
-    pub dest: Option<Cow<'a, str>>,
-    /// The verbatim message body, or the details of a fault or node event.
-    #[serde(default, borrow)]
-    pub body: Option<&'a RawValue>,
-    /// The reason why a message was dropped, or a description of the event.
-    #[serde(default, borrow)]
-    pub why: Option<Cow<'a, str>>,
+    internal: bool,
+    #[serde(borrow)]
+    body: Option<&'a RawValue>,
+    sender: Option<String>,
+    current: Option<Excerpt>,
+    reason: Option<DropReason>,
+    bytes: Option<[u64; 2]>,
 }
 
-impl<'a> JournalLine<'a> {
-    /// Creates a line with all optional fields unset. `time` is in nanoseconds since the start of
-    /// the run.
-    #[must_use]
-    pub fn new(time: u64, event: JournalEvent) -> Self {
-        Self {
-            time,
-            id: None,
-            event,
-            src: None,
-            dest: None,
-            body: None,
-            why: None,
-        }
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum FaultState {
+    Start,
+    End,
+}
+
+/// The fields of a fault line, apart from those of its [`FaultSpec`].
+#[derive(Deserialize)]
+struct FaultFields {
+    id: usize,
+    state: FaultState,
+}
+
+/// The fields of a node line. Exactly one of the optional fields is present.
+#[derive(Deserialize)]
+struct NodeFields {
+    node: String,
+    state: Option<NodeEventKind>,
+    problem: Option<Box<ProblemEvent>>,
+    check: Option<Box<CheckEvent>>,
+}
+
+impl JournalLine {
+    /// Parses a line.
+    pub fn parse(line: &[u8]) -> Result<Self, serde_json::Error> {
+        let fields: CommonFields<'_> = serde_json::from_slice(line)?;
+        let (seq, time_ns) = (fields.seq, fields.time);
+        let event = match fields.event {
+            JournalEvent::Send => fields.into_message(MessageEventKind::Send)?,
+            JournalEvent::Deliver => fields.into_message(MessageEventKind::Deliver)?,
+            JournalEvent::Drop => fields.into_message(MessageEventKind::Drop)?,
+            JournalEvent::Fault => parse_fault(time_ns, line)?,
+            JournalEvent::Node => parse_node(time_ns, line)?,
+        };
+        Ok(Self { seq, event })
     }
 
-    /// Parses a line, borrowing strings from the input where possible.
-    pub fn parse(line: &'a [u8]) -> Result<Self, serde_json::Error> {
-        serde_json::from_slice(line)
-    }
-
-    /// Returns the name of the problem that a node event reports, such as `not-json`.
-    pub(crate) fn problem_name(&self) -> Option<String> {
-        #[derive(Deserialize)]
-        struct ProblemBody {
-            problem: String,
-        }
-        let body: ProblemBody = serde_json::from_str(self.body?.get()).ok()?;
-        Some(body.problem)
-    }
-
-    /// Appends the line to `out` as JSON, followed by a newline. The serializer is hand-written for
-    /// speed, because every message produces two lines.
-    pub fn write_to(&self, out: &mut Vec<u8>) {
-        write_number_field(out, "{\"time\":", self.time);
-        if let Some(id) = self.id {
-            write_number_field(out, ",\"id\":", id);
-        }
-        out.extend_from_slice(b",\"event\":\"");
-        out.extend_from_slice(self.event.as_str().as_bytes());
-        out.push(b'"');
-        write_string_field(out, ",\"src\":", self.src.as_deref());
-        write_string_field(out, ",\"dest\":", self.dest.as_deref());
-        if let Some(body) = self.body {
-            out.extend_from_slice(b",\"body\":");
-            write_raw_json(out, body.get());
-        }
-        write_string_field(out, ",\"why\":", self.why.as_deref());
-        out.extend_from_slice(b"}\n");
-    }
-
-    /// Extracts the message ID from a serialized line without parsing all of it. Relies on the
-    /// field order of `write_to`.
+    /// Extracts the message ID from a line without parsing all of it. Only a message line has `id`
+    /// as its third field.
     pub(crate) fn peek_message_id(line: &[u8]) -> Option<u64> {
-        let rest = line.strip_prefix(b"{\"time\":")?;
-        let comma = rest.iter().position(|b| !b.is_ascii_digit())?;
-        let digits = rest[comma..].strip_prefix(b",\"id\":")?;
-        let end = digits.iter().position(|b| !b.is_ascii_digit())?;
-        std::str::from_utf8(&digits[..end]).ok()?.parse().ok()
+        let field = line.split(|byte| *byte == b',').nth(2)?;
+        let digits = field.strip_prefix(b"\"id\":")?;
+        std::str::from_utf8(digits).ok()?.parse().ok()
     }
 }
 
-fn write_number_field(out: &mut Vec<u8>, prefix: &str, number: u64) {
-    out.extend_from_slice(prefix.as_bytes());
-    // Writing to a vector cannot fail.
-    let _ = write!(out, "{number}");
+impl CommonFields<'_> {
+    fn into_message(self, kind: MessageEventKind) -> serde_json::Result<Event> {
+        let note = match (self.bytes, self.reason) {
+            (Some(bytes), reason) => Some(MessageNote::Closed { reason, bytes }),
+            (None, Some(reason)) => Some(MessageNote::Dropped(reason)),
+            (None, None) => self.current.map(MessageNote::Stale),
+        };
+        let sender = self.sender.map(|it| MessageNote::WrittenBy(it.into()));
+        let body = self.body.map(|body| body.to_owned().into());
+        Ok(Event::Message(MessageEvent {
+            time_ns: self.time,
+            id: self
+                .id
+                .ok_or_else(|| serde_json::Error::missing_field("id"))?,
+            kind,
+            src: self.src.into(),
+            dest: self.dest.into(),
+            is_internal: self.internal,
+            body: body.unwrap_or_else(|| Arc::clone(&NO_BODY)),
+            note: note.or(sender),
+        }))
+    }
 }
 
-fn write_string_field(out: &mut Vec<u8>, prefix: &str, text: Option<&str>) {
-    let Some(text) = text else { return };
+/// Parses the line twice, because `#[serde(flatten)]` cannot read floats with the
+/// `arbitrary_precision` feature.
+fn parse_fault(time_ns: u64, line: &[u8]) -> serde_json::Result<Event> {
+    let FaultFields { id, state } = serde_json::from_slice(line)?;
+    Ok(Event::Fault(FaultEvent {
+        time_ns,
+        id,
+        is_start: state == FaultState::Start,
+        spec: serde_json::from_slice::<Box<FaultSpec>>(line)?,
+    }))
+}
+
+fn parse_node(time_ns: u64, line: &[u8]) -> serde_json::Result<Event> {
+    let fields: NodeFields = serde_json::from_slice(line)?;
+    let kind = fields
+        .state
+        .or(fields.problem.map(NodeEventKind::Problem))
+        .or(fields.check.map(NodeEventKind::Checked));
+    Ok(Event::Node(NodeEvent {
+        time_ns,
+        node: fields.node.into(),
+        kind: kind.ok_or_else(|| serde_json::Error::missing_field("state"))?,
+    }))
+}
+
+/// Appends the line of `event` to `out`, with a newline. Operations belong to the history and have
+/// no line. The fields are written one by one for speed, because every message produces two lines.
+pub(super) fn write_line(seq: u64, event: &Event, out: &mut Vec<u8>) -> serde_json::Result<()> {
+    write_field(out, "{\"seq\":", &seq)?;
+    write_field(out, ",\"time\":", &event.time_ns())?;
+    match event {
+        Event::Message(message) => write_message(out, message)?,
+        Event::Fault(fault) => write_fault(out, fault)?,
+        Event::Node(node) => write_node(out, node)?,
+        Event::Invoke(_) | Event::Complete(_) => debug_assert!(false, "not a journal event"),
+    }
+    out.extend_from_slice(b"}\n");
+    Ok(())
+}
+
+fn write_field(out: &mut Vec<u8>, prefix: &str, value: &impl Serialize) -> serde_json::Result<()> {
     out.extend_from_slice(prefix.as_bytes());
-    let needs_escape = |b: u8| b < 0x20 || b == b'"' || b == b'\\';
-    if text.bytes().any(needs_escape) {
-        // Serializing a string to a vector cannot fail.
-        let _ = serde_json::to_writer(out, text);
-    } else {
-        out.push(b'"');
-        out.extend_from_slice(text.as_bytes());
-        out.push(b'"');
+    serde_json::to_writer(out, value)
+}
+
+fn write_message(out: &mut Vec<u8>, message: &MessageEvent) -> serde_json::Result<()> {
+    write_field(out, ",\"id\":", &message.id)?;
+    write_field(out, ",\"event\":", &JournalEvent::from(message.kind))?;
+    write_field(out, ",\"src\":", &&*message.src)?;
+    write_field(out, ",\"dest\":", &&*message.dest)?;
+    if message.kind == MessageEventKind::Send {
+        if message.is_internal {
+            out.extend_from_slice(b",\"internal\":true");
+        }
+        out.extend_from_slice(b",\"body\":");
+        write_raw_json(out, message.body.get());
+    }
+    match &message.note {
+        None => Ok(()),
+        Some(MessageNote::WrittenBy(node)) => write_field(out, ",\"sender\":", &&**node),
+        Some(MessageNote::Stale(current)) => write_field(out, ",\"current\":", current),
+        Some(MessageNote::Dropped(reason)) => write_field(out, ",\"reason\":", reason),
+        Some(MessageNote::Closed { reason, bytes }) => {
+            reason.map_or(Ok(()), |it| write_field(out, ",\"reason\":", &it))?;
+            write_field(out, ",\"bytes\":", bytes)
+        }
+    }
+}
+
+fn write_fault(out: &mut Vec<u8>, fault: &FaultEvent) -> serde_json::Result<()> {
+    let state = match fault.is_start {
+        true => FaultState::Start,
+        false => FaultState::End,
+    };
+    write_field(out, ",\"event\":", &JournalEvent::Fault)?;
+    write_field(out, ",\"id\":", &fault.id)?;
+    write_field(out, ",\"state\":", &state)?;
+    // Continue the line with the fields of the spec, without their braces.
+    let spec = serde_json::to_vec(&fault.spec)?;
+    out.push(b',');
+    out.extend_from_slice(&spec[1..spec.len() - 1]);
+    Ok(())
+}
+
+fn write_node(out: &mut Vec<u8>, event: &NodeEvent) -> serde_json::Result<()> {
+    write_field(out, ",\"event\":", &JournalEvent::Node)?;
+    write_field(out, ",\"node\":", &&*event.node)?;
+    match &event.kind {
+        NodeEventKind::Problem(problem) => write_field(out, ",\"problem\":", problem),
+        NodeEventKind::Checked(check) => write_field(out, ",\"check\":", check),
+        state => write_field(out, ",\"state\":", state),
     }
 }
 
@@ -157,54 +250,4 @@ fn write_raw_json(out: &mut Vec<u8>, json: &str) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn line_round_trips() {
-        let body = RawValue::from_string("{\"a\":1.0,\n\"b\": 9007199254740993}".to_owned())
-            .expect("JSON");
-        let line = JournalLine {
-            id: Some(7),
-            src: Some("n\"0\u{1}".into()),
-            dest: Some("ü".into()),
-            body: Some(&body),
-            why: Some("lost".into()),
-            ..JournalLine::new(12, JournalEvent::Send)
-        };
-        let mut bytes = Vec::new();
-        line.write_to(&mut bytes);
-        let text = std::str::from_utf8(&bytes).expect("valid UTF-8");
-        assert_eq!(
-            text,
-            "{\"time\":12,\"id\":7,\"event\":\"send\",\"src\":\"n\\\"0\\u0001\",\"dest\":\"ü\",\
-             \"body\":{\"a\":1.0, \"b\": 9007199254740993},\"why\":\"lost\"}\n"
-        );
-        let parsed = JournalLine::parse(&bytes).expect("valid journal line");
-        assert_eq!(
-            (parsed.time, parsed.id, parsed.event),
-            (12, Some(7), JournalEvent::Send)
-        );
-        assert_eq!(parsed.src.as_deref(), Some("n\"0\u{1}"));
-        assert_eq!(
-            parsed.body.map(RawValue::get),
-            Some("{\"a\":1.0, \"b\": 9007199254740993}")
-        );
-        assert_eq!(JournalLine::peek_message_id(&bytes), Some(7));
-    }
-
-    #[test]
-    fn fault_line_omits_message_fields() {
-        let mut bytes = Vec::new();
-        let line = JournalLine {
-            why: Some("partition: n0 | n1 n2".into()),
-            ..JournalLine::new(5, JournalEvent::Fault)
-        };
-        line.write_to(&mut bytes);
-        assert_eq!(
-            bytes,
-            b"{\"time\":5,\"event\":\"fault\",\"why\":\"partition: n0 | n1 n2\"}\n"
-        );
-        assert_eq!(JournalLine::peek_message_id(&bytes), None);
-    }
-}
+mod tests;

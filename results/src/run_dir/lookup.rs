@@ -8,6 +8,8 @@ use checker::report::{Anomaly, CheckResult};
 use checker::{EventKind, Verdict};
 use serde::Deserialize;
 use serde_json::Value;
+use workloads::Event;
+use workloads::event::MessageEvent;
 
 use super::excerpt::stderr_excerpt;
 use super::{JournalLine, RunDir, RunDirError};
@@ -202,31 +204,25 @@ fn collect_messages(
         if !ids.contains(&id) {
             continue;
         }
-        if let Ok(line) = JournalLine::parse(bytes) {
-            add_message_event(&mut messages, id, &line);
+        if let Ok(Event::Message(event)) = JournalLine::parse(bytes).map(|line| line.event) {
+            add_message_event(&mut messages, &event);
         }
     }
     Ok(messages.into_values().collect())
 }
 
-fn add_message_event(
-    messages: &mut BTreeMap<u64, EvidenceMessage>,
-    id: u64,
-    line: &JournalLine<'_>,
-) {
-    let message = messages.entry(id).or_insert_with(|| EvidenceMessage {
-        id,
-        src: line.src.as_deref().unwrap_or_default().to_owned(),
-        dest: line.dest.as_deref().unwrap_or_default().to_owned(),
-        body: String::new(),
+fn add_message_event(messages: &mut BTreeMap<u64, EvidenceMessage>, event: &MessageEvent) {
+    // The first event of a message is its `send`, which has the body.
+    let message = messages.entry(event.id).or_insert_with(|| EvidenceMessage {
+        id: event.id,
+        src: event.src.to_string(),
+        dest: event.dest.to_string(),
+        body: escape_and_truncate_middle(event.body.get(), MAX_EXCERPT_CHARS),
         steps: Vec::new(),
     });
-    if let Some(body) = line.body {
-        message.body = escape_and_truncate_middle(body.get(), MAX_EXCERPT_CHARS);
-    }
     message.steps.push(EvidenceEvent {
-        time: line.time,
-        event: line.event.as_str().to_owned(),
-        why: line.why.as_deref().map(str::to_owned),
+        time: event.time_ns,
+        event: event.kind.to_string(),
+        why: event.describe_note(),
     });
 }

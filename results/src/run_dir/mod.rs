@@ -9,8 +9,8 @@
 
 mod create;
 mod error;
+mod events;
 mod excerpt;
-mod fault_record;
 mod files;
 mod history;
 mod journal;
@@ -28,13 +28,14 @@ use serde::Serialize;
 
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
-pub use fault_record::FaultRecord;
+pub use events::{EventReader, EventWriter, RecordingSummary};
 pub(crate) use files::MAX_LOG_FILE_BYTES;
 use files::read_text;
 pub use files::{open_regular_file, read_json, write_atomically, write_json};
-pub use history::{HistoryReader, HistoryWriter};
-pub use journal::{JournalReader, JournalWriter, hash_journal};
-pub use line::{JournalEvent, JournalLine};
+pub use history::HistoryReader;
+pub use journal::{JournalReader, hash_journal};
+pub(crate) use line::JournalEvent;
+pub use line::JournalLine;
 pub use lock::DirLock;
 pub use lookup::EvidenceQuery;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_timestamped_log};
@@ -206,16 +207,6 @@ impl RunDir {
             return Ok(None);
         }
         read_text(&self.path.join(WORKLOAD_FILE)).map(Some)
-    }
-
-    /// Creates the history file and returns a writer for it.
-    pub fn create_history(&self) -> Result<HistoryWriter, RunDirError> {
-        HistoryWriter::create(&self.path.join(HISTORY_FILE))
-    }
-
-    /// Creates the journal file and returns a writer for it.
-    pub fn create_journal(&self) -> Result<JournalWriter, RunDirError> {
-        JournalWriter::create(&self.path.join(JOURNAL_FILE))
     }
 
     /// Opens the history for reading. It may be incomplete if the run was killed.

@@ -1,6 +1,7 @@
 //! Tests of run directories on a real file system: name collisions, truncated files, hashes and
 //! evidence lookup.
 
+use super::journal::JournalWriter;
 use super::*;
 use crate::document::fixtures;
 
@@ -107,16 +108,18 @@ fn open_rejects_directory_without_run() {
     assert_eq!(error.exit_code(), crate::Exit::NoInput);
 }
 
-fn line(n: u64) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    JournalLine {
-        id: Some(n),
-        src: Some("n0".into()),
-        dest: Some("n1".into()),
-        ..JournalLine::new(n * 1000, JournalEvent::Deliver)
-    }
-    .write_to(&mut bytes);
-    bytes
+fn line(n: u64, time_ns: u64) -> Vec<u8> {
+    let fields = r#""event":"deliver","src":"n0","dest":"n1""#;
+    format!("{{\"seq\":{n},\"time\":{time_ns},\"id\":{n},{fields}}}\n").into_bytes()
+}
+
+fn create_journal(dir: &RunDir) -> JournalWriter {
+    JournalWriter::create(&dir.path().join(JOURNAL_FILE)).expect("create file")
+}
+
+fn append(journal: &mut JournalWriter, line: &[u8]) {
+    let JournalLine { seq, event } = JournalLine::parse(line).expect("valid journal line");
+    journal.write(seq, &event).expect("write succeeds");
 }
 
 /// Returns the complete lines of the journal, and whether it is truncated.
@@ -133,13 +136,11 @@ fn journal_lines(dir: &RunDir) -> (Vec<Vec<u8>>, bool) {
 fn hash_covers_uncompressed_journal() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = RunDir::create_at(root.path()).expect("create directory");
-    let mut journal = dir.create_journal().expect("create file");
+    let mut journal = create_journal(&dir);
     let mut expected = Vec::new();
     for n in 0..5000 {
-        expected.extend(line(n));
-        journal
-            .write_raw(n * 1_000_000, &line(n))
-            .expect("write succeeds");
+        expected.extend(line(n, n * 1_000_000));
+        append(&mut journal, &line(n, n * 1_000_000));
     }
     let hash = journal.finish().expect("finish journal");
     assert_eq!(hash, format!("blake3:{}", blake3::hash(&expected).to_hex()));
@@ -156,11 +157,11 @@ fn hash_covers_uncompressed_journal() {
 fn truncated_journal_is_readable_up_to_cut() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = RunDir::create_at(root.path()).expect("create directory");
-    let mut journal = dir.create_journal().expect("create file");
+    let mut journal = create_journal(&dir);
     let mut expected = Vec::new();
     for n in 0..200 {
-        expected.extend(line(n));
-        journal.write_raw(0, &line(n)).expect("write succeeds");
+        expected.extend(line(n, 0));
+        append(&mut journal, &line(n, 0));
         if n % 50 == 49 {
             journal.flush().expect("flush succeeds");
         }
@@ -182,48 +183,77 @@ fn truncated_journal_is_readable_up_to_cut() {
 fn journal_flushes_after_interval() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = RunDir::create_at(root.path()).expect("create directory");
-    let mut journal = dir.create_journal().expect("create file");
-    journal.write_raw(1, &line(1)).expect("write succeeds");
+    let mut journal = create_journal(&dir);
+    append(&mut journal, &line(1, 1));
     assert_eq!(journal_lines(&dir).0.len(), 0);
-    journal
-        .write_raw(200_000_001, &line(2))
-        .expect("write succeeds");
+    append(&mut journal, &line(2, 200_000_001));
     assert_eq!(journal_lines(&dir).0.len(), 2);
     drop(journal);
 }
 
-fn history_line(text: &str) -> checker::history::HistoryLine {
-    serde_json::from_str(text).expect("valid history line")
+/// Creates a run in which events of the history and the journal have equal times.
+fn sample_run(path: &Path) -> RunDir {
+    let dir = RunDir::create_at(path).expect("create directory");
+    let history = [
+        r#"{"seq":0,"index":0,"time":10,"process":0,"type":"invoke","f":"add","value":3,"node":"n0","message":1}"#,
+        r#"{"seq":2,"index":1,"time":10,"process":1,"type":"invoke","f":"read","key":"k","value":null,"node":"n1","message":2}"#,
+        r#"{"seq":4,"index":2,"time":12,"process":1,"type":"info","f":"read","key":"k","value":null,"node":"n1","error":{"name":"timeout"}}"#,
+        r#"{"seq":7,"index":3,"time":30,"process":0,"type":"ok","f":"add","value":3,"node":"n0","message":4}"#,
+    ];
+    std::fs::write(path.join(HISTORY_FILE), history.join("\n") + "\n").expect("write succeeds");
+    let mut journal = create_journal(&dir);
+    for line in [
+        r#"{"seq":1,"time":10,"id":1,"event":"send","src":"c0","dest":"n0","body":{"type":"add","delta":3}}"#,
+        r#"{"seq":3,"time":12,"id":3,"event":"send","src":"n0","dest":"n1","internal":true,"body":{"x":1}}"#,
+        r#"{"seq":5,"time":12,"id":3,"event":"drop","src":"n0","dest":"n1","reason":"link-cut"}"#,
+        r#"{"seq":6,"time":29,"id":4,"event":"send","src":"n0","dest":"c0","body":{"type":"add_ok"}}"#,
+    ] {
+        append(&mut journal, line.as_bytes());
+    }
+    journal.finish().expect("finish journal");
+    dir
+}
+
+fn read_events(dir: &RunDir) -> Result<Vec<workloads::Event>, RunDirError> {
+    EventReader::open(dir)?.collect()
+}
+
+#[test]
+fn events_are_read_in_the_order_in_which_they_were_written() {
+    let root = tempfile::tempdir().expect("create directory");
+    let original = sample_run(&root.path().join("original"));
+    let events = read_events(&original).expect("valid events");
+    let workloads::Event::Message(dropped) = &events[5] else {
+        panic!("expected the drop: {events:?}");
+    };
+    assert_eq!(
+        (dropped.body.get(), dropped.is_internal),
+        (r#"{"x":1}"#, true)
+    );
+
+    let copy = RunDir::create_at(&root.path().join("copy")).expect("create directory");
+    let mut writer = EventWriter::create(&copy).expect("create files");
+    events.iter().for_each(|event| writer.on_event(event));
+    assert!(writer.finish().first_error.is_none());
+    let history = |dir: &RunDir| read_text(&dir.path().join(HISTORY_FILE)).expect("read file");
+    assert_eq!(history(&copy), history(&original));
+    assert_eq!(journal_lines(&copy), journal_lines(&original));
+}
+
+#[test]
+fn completion_without_invocation_is_rejected() {
+    let root = tempfile::tempdir().expect("create directory");
+    let dir = sample_run(root.path());
+    let path = root.path().join(HISTORY_FILE);
+    let history = read_text(&path).expect("read file");
+    std::fs::write(&path, history.split_once('\n').expect("lines").1).expect("write succeeds");
+    assert!(matches!(read_events(&dir), Err(RunDirError::Parse { .. })));
 }
 
 #[test]
 fn collects_ops_and_messages_as_evidence() {
     let root = tempfile::tempdir().expect("create directory");
-    let dir = RunDir::create_at(root.path()).expect("create directory");
-    let mut history = dir.create_history().expect("create file");
-    for text in [
-        r#"{"index":0,"time":10,"process":0,"type":"invoke","f":"add","value":3,"node":"n0","message":1}"#,
-        r#"{"index":1,"time":11,"process":1,"type":"invoke","f":"read","key":"k","value":null,"node":"n1","message":2}"#,
-        r#"{"index":2,"time":20,"process":1,"type":"info","f":"read","key":"k","value":null,"error":{"name":"timeout"}}"#,
-        r#"{"index":3,"time":30,"process":0,"type":"ok","f":"add","value":3,"message":4}"#,
-    ] {
-        history.write(&history_line(text)).expect("write succeeds");
-    }
-    history.flush().expect("flush succeeds");
-    let mut journal = dir.create_journal().expect("create file");
-    let lines = [
-        r#"{"time":10,"id":1,"event":"send","src":"c0","dest":"n0","body":{"type":"add","delta":3}}"#,
-        r#"{"time":12,"id":3,"event":"send","src":"n0","dest":"n1","body":{"x":1}}"#,
-        r#"{"time":12,"id":3,"event":"drop","src":"n0","dest":"n1","why":"partition"}"#,
-        r#"{"time":29,"id":4,"event":"send","src":"n0","dest":"c0","body":{"type":"add_ok"}}"#,
-    ];
-    for line in lines {
-        journal
-            .write_raw(0, format!("{line}\n").as_bytes())
-            .expect("write succeeds");
-    }
-    journal.flush().expect("flush succeeds");
-
+    let dir = sample_run(root.path());
     let query = EvidenceQuery {
         ops: [0, 1].into(),
         messages: [3].into(),
@@ -269,16 +299,4 @@ fn rejects_oversized_history_line() {
     let mut history = dir.read_history().expect("open history");
     let error = history.next_line().expect_err("too long");
     assert_eq!(error.exit_code(), crate::Exit::BadData);
-}
-
-#[test]
-fn history_reset_discards_buffered_lines() {
-    let root = tempfile::tempdir().expect("create directory");
-    let dir = RunDir::create_at(root.path()).expect("create directory");
-    let mut history = dir.create_history().expect("create file");
-    let line = r#"{"index":0,"time":10,"process":0,"type":"invoke","f":"add","value":3}"#;
-    history.write(&history_line(line)).expect("write succeeds");
-    drop(history.reset().expect("reset succeeds"));
-    let bytes = std::fs::read(root.path().join(HISTORY_FILE)).expect("read file");
-    assert_eq!(bytes, b"");
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::EventKind;
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use serde::Serialize;
 
 use crate::document::BlameDocument;
@@ -23,9 +23,8 @@ pub struct Trace {
     pub(crate) messages: Vec<Message>,
     /// The events, in journal order.
     pub(crate) events: Vec<TraceEvent>,
-    /// The indices in `events` of the node events, keyed by node index and the name of the reported
-    /// problem, such as `not-json`, if any.
-    pub(crate) node_events: BTreeMap<(usize, Option<String>), Vec<usize>>,
+    /// The index in `events` of the first problem of each kind, by node index.
+    pub(crate) first_problems: BTreeMap<(usize, AnomalyKind), usize>,
     pub(crate) faults: Vec<Fault>,
     /// The stderr lines of each node, with their timestamps in microseconds.
     pub(crate) logs: Vec<Vec<(u64, String)>>,
@@ -65,6 +64,9 @@ pub(crate) struct TraceEvent {
 /// The interval during which a fault was active. `end_us` is `None` if it was never healed.
 #[derive(Debug, Serialize)]
 pub(crate) struct Fault {
+    /// The ID that the start and the end of the fault share.
+    #[serde(skip)]
+    pub(crate) id: usize,
     /// The kind of fault, such as `partition` or `kill`.
     pub(crate) kind: String,
     /// The description to display.
@@ -151,6 +153,7 @@ impl Trace {
     pub fn add_fault(&mut self, kind: &str, start_ns: u64, end_ns: Option<u64>) {
         let kind = if kind.is_empty() { "fault" } else { kind };
         self.faults.push(Fault {
+            id: self.faults.len(),
             kind: kind.to_owned(),
             text: kind.to_owned(),
             nodes: Vec::new(),

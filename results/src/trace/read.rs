@@ -6,13 +6,15 @@ use checker::EventKind;
 use checker::report::Anomaly;
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use workloads::Event;
+use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
 
 use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
-    BLAME_FILE, FaultRecord, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
-    read_json, read_timestamped_log,
+    BLAME_FILE, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError, read_json,
+    read_timestamped_log,
 };
 
 /// Size budget shared by the bodies of all messages.
@@ -103,17 +105,14 @@ impl Trace {
         };
         let mut journal = dir.read_journal()?;
         while let Some(text) = journal.next_line()? {
-            let is_kept = JournalLine::peek_message_id(text).is_none_or(|id| windows.contains(id));
+            let id = JournalLine::peek_message_id(text);
+            let is_kept = id.is_none_or(|id| windows.contains(id));
             if is_kept && let Ok(line) = JournalLine::parse(text) {
-                let is_evidence = line.id.is_some_and(|id| windows.centers.contains(&id));
-                trace.push_journal_line(
-                    &line,
-                    if is_evidence {
-                        MAX_BODY_BYTES
-                    } else {
-                        windows.max_body_bytes
-                    },
-                );
+                let max_body_bytes = match id.is_some_and(|id| windows.centers.contains(&id)) {
+                    true => MAX_BODY_BYTES,
+                    false => windows.max_body_bytes,
+                };
+                trace.push_event(&line.event, max_body_bytes);
             }
         }
         trace.omitted_messages = run
@@ -143,18 +142,16 @@ impl Trace {
     /// Returns the indices in `events` of the node events that report `anomaly`.
     pub(crate) fn find_node_events(&self, anomaly: &Anomaly) -> Vec<usize> {
         // An anomaly describes the first occurrence of a problem.
-        let problem = Some(anomaly.kind.to_string());
+        let problem = anomaly.kind;
         let nodes = anomaly
             .nodes
             .iter()
             .filter_map(|node| self.name_indices.get(node));
-        let events = nodes.filter_map(|node| self.node_events.get(&(*node, problem.clone())));
-        let events = events.flat_map(|positions| positions.first());
+        let events = nodes.filter_map(|node| self.first_problems.get(&(*node, problem)));
         events.copied().collect()
     }
 
-    fn intern_name(&mut self, name: Option<&str>) -> usize {
-        let name = name.unwrap_or_default();
+    fn intern_name(&mut self, name: &str) -> usize {
         if self.name_indices.is_empty() {
             self.name_indices
                 .extend(self.names.iter().cloned().zip(0..));
@@ -166,69 +163,70 @@ impl Trace {
         })
     }
 
-    /// Appends a journal line, truncating its body to `max_body_bytes`. Returns `None` if the line
-    /// is skipped, for example because it refers to an unknown message or fault.
-    pub(super) fn push_journal_line(
-        &mut self,
-        line: &JournalLine<'_>,
-        max_body_bytes: usize,
-    ) -> Option<()> {
-        let subject = match line.event {
-            JournalEvent::Send => {
-                let body = line.body.map_or("", |body| body.get());
-                let (src, dest) = (
-                    self.intern_name(line.src.as_deref()),
-                    self.intern_name(line.dest.as_deref()),
-                );
-                let (kind, mut kept) = (
-                    parse_message_type(body),
-                    body[..body.floor_char_boundary(max_body_bytes)].to_owned(),
-                );
-                kept.extend((kept.len() < body.len()).then_some('…'));
-                self.messages.push(Message {
-                    id: line.id?,
-                    src,
-                    dest,
-                    kind,
-                    body: kept,
-                });
-                self.messages.len() - 1
+    /// Appends an event of the journal, truncating a message body to `max_body_bytes`. Returns
+    /// `None` if the event is skipped, for example because it refers to an unknown message or fault.
+    pub(super) fn push_event(&mut self, event: &Event, max_body_bytes: usize) -> Option<()> {
+        let (kind, subject, description) = match event {
+            Event::Message(message) => (
+                message.kind.into(),
+                self.push_message(message, max_body_bytes)?,
+                message.describe_note().unwrap_or_default(),
+            ),
+            Event::Node(it) => {
+                let node = self.intern_name(&it.node);
+                if let NodeEventKind::Problem(problem) = &it.kind {
+                    let first = self.first_problems.entry((node, problem.problem.kind()));
+                    first.or_insert(self.events.len());
+                }
+                (JournalEvent::Node, node, it.describe())
             }
-            JournalEvent::Deliver | JournalEvent::Drop => self
-                .messages
-                .binary_search_by_key(&line.id?, |message| message.id)
-                .ok()?,
-            JournalEvent::Node => {
-                let node = self.intern_name(line.src.as_deref());
-                let positions = self.node_events.entry((node, line.problem_name()));
-                positions.or_default().push(self.events.len());
-                node
-            }
-            JournalEvent::Fault => self.push_fault(FaultRecord::from_line(line)?, line.time)?,
+            Event::Fault(it) => (JournalEvent::Fault, self.push_fault(it)?, event.to_string()),
+            Event::Invoke(_) | Event::Complete(_) => return None,
         };
         self.events.push(TraceEvent {
-            time_ns: line.time,
-            event: line.event,
+            time_ns: event.time_ns(),
+            event: kind,
             subject,
-            description: display_description(line.why.as_deref().unwrap_or_default()),
+            description: abbreviate_description(&description),
         });
         Some(())
     }
 
+    /// Adds a message that is sent, and returns the index of the event's message.
+    fn push_message(&mut self, event: &MessageEvent, max_body_bytes: usize) -> Option<usize> {
+        if event.kind != MessageEventKind::Send {
+            let position = self.messages.binary_search_by_key(&event.id, |it| it.id);
+            return position.ok();
+        }
+        let body = event.body.get();
+        let mut kept = body[..body.floor_char_boundary(max_body_bytes)].to_owned();
+        kept.extend((kept.len() < body.len()).then_some('…'));
+        let (src, dest) = (self.intern_name(&event.src), self.intern_name(&event.dest));
+        self.messages.push(Message {
+            id: event.id,
+            src,
+            dest,
+            kind: parse_message_type(body),
+            body: kept,
+        });
+        Some(self.messages.len() - 1)
+    }
+
     /// Starts or ends a fault, and returns its index. Returns `None` if an unknown fault ends.
-    fn push_fault(&mut self, record: FaultRecord<'_>, time_ns: u64) -> Option<usize> {
-        let text = display_description(record.description);
-        if !record.is_start {
-            let at = self.faults.iter().rposition(|fault| fault.text == text)?;
-            self.faults[at].end_us = Some(time_ns / 1000);
+    fn push_fault(&mut self, event: &FaultEvent) -> Option<usize> {
+        let time_us = event.time_ns / 1000;
+        if !event.is_start {
+            let at = self.faults.iter().rposition(|fault| fault.id == event.id)?;
+            self.faults[at].end_us = Some(time_us);
             return Some(at);
         }
         self.faults.push(Fault {
-            kind: record.kind,
-            text,
-            nodes: record.nodes,
-            minority: record.minority,
-            begin_us: time_ns / 1000,
+            id: event.id,
+            kind: event.spec.kind.to_string(),
+            text: abbreviate_description(&event.spec.to_string()),
+            nodes: event.spec.nodes.clone(),
+            minority: event.spec.minority().to_vec(),
+            begin_us: time_us,
             end_us: None,
         });
         Some(self.faults.len() - 1)
@@ -264,10 +262,8 @@ impl Trace {
     }
 }
 
-/// Converts a description from the journal to its current wording with `display_text`, then escapes
-/// and truncates it.
-fn display_description(recorded: &str) -> String {
-    escape_and_truncate_bytes(checker::report::display_text(recorded).as_bytes(), 300)
+fn abbreviate_description(description: &str) -> String {
+    escape_and_truncate_bytes(description.as_bytes(), 300)
 }
 
 fn parse_message_type(body: &str) -> String {

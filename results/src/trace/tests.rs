@@ -6,6 +6,12 @@ use serde_json::json;
 use super::*;
 use crate::run_dir::JournalLine;
 
+fn push_line(trace: &mut Trace, time_ns: usize, mut line: serde_json::Value) {
+    (line["seq"], line["time"]) = (trace.events.len().into(), time_ns.into());
+    let line = JournalLine::parse(line.to_string().as_bytes()).expect("valid journal line");
+    assert_eq!(trace.push_event(&line.event, 100), Some(()));
+}
+
 /// Returns a trace in which the value 43 reaches n1 on the second attempt and never reaches n2.
 fn sample_trace() -> Trace {
     let mut trace = Trace {
@@ -23,11 +29,8 @@ fn sample_trace() -> Trace {
     ];
     for (id, (src, dest, body, outcome)) in messages.into_iter().enumerate() {
         for event in ["send", outcome] {
-            let line = json!({"time": id, "id": id, "event": event, "src": src, "dest": dest, "body": body}).to_string();
-            trace.push_journal_line(
-                &JournalLine::parse(line.as_bytes()).expect("valid journal line"),
-                100,
-            );
+            let line = json!({"id": id, "event": event, "src": src, "dest": dest, "body": body});
+            push_line(&mut trace, id, line);
         }
     }
     trace.ops.push(Op {
@@ -43,17 +46,14 @@ fn sample_trace() -> Trace {
 fn faults_and_node_events_are_indexed_by_their_fields() {
     let mut trace = sample_trace();
     let first = trace.events.len();
-    let kill = json!({"fault": "kill", "nodes": ["n1"]});
-    for line in [
-        json!({"time": 7000, "event": "fault", "body": kill, "why": "kill: n1 (begins)"}),
-        json!({"time": 8000, "event": "node", "src": "n2", "body": {"problem": "not-json"}}),
-        json!({"time": 8000, "event": "node", "src": "n2", "body": {"problem": "not-json"}}),
-        json!({"time": 9000, "event": "fault", "body": kill, "why": "kill: n1 (ends)"}),
-    ] {
-        let line = line.to_string();
-        let line = JournalLine::parse(line.as_bytes()).expect("valid journal line");
-        assert_eq!(trace.push_journal_line(&line, 100), Some(()));
-    }
+    let kill =
+        |state| json!({"event": "fault", "id": 3, "state": state, "kind": "kill", "nodes": ["n1"]});
+    let problem = json!({"problem": "not-reading", "description": "", "hint": ""});
+    let problem = json!({"event": "node", "node": "n2", "problem": problem});
+    push_line(&mut trace, 7000, kill("start"));
+    push_line(&mut trace, 8000, problem.clone());
+    push_line(&mut trace, 8000, problem);
+    push_line(&mut trace, 9000, kill("end"));
     let [fault] = &trace.faults[..] else {
         panic!("expected one fault: {:?}", trace.faults);
     };
@@ -68,9 +68,10 @@ fn faults_and_node_events_are_indexed_by_their_fields() {
             ..Anomaly::new(kind, "")
         })
     };
-    assert_eq!(find(AnomalyKind::NotJson, "n2"), [first + 1]);
+    assert_eq!(find(AnomalyKind::NotReading, "n2"), [first + 1]);
     assert!(
-        find(AnomalyKind::NotJson, "n1").is_empty() && find(AnomalyKind::Exited, "n2").is_empty()
+        find(AnomalyKind::NotReading, "n1").is_empty()
+            && find(AnomalyKind::Exited, "n2").is_empty()
     );
 }
 

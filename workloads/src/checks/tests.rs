@@ -10,7 +10,8 @@ use protocol::RawValue;
 
 use super::*;
 use crate::event::{
-    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemEvent,
+    FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem,
+    ProblemEvent,
 };
 use crate::loader::registry::workload_by_name;
 use crate::options::{Availability, Fault};
@@ -35,13 +36,13 @@ fn problem(node: &str, problem: Problem, message: u64) -> Event {
     Event::Node(NodeEvent {
         time_ns: 0,
         node: node.into(),
-        kind: NodeEventKind::Problem(ProblemEvent {
+        kind: NodeEventKind::Problem(Box::new(ProblemEvent {
             problem,
             description: format!("{node} did something."),
             hint: "Do it otherwise.".to_owned(),
             message: Some(message),
             op: None,
-        }),
+        })),
     })
 }
 
@@ -256,10 +257,9 @@ fn unavailability_under_faults_is_unknown() {
         let mut run = events_with_failure(TestHistory::new(), error);
         let fault = Event::Fault(FaultEvent {
             time_ns: 0,
-            fault: Fault::Partition,
+            id: 0,
             is_start: true,
-            description: String::new(),
-            nodes: Vec::new(),
+            spec: Box::new(FaultSpec::new(Fault::Partition, Vec::new())),
         });
         run.extend(has_fault.then_some(fault));
         assert_eq!(
@@ -404,10 +404,9 @@ fn counts_operations_that_overlap_faults() {
     let fault = |begins| {
         Event::Fault(FaultEvent {
             time_ns: 0,
-            fault: Fault::Partition,
+            id: 0,
             is_start: begins,
-            description: String::new(),
-            nodes: Vec::new(),
+            spec: Box::new(FaultSpec::new(Fault::Partition, Vec::new())),
         })
     };
     let mut history = TestHistory::new();

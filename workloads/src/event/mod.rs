@@ -1,22 +1,32 @@
 //! The events of a run. The engine emits them, and the checks, the journal, the history and the
-//! progress display consume them. [`Problem`] lists the protocol violations.
+//! progress display consume them.
+//!
+//! Events hold fields and the output of programs, but no text of the harness. Their `Display`
+//! implementations produce the wording, which therefore never affects a journal hash.
 
+mod excerpt;
+mod fault;
+mod node;
 mod note;
 mod problem;
 
-pub use note::{DropReason, Excerpt, MessageNote};
+pub use excerpt::Excerpt;
+pub use fault::{
+    ConnectionEffect, FailureMode, FaultEffect, FaultEvent, FaultSpec, Partition, PartitionShape,
+    Selection, TriggerMessage,
+};
+pub use node::{CheckEvent, LostChange, NodeEvent, NodeEventKind, ProblemEvent};
+pub use note::{DropReason, MessageNote};
 pub use problem::{Problem, ProblemCategory};
 
+use std::fmt;
 use std::sync::Arc;
 
 use checker::canonical_json;
 use checker::history::{Invocation, Operation};
-use checker::report::AnomalyKind;
 use protocol::RawValue;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::Value;
-
-use crate::options::Fault;
 
 /// An event in a run.
 #[derive(Debug, Clone)]
@@ -43,6 +53,24 @@ impl Event {
             Self::Message(message) => message.time_ns,
             Self::Fault(fault) => fault.time_ns,
             Self::Node(node) => node.time_ns,
+        }
+    }
+}
+
+/// Describes the event in one line, without its time. The result may contain control characters
+/// from the output of a program.
+impl fmt::Display for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Invoke(op) => write!(f, "op {} starts: {} {}", op.index + 1, op.f, op.value),
+            Self::Complete(op) => {
+                let (number, end) = (op.invocation.index + 1, &op.completion);
+                write!(f, "op {number} ends: {} {}", end.kind, end.value)
+            }
+            Self::Message(message) => message.fmt(f),
+            Self::Fault(fault) if fault.is_start => write!(f, "{} (begins)", fault.spec),
+            Self::Fault(fault) => write!(f, "{} (ends)", fault.spec),
+            Self::Node(event) => write!(f, "{}: {}", event.node, event.describe()),
         }
     }
 }
@@ -94,10 +122,45 @@ impl MessageEvent {
         let parsed: KeyField = serde_json::from_str(self.body.get()).unwrap_or_default();
         canonical_json(&parsed.key)
     }
+
+    /// Describes the note, such as the reason for a drop.
+    #[must_use]
+    pub fn describe_note(&self) -> Option<String> {
+        Some(match self.note.as_ref()? {
+            MessageNote::WrittenBy(node) => format!("written by {node}"),
+            MessageNote::Stale(current) => format!("stale: the key holds {current}"),
+            MessageNote::Dropped(DropReason::LinkCut) => {
+                format!("the link {} > {} is cut", self.src, self.dest)
+            }
+            MessageNote::Dropped(reason) => reason.to_string(),
+            MessageNote::Closed { reason, bytes } => {
+                let reason = reason.map_or_else(String::new, |it| format!("{it}: "));
+                format!("{reason}{} bytes sent, {} received", bytes[0], bytes[1])
+            }
+        })
+    }
+}
+
+impl fmt::Display for MessageEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { id, src, dest, .. } = self;
+        match self.kind {
+            MessageEventKind::Send => {
+                write!(f, "{src} sends message {id} to {dest}: {}", self.body)
+            }
+            MessageEventKind::Deliver => write!(f, "message {id} from {src} reaches {dest}"),
+            MessageEventKind::Drop => {
+                write!(f, "message {id} from {src} to {dest} is dropped")?;
+                let reason = self.describe_note();
+                reason.map_or(Ok(()), |reason| write!(f, ": {reason}"))
+            }
+        }
+    }
 }
 
 /// The kind of a message event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 pub enum MessageEventKind {
     /// The message was sent.
     Send,
@@ -105,85 +168,4 @@ pub enum MessageEventKind {
     Deliver,
     /// The message was dropped.
     Drop,
-}
-
-/// The start or the end of a fault that the nemesis injects.
-#[derive(Debug, Clone)]
-pub struct FaultEvent {
-    /// The time of the event, in nanoseconds since the start of the run.
-    pub time_ns: u64,
-    /// The kind of fault.
-    pub fault: Fault,
-    /// `true` if the fault starts, and `false` if it is healed.
-    pub is_start: bool,
-    /// A human-readable description, such as "partition: n0 n1 | n2 n3 n4".
-    pub description: String,
-    /// The IDs of the affected nodes.
-    pub nodes: Vec<String>,
-}
-
-/// A lifecycle change or a problem of one node.
-#[derive(Debug, Clone)]
-pub struct NodeEvent {
-    /// The time of the event, in nanoseconds since the start of the run.
-    pub time_ns: u64,
-    /// The node's ID.
-    pub node: Arc<str>,
-    /// The kind of event.
-    pub kind: NodeEventKind,
-}
-
-/// The kind of a node event.
-#[derive(Debug, Clone)]
-pub enum NodeEventKind {
-    /// The node's process is starting. Holds the number of starts so far, including this one.
-    Starting(u32),
-    /// The node responded to `init`, or listens on all its ports.
-    Ready,
-    /// The nemesis killed the node.
-    Killed,
-    /// A power loss undid unsynced changes to the node's files. Holds a list of them.
-    LostChanges(String),
-    /// The nemesis paused the node.
-    Paused,
-    /// The node was resumed after a pause.
-    Resumed,
-    /// The adapters reported the node as the new leader.
-    Leader,
-    /// The harness stopped an adapter in order to start a new one.
-    Replaced,
-    /// A foreground process of a cluster exited. Holds a description of its status.
-    Exited(String),
-    /// The node misbehaved, for example by violating the protocol.
-    Problem(ProblemEvent),
-    /// The engine evaluated a check of the scenario.
-    Checked(CheckEvent),
-}
-
-/// The final outcome of a scenario's check.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct CheckEvent {
-    /// The index of the `[[check]]`, or `None` for the report that some faults never started.
-    pub check: Option<usize>,
-    /// The kind of failure, or `None` unless the check failed.
-    pub anomaly: Option<AnomalyKind>,
-    /// A description of the outcome.
-    #[serde(skip)]
-    pub summary: String,
-}
-
-/// One occurrence of a problem.
-#[derive(Debug, Clone)]
-pub struct ProblemEvent {
-    /// The kind of problem.
-    pub problem: Problem,
-    /// A description in one or two sentences. It quotes the offending line (shortened), if there is
-    /// one.
-    pub description: String,
-    /// Advice on how to fix the problem. Defaults to the general hint for this kind of problem.
-    pub hint: String,
-    /// The ID of the offending message, if it was assigned one.
-    pub message: Option<u64>,
-    /// The history index of the invocation of the affected operation.
-    pub op: Option<u64>,
 }

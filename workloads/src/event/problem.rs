@@ -2,7 +2,7 @@
 //! `progress`.
 
 use checker::report::AnomalyKind;
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 /// The category of a problem, which determines the check that reports it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,8 @@ macro_rules! problems {
     ($($problem:ident: $category:ident,)+) => {
         /// A kind of problem that a node can cause. The [`AnomalyKind`] of the same name has its
         /// id, description and hint.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[serde(rename_all = "kebab-case")]
         pub enum Problem {
             $(#[doc = concat!("See [`AnomalyKind::", stringify!($problem), "`].")] $problem,)+
         }
@@ -82,10 +83,4 @@ problems! {
     NeverReady: Start,
     ExitedEarly: Crash,
     TimedOut: Crash,
-}
-
-impl Serialize for Problem {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.kind().as_str())
-    }
 }

@@ -8,7 +8,9 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
+use crate::event::{
+    Event, FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind,
+};
 use crate::monitor::Monitor;
 use crate::options::Fault;
 use crate::syntax::toml_file::TomlFile;
@@ -54,16 +56,12 @@ fn run_script(rule: &str, script: &str) -> CheckResult {
             "pause" => node(NodeEventKind::Paused),
             "resume" => node(NodeEventKind::Resumed),
             "kill" => node(NodeEventKind::Killed),
-            "fault" => {
-                let (fault, text, nodes) = (Fault::Loss, String::new(), Vec::new());
-                Event::Fault(FaultEvent {
-                    time_ns,
-                    fault,
-                    is_start: true,
-                    description: text,
-                    nodes,
-                })
-            }
+            "fault" => Event::Fault(FaultEvent {
+                time_ns,
+                id: 0,
+                is_start: true,
+                spec: Box::new(FaultSpec::new(Fault::Loss, Vec::new())),
+            }),
             link => {
                 let message = parse_message(messages.len() as u64, &words);
                 monitor.on_event(&message_event(&message, MessageEventKind::Send));

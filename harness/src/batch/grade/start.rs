@@ -5,7 +5,7 @@ use checker::Verdict;
 use results::VerdictDocument;
 use results::run_dir::remove_tree;
 use serde_json::Value;
-use workloads::event::{NodeEvent, NodeEventKind, Problem, ProblemEvent};
+use workloads::event::{NodeEvent, NodeEventKind, Problem};
 use workloads::suite::{Item, ItemKind};
 use workloads::{Event, RunOptions, Workload, resolve_workload};
 
@@ -57,8 +57,8 @@ impl Grader<'_> {
                 return;
             };
             is_ready |= matches!(kind, NodeEventKind::Ready);
-            if let NodeEventKind::Problem(ProblemEvent { problem, .. }) = kind {
-                was_spawned &= *problem != Problem::StartFailed;
+            if let NodeEventKind::Problem(event) = kind {
+                was_spawned &= event.problem != Problem::StartFailed;
             }
         };
         // Ignore an error here. The items hit the same error and report it.

@@ -102,19 +102,17 @@ impl ProgressLine for Progress {
                 message.time_ns
             }
             Event::Fault(fault) => {
-                let text = checker::report::display_text(&fault.description);
+                let text = fault.spec.to_string();
                 if fault.is_start {
-                    self.faults.push(text.into_owned());
+                    self.faults.push(text);
                 } else {
                     self.faults.retain(|active| *active != text);
                 }
                 0
             }
             Event::Node(node) => {
-                if self.verbose
-                    && let NodeEventKind::Problem(problem) = &node.kind
-                {
-                    self.println(&checker::report::display_text(&problem.description));
+                if self.verbose && matches!(node.kind, NodeEventKind::Problem(_)) {
+                    self.println(&node.describe());
                 }
                 node.time_ns
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::{Envelope, Service};
-use workloads::event::{DropReason, MessageEventKind, MessageNote};
+use workloads::event::{DropReason, MessageEventKind};
 
 use super::{DEFAULT_LATENCY_MS, MAX_QUEUED_BYTES};
 use crate::engine::recorder::Message;
@@ -95,8 +95,7 @@ impl Engine<'_> {
     /// the receiver is unreachable.
     fn on_arrival(&mut self, link: usize, message: &Message) {
         if self.router.links.effect(link).cut {
-            let (src, dest) = (Arc::clone(&message.src), Arc::clone(&message.dest));
-            self.record_drop(message, MessageNote::LinkCut { src, dest });
+            self.record_drop(message, DropReason::LinkCut);
             return;
         }
         let (from, to) = (

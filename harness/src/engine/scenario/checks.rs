@@ -143,11 +143,11 @@ impl Engine<'_> {
             let check = Some(index);
             self.record_node_event(
                 node,
-                NodeEventKind::Checked(CheckEvent {
+                NodeEventKind::Checked(Box::new(CheckEvent {
                     check,
                     anomaly,
                     summary,
-                }),
+                })),
             );
         }
         self.scenario.is_checked = true;
@@ -179,18 +179,17 @@ impl Engine<'_> {
             .collect();
         if let Some((_, first)) = unstarted.first() {
             let summary = format!(
-                "Faults not tested: {} of {} never started (first: {} {}).",
+                "Faults not tested: {} of {} never started (first: {}).",
                 unstarted.len(),
                 scripted().count(),
-                first.fault,
-                first.what
+                self.plan.fault_spec(first)
             );
             let event = CheckEvent {
                 check: None,
                 anomaly: None,
                 summary,
             };
-            self.record_node_event(0, NodeEventKind::Checked(event));
+            self.record_node_event(0, NodeEventKind::Checked(Box::new(event)));
         }
     }
 }

@@ -6,12 +6,12 @@ mod shape;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use checker::report::display_text;
 use protocol::BodyHeader;
+use workloads::event::{Selection, TriggerMessage};
 
 use super::recorder::Message;
 use super::{Engine, TimeNs, Timer};
-use crate::plan::{FaultAction, Plan, PlannedFault, RareMessage, Trigger};
+use crate::plan::{FaultAction, Plan, RareMessage, Trigger};
 
 /// The number of deliveries per node from which the busiest node is determined.
 const RECENT_DELIVERIES_PER_NODE: usize = 4;
@@ -125,22 +125,20 @@ impl Engine<'_> {
         shape: u64,
         message: &Message,
     ) {
-        let (fault, ids) = (&self.plan.faults[index], &self.plan.node_ids);
+        let fault = &self.plan.faults[index];
         let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
-        let kind = format!("{:.40}", display_text(&kind));
-        let (from, to, id) = (&ids[link.0], &ids[link.1], message.id);
+        let selection = Selection::Sender(Some(TriggerMessage {
+            id: message.id,
+            kind: format!("{kind:.40}"),
+        }));
         if !matches!(fault.action, FaultAction::Hold(_)) {
-            let name = format!("{from} (after it sent {kind}, message {id})");
             self.nemesis
                 .aimed
-                .insert(index, fault.at_node(link.0, &name));
+                .insert(index, fault.at_node(link.0, selection));
             return self.trigger_fault(index, self.now_ns + trigger.reaction_ns);
         }
-        let aimed = PlannedFault {
-            what: format!("{kind} from {from} to {to} is held back, starting with message {id}"),
-            action: FaultAction::Hold(link),
-            ..fault.clone()
-        };
+        let mut aimed = fault.clone();
+        (aimed.action, aimed.aim.selection) = (FaultAction::Hold(link), Some(selection));
         self.nemesis.aimed.insert(index, aimed);
         self.start_fault(index);
         if self.nemesis.active.contains(&index) {

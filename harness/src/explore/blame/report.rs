@@ -4,15 +4,14 @@ use std::collections::VecDeque;
 use std::path::Path;
 
 use checker::formatting::{format_seconds, pluralize};
-use checker::report::display_text;
 use results::RunDir;
 use results::document::{BlameDocument, BlameFinding, BlamePoint, BlameRise};
 use results::quote::escape_and_truncate_end;
 use results::render::{Style, render_list, wrap_to_terminal};
-use results::run_dir::{FaultRecord, JOURNAL_FILE, JournalEvent, JournalLine, RunDirError};
+use results::run_dir::{JournalLine, RunDirError};
+use workloads::Event;
 
 use super::{Baseline, Finding, NarrowingSearch, Tally};
-use crate::run::describe::describe_event;
 
 /// Number of journal lines that are shown before and after a turning point.
 const CONTEXT_LINES: usize = 5;
@@ -193,23 +192,23 @@ impl Excerpt {
         let (mut excerpt, mut journal) = (Self::default(), dir.read_journal()?);
         let (mut has_started, mut has_ended) = (false, false);
         while excerpt.after.len() < CONTEXT_LINES
-            && let Some(line) = journal.next_line()?
+            && let Some(JournalLine { event, .. }) = journal.next_parsed()?
         {
-            let line = JournalLine::parse(line).map_err(|source| RunDirError::Parse {
-                path: dir.path().join(JOURNAL_FILE),
-                source,
-            })?;
-            let sends = |point: BlamePoint| line.id.is_some() && line.id == point.message;
+            let id = match &event {
+                Event::Message(message) => Some(message.id),
+                _ => None,
+            };
+            let sends = |point: BlamePoint| id.is_some() && id == point.message;
             has_started |= sends(rise.before);
-            let event = escape_and_truncate_end(&describe_event(&line), MAX_LINE_CHARS);
-            let text = format!("{}  {event}", format_seconds(line.time));
-            if has_ended || line.time > rise.after.time_ns {
+            let text = escape_and_truncate_end(&event.to_string(), MAX_LINE_CHARS);
+            let text = format!("{}  {text}", format_seconds(event.time_ns()));
+            if has_ended || event.time_ns() > rise.after.time_ns {
                 excerpt.after.push(text);
             } else if has_started {
-                excerpt.within.push((text, line.id.is_none()));
+                excerpt.within.push((text, id.is_none()));
                 has_ended = sends(rise.after);
             } else {
-                excerpt.track_fault(&line);
+                excerpt.track_fault(&event);
                 excerpt.before.push_back(text);
                 if excerpt.before.len() > CONTEXT_LINES {
                     excerpt.before.pop_front();
@@ -219,10 +218,9 @@ impl Excerpt {
         Ok(excerpt)
     }
 
-    fn track_fault(&mut self, line: &JournalLine<'_>) {
-        let fault = (line.event == JournalEvent::Fault).then(|| FaultRecord::from_line(line));
-        if let Some(fault) = fault.flatten() {
-            let text = escape_and_truncate_end(&display_text(fault.description), MAX_LINE_CHARS);
+    fn track_fault(&mut self, event: &Event) {
+        if let Event::Fault(fault) = event {
+            let text = escape_and_truncate_end(&fault.spec.to_string(), MAX_LINE_CHARS);
             self.faults.retain(|active| *active != text);
             self.faults.extend(fault.is_start.then_some(text));
         }

@@ -1,47 +1,45 @@
 //! Tests for journal comparison and replay reports.
 
-use std::borrow::Cow;
-
 use results::RunDir;
-use results::run_dir::{JournalEvent, JournalLine};
+use results::run_dir::EventWriter;
 use serde_json::value::RawValue;
+use workloads::Event;
+use workloads::event::{MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
 
 use super::*;
 use crate::run::{Comparison, compare_journals};
 
 /// Writes a journal of 30 messages between three nodes, followed by `extra_lines`. The last message
 /// has the body `last`.
-fn write_journal(last: &str, extra_lines: &[JournalLine<'_>]) -> (tempfile::TempDir, RunDir) {
+fn write_journal(last: &str, extra_lines: &[Event]) -> (tempfile::TempDir, RunDir) {
     let temp_dir = tempfile::tempdir().expect("a directory");
     let dir = RunDir::create_at(temp_dir.path()).expect("empty");
-    let mut journal = dir.create_journal().expect("a journal");
+    let mut writer = EventWriter::create(&dir).expect("a journal");
     for id in 0..30u64 {
         let body = if id == 29 {
             last.to_owned()
         } else {
             format!(r#"{{"type":"gossip","ids":[{id}]}}"#)
         };
-        let body: Box<RawValue> = RawValue::from_string(body).expect("JSON");
-        let names = [format!("n{}", id % 3), format!("n{}", (id + 1) % 3)];
-        let message = |event, time| JournalLine {
-            id: Some(id),
-            src: Some(Cow::Borrowed(&*names[0])),
-            dest: Some(Cow::Borrowed(&*names[1])),
-            ..JournalLine::new(time, event)
+        let sent = MessageEvent {
+            time_ns: id * 1_000_500,
+            id,
+            kind: MessageEventKind::Send,
+            src: format!("n{}", id % 3).into(),
+            dest: format!("n{}", (id + 1) % 3).into(),
+            is_internal: true,
+            body: RawValue::from_string(body).expect("JSON").into(),
+            note: None,
         };
-        let sent = JournalLine {
-            body: Some(&body),
-            ..message(JournalEvent::Send, id * 1_000_500)
-        };
-        journal.write(&sent).expect("written");
-        journal
-            .write(&message(JournalEvent::Deliver, id * 1_000_500 + 7))
-            .expect("written");
+        writer.on_event(&Event::Message(sent.clone()));
+        writer.on_event(&Event::Message(MessageEvent {
+            time_ns: sent.time_ns + 7,
+            kind: MessageEventKind::Deliver,
+            ..sent
+        }));
     }
-    for line in extra_lines {
-        journal.write(line).expect("written");
-    }
-    journal.finish().expect("finished");
+    extra_lines.iter().for_each(|event| writer.on_event(event));
+    assert!(writer.finish().first_error.is_none());
     (temp_dir, dir)
 }
 
@@ -53,12 +51,12 @@ fn compare_runs(a: &RunDir, b: &RunDir) -> Comparison {
 
 const GOSSIP: &str = r#"{"type":"gossip","ids":[29,30]}"#;
 
-fn node_killed_line() -> JournalLine<'static> {
-    JournalLine {
-        src: Some(Cow::Borrowed("n1")),
-        why: Some(Cow::Borrowed("it was killed by the nemesis")),
-        ..JournalLine::new(30_000_000, JournalEvent::Node)
-    }
+fn node_killed_line() -> Event {
+    Event::Node(NodeEvent {
+        time_ns: 30_000_000,
+        node: "n1".into(),
+        kind: NodeEventKind::Killed,
+    })
 }
 
 #[test]

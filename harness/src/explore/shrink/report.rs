@@ -46,11 +46,7 @@ fn format_remaining_faults(plan: &Plan) -> String {
             }
             Until::Elapsed | Until::Recovery => seconds(f.end_ns),
         };
-        let description = format!("{}: {}", f.fault, f.what);
-        format!(
-            "  {begin} to {end}  {}\n",
-            checker::report::display_text(&description)
-        )
+        format!("  {begin} to {end}  {}\n", plan.fault_spec(f))
     };
     let lines: String = plan.faults.iter().map(line).collect();
     match lines.is_empty() {

@@ -3,11 +3,11 @@
 
 use std::fs;
 
-use results::run_dir::JournalEvent;
+use workloads::event::MessageEventKind;
 
 use crate::processes::proc::{self, peak_memory_mb, poll_until};
 use crate::processes::program::python_node;
-use crate::processes::run::{RunBuilder, RunOutput};
+use crate::processes::run::{RunBuilder, RunOutput, messages};
 use crate::support::host;
 
 const MAX_MEMORY_MB: u64 = 150;
@@ -132,10 +132,9 @@ fn broadcast_loop_stops_virtual_time_run() {
         "including duplicates",
     ];
     outcome.assert_anomaly_contains("protocol", "message-storm", &parts);
-    let journal = outcome.journal();
-    let sent = journal
-        .iter()
-        .filter(|l| l.event == JournalEvent::Send && l.src.starts_with('n'));
+    let journal = outcome.events();
+    let sent =
+        messages(&journal).filter(|l| l.kind == MessageEventKind::Send && l.src.starts_with('n'));
     assert!(sent.count() > 1_000, "{outcome}");
 }
 

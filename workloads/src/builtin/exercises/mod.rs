@@ -165,7 +165,7 @@ impl CheckContext {
     }
 
     fn on_fault(&mut self, fault: &FaultEvent) {
-        if fault.fault.targets_nodes() {
+        if fault.spec.kind.targets_nodes() {
             let change = if fault.is_start { 1 } else { -1 };
             self.timer_faults = self.timer_faults.saturating_add_signed(change);
             self.timers_reliable_since_ns = fault.time_ns;

@@ -52,7 +52,7 @@ impl FaultLog {
             .iter_mut()
             .rev()
             .filter(|it| it.end_ns.is_none());
-        if let Some(window) = active.find(|it| it.start.description == fault.description) {
+        if let Some(window) = active.find(|it| it.start.id == fault.id) {
             window.end_ns = self.healed_ns;
         }
     }
@@ -79,7 +79,7 @@ impl FaultLog {
             let count = self
                 .windows
                 .iter()
-                .filter(|it| it.start.fault == *kind)
+                .filter(|it| it.start.spec.kind == *kind)
                 .count();
             (count > 0).then(|| format!("{count} {kind}"))
         };
@@ -102,7 +102,7 @@ impl FaultLog {
             let end = end_ns.map_or_else(|| "the end".to_owned(), seconds);
             format!(
                 "\"{}\" from {} to {end}",
-                start.description,
+                start.spec,
                 seconds(start.time_ns)
             )
         };

@@ -87,8 +87,8 @@ impl AvailabilityScope {
     /// Records the start or end of a fault.
     pub(super) fn on_fault(&mut self, fault: &FaultEvent) {
         self.faults.on_fault(fault);
-        if fault.fault.targets_nodes() {
-            for node in &fault.nodes {
+        if fault.spec.kind.targets_nodes() {
+            for node in &fault.spec.nodes {
                 let faults = self.node_faults.entry(node.clone()).or_default();
                 faults.on_fault(fault);
             }

@@ -5,7 +5,7 @@ use checker::{EventKind, Verdict};
 use serde_json::Value;
 
 use super::*;
-use crate::event::FaultEvent;
+use crate::event::{FaultEvent, FaultSpec};
 use crate::loader::registry::{load_workload, workload_by_name};
 use crate::options::Fault;
 
@@ -45,10 +45,9 @@ impl TestRun {
             if let Some((fault, from, _)) = self.fault.filter(|f| n == f.1 || n == f.2) {
                 check.on_event(&Event::Fault(FaultEvent {
                     time_ns: n * STEP_NS,
-                    fault,
+                    id: 0,
                     is_start: n == from,
-                    description: String::new(),
-                    nodes: vec!["n0".to_owned()],
+                    spec: Box::new(FaultSpec::new(fault, vec!["n0".to_owned()])),
                 }));
             }
             let op = operation(n, kind, error(n));

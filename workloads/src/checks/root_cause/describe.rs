@@ -68,11 +68,11 @@ fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]
         let is_random_loss = drop.note == Some(DropReason::RandomLoss.into());
         let is_cause = |at: &usize| {
             let (fault, end_ns) = &faults[*at];
-            let applies = match fault.fault {
+            let applies = match fault.spec.kind {
                 Fault::Loss => is_random_loss,
                 Fault::Partition | Fault::Oneway | Fault::Isolate => !is_random_loss,
                 Fault::Kill | Fault::Power => {
-                    !is_random_loss && fault.nodes.iter().any(|id| **id == *drop.dest)
+                    !is_random_loss && fault.spec.nodes.iter().any(|id| **id == *drop.dest)
                 }
                 _ => false,
             };
@@ -87,13 +87,11 @@ fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]
         [] => String::new(),
         [(fault, Some(end_ns))] if covers_all => {
             let (begin, end) = (format_seconds(fault.time_ns), format_seconds(*end_ns));
-            format!(
-                " during the fault \"{}\" ({begin} to {end})",
-                checker::report::display_text(&fault.description)
-            )
+            format!(" during the fault \"{}\" ({begin} to {end})", fault.spec)
         }
         _ => {
-            let kinds = BTreeSet::from_iter(active.iter().map(|(fault, _)| fault.fault.as_str()));
+            let kinds =
+                BTreeSet::from_iter(active.iter().map(|(fault, _)| fault.spec.kind.as_str()));
             let kinds: Vec<String> = kinds.into_iter().map(str::to_owned).collect();
             let part = if covers_all { "" } else { ", some of them" };
             format!("{part} during {} faults", format_list(&kinds))

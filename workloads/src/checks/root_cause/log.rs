@@ -87,9 +87,7 @@ impl EventLog {
             Event::Fault(fault) if fault.is_start => self.faults.push((fault.clone(), None)),
             Event::Fault(fault) => {
                 let mut active = self.faults.iter_mut().filter(|(_, end)| end.is_none());
-                if let Some((_, end)) =
-                    active.find(|(begun, _)| begun.description == fault.description)
-                {
+                if let Some((_, end)) = active.find(|(begun, _)| begun.id == fault.id) {
                     *end = Some(fault.time_ns);
                 }
             }

@@ -30,7 +30,7 @@ impl ScenarioResults {
         if let Event::Node(node) = event
             && let NodeEventKind::Checked(outcome) = &node.kind
         {
-            self.outcomes.push(outcome.clone());
+            self.outcomes.push((**outcome).clone());
         }
     }
 

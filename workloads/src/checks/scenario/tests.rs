@@ -65,7 +65,7 @@ fn checked(check: Option<usize>, has_passed: bool) -> Event {
     Event::Node(NodeEvent {
         time_ns: 0,
         node: "n0".into(),
-        kind: NodeEventKind::Checked(outcome),
+        kind: NodeEventKind::Checked(Box::new(outcome)),
     })
 }
 

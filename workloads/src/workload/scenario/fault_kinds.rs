@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::ExpectedText;
+pub use crate::event::FailureMode;
 use crate::options::{MAX_RATE, MIN_POSITIVE};
 
 /// A fault with its trigger and duration.
@@ -94,19 +95,6 @@ pub enum LinkFault {
         #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 1000)]
         bytes_per_s: f64,
     },
-}
-
-/// How a failed connection appears to the client.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum FailureMode {
-    /// The connection is reset.
-    #[default]
-    Reset,
-    /// The client receives no response.
-    BlackHole,
-    /// The connection is closed normally.
-    Close,
 }
 
 /// The condition that starts a fault.

@@ -1,0 +1,161 @@
+//! Writes and reads the events of a run. Operations are stored in the history and all other events
+//! in the journal. The `seq` field of each line orders the events across both files.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use checker::EventKind;
+use checker::history::{HistoryLine, Invocation, Operation};
+use serde_json::value::RawValue;
+use workloads::Event;
+use workloads::event::MessageEventKind;
+
+use super::history::HistoryWriter;
+use super::journal::JournalWriter;
+use super::{HISTORY_FILE, HistoryReader, JOURNAL_FILE, JournalReader, RunDir, RunDirError};
+
+/// Writes each event of a run to the history or the journal.
+#[derive(Debug)]
+pub struct EventWriter {
+    history: HistoryWriter,
+    journal: JournalWriter,
+    next_seq: u64,
+    /// The first write error. Nothing is written after an error.
+    first_error: Option<RunDirError>,
+}
+
+/// The result of recording a run.
+#[derive(Debug)]
+pub struct RecordingSummary {
+    /// The hash of the journal, or an empty string if the journal could not be completed.
+    pub journal_hash: String,
+    /// The first write error, if any.
+    pub first_error: Option<RunDirError>,
+}
+
+impl EventWriter {
+    /// Creates the history and the journal in `directory`.
+    pub fn create(directory: &RunDir) -> Result<Self, RunDirError> {
+        Ok(Self {
+            history: HistoryWriter::create(&directory.path().join(HISTORY_FILE))?,
+            journal: JournalWriter::create(&directory.path().join(JOURNAL_FILE))?,
+            next_seq: 0,
+            first_error: None,
+        })
+    }
+
+    /// Records an event. A write error, such as a full disk, is stored and does not stop the run.
+    pub fn on_event(&mut self, event: &Event) {
+        if self.first_error.is_none() {
+            self.first_error = self.write(self.next_seq, event).err();
+            self.next_seq += 1;
+        }
+    }
+
+    fn write(&mut self, seq: u64, event: &Event) -> Result<(), RunDirError> {
+        match event {
+            Event::Invoke(op) => self.history.write(&HistoryLine::invocation(seq, op)),
+            Event::Complete(op) => self.history.write(&HistoryLine::completion(seq, op)),
+            Event::Message(_) | Event::Node(_) => self.journal.write(seq, event),
+            Event::Fault(_) => {
+                self.journal.write(seq, event)?;
+                // The journal must show the injected faults even if the run is killed later.
+                self.journal.flush()
+            }
+        }
+    }
+
+    /// Flushes both files, and returns the journal hash and the first error.
+    #[must_use]
+    pub fn finish(mut self) -> RecordingSummary {
+        let flushed = self.history.flush();
+        let (journal_hash, hashed) = match self.journal.finish() {
+            Ok(hash) => (hash, Ok(())),
+            Err(error) => (String::new(), Err(error)),
+        };
+        RecordingSummary {
+            journal_hash,
+            first_error: self.first_error.or(flushed.err()).or(hashed.err()),
+        }
+    }
+}
+
+/// An iterator over the events of a recorded run, in their original order. It keeps the body of
+/// every message in memory, because a message may be delivered late or more than once.
+#[derive(Debug)]
+pub struct EventReader {
+    history: HistoryReader,
+    journal: JournalReader,
+    /// The next line of the history, if it has been read.
+    next_op: Option<HistoryLine>,
+    /// The next line of the journal, if it has been read.
+    next_line: Option<super::JournalLine>,
+    /// The pending operation of each process.
+    pending: BTreeMap<u64, Invocation>,
+    /// The body and `is_internal` of each message, by ID.
+    sent: BTreeMap<u64, (Arc<RawValue>, bool)>,
+}
+
+impl EventReader {
+    /// Opens the history and the journal. They may be incomplete if the run was killed.
+    pub fn open(directory: &RunDir) -> Result<Self, RunDirError> {
+        Ok(Self {
+            history: directory.read_history()?,
+            journal: directory.read_journal()?,
+            next_op: None,
+            next_line: None,
+            pending: BTreeMap::new(),
+            sent: BTreeMap::new(),
+        })
+    }
+
+    fn read(&mut self) -> Result<Option<Event>, RunDirError> {
+        if self.next_op.is_none() {
+            self.next_op = self.history.next_parsed()?;
+        }
+        if self.next_line.is_none() {
+            self.next_line = self.journal.next_parsed()?;
+        }
+        let journal_seq = self.next_line.as_ref().map_or(u64::MAX, |line| line.seq);
+        match self.next_op.take_if(|op| op.seq < journal_seq) {
+            Some(op) => self.pair_operation(op).map(Some),
+            None => Ok(self.next_line.take().map(|it| self.restore_body(it.event))),
+        }
+    }
+
+    fn pair_operation(&mut self, line: HistoryLine) -> Result<Event, RunDirError> {
+        if line.kind == EventKind::Invoke {
+            let invocation = Invocation::from(line);
+            self.pending.insert(invocation.process, invocation.clone());
+            return Ok(Event::Invoke(Box::new(invocation)));
+        }
+        let Some(invocation) = self.pending.remove(&line.process) else {
+            let error = format!("event {} completes no operation", line.index);
+            return Err(self.history.parse_error(serde::de::Error::custom(error)));
+        };
+        Ok(Event::Complete(Box::new(Operation {
+            invocation,
+            completion: line.into(),
+        })))
+    }
+
+    fn restore_body(&mut self, mut event: Event) -> Event {
+        if let Event::Message(message) = &mut event {
+            if message.kind == MessageEventKind::Send {
+                let fields = (Arc::clone(&message.body), message.is_internal);
+                self.sent.insert(message.id, fields);
+            } else if let Some(fields) = self.sent.get(&message.id) {
+                (message.body, message.is_internal) = fields.clone();
+            }
+        }
+        event
+    }
+}
+
+impl Iterator for EventReader {
+    type Item = Result<Event, RunDirError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.read().transpose()
+    }
+}

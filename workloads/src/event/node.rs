@@ -1,0 +1,138 @@
+//! The lifecycle events of nodes.
+
+use std::fmt;
+use std::sync::Arc;
+
+use checker::formatting::{format_list, pluralize};
+use checker::report::{AnomalyKind, display_text};
+use serde::{Deserialize, Serialize};
+
+use super::Problem;
+
+/// A lifecycle change or a problem of one node.
+#[derive(Debug, Clone)]
+pub struct NodeEvent {
+    /// The time of the event, in nanoseconds since the start of the run.
+    pub time_ns: u64,
+    /// The node's ID.
+    pub node: Arc<str>,
+    /// The kind of event.
+    pub kind: NodeEventKind,
+}
+
+/// The kind of a node event.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeEventKind {
+    /// The node's process is starting. Holds the number of starts so far, including this one.
+    Starting(u32),
+    /// The node responded to `init`, or listens on all its ports.
+    Ready,
+    /// The nemesis killed the node.
+    Killed,
+    /// A power loss undid unsynced changes to the node's files.
+    LostChanges {
+        /// The first few changes.
+        changes: Vec<LostChange>,
+        /// The number of all changes.
+        total: usize,
+    },
+    /// The nemesis paused the node.
+    Paused,
+    /// The node was resumed after a pause.
+    Resumed,
+    /// The adapters reported the node as the new leader.
+    Leader,
+    /// The harness stopped an adapter in order to start a new one.
+    Replaced,
+    /// A foreground process of a cluster exited. Holds a description of its status.
+    Exited(String),
+    /// The node misbehaved, for example by violating the protocol.
+    Problem(Box<ProblemEvent>),
+    /// The engine evaluated a check of the scenario.
+    Checked(Box<CheckEvent>),
+}
+
+impl NodeEvent {
+    /// Describes the event, without its time and the name of its node.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        match &self.kind {
+            NodeEventKind::Starting(1) => "process started".to_owned(),
+            NodeEventKind::Starting(count) => format!("process restarted (start {count})"),
+            NodeEventKind::Ready => "ready".to_owned(),
+            NodeEventKind::Killed => "killed by the nemesis".to_owned(),
+            NodeEventKind::LostChanges { changes, total } => {
+                let more = total.saturating_sub(changes.len());
+                let more = (more > 0).then(|| format!("{more} more"));
+                let items = Vec::from_iter(changes.iter().map(ToString::to_string).chain(more));
+                format!("lost {}", format_list(&items))
+            }
+            NodeEventKind::Paused => "paused by the nemesis".to_owned(),
+            NodeEventKind::Resumed => "resumed by the nemesis".to_owned(),
+            NodeEventKind::Leader => "became the leader".to_owned(),
+            NodeEventKind::Replaced => "the adapter is restarted".to_owned(),
+            NodeEventKind::Exited(exit) => format!("exited with {}", display_text(exit)),
+            NodeEventKind::Problem(problem) => display_text(&problem.description).into_owned(),
+            NodeEventKind::Checked(check) => check.summary.clone(),
+        }
+    }
+}
+
+/// An unsynced change that a power loss undid. Paths are relative to the working directory.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "the variants describe their fields")]
+pub enum LostChange {
+    /// `count` bytes of a file were cut off or returned to their earlier values.
+    Bytes { path: String, count: u64 },
+    /// The truncation of a file, and all later writes to it.
+    Truncation(String),
+    /// The creation of a file, directory or link.
+    Creation(String),
+    /// The removal of a file, directory or link.
+    Removal(String),
+    /// A rename.
+    Rename { from: String, to: String },
+}
+
+impl fmt::Display for LostChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bytes { path, count } => {
+                write!(f, "{} in {path}", pluralize(count, "unsynced byte"))
+            }
+            Self::Truncation(path) => write!(f, "the truncation of {path}"),
+            Self::Creation(path) => write!(f, "the creation of {path}"),
+            Self::Removal(path) => write!(f, "the removal of {path}"),
+            Self::Rename { from, to } => write!(f, "the rename of {from} to {to}"),
+        }
+    }
+}
+
+/// The final outcome of a scenario's check.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct CheckEvent {
+    /// The index of the `[[check]]`, or `None` for the report that some faults never started.
+    pub check: Option<usize>,
+    /// The kind of failure, or `None` unless the check failed.
+    pub anomaly: Option<AnomalyKind>,
+    /// A description of the outcome.
+    pub summary: String,
+}
+
+/// One occurrence of a problem.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ProblemEvent {
+    /// The kind of problem.
+    pub problem: Problem,
+    /// A description in one or two sentences. It quotes the offending line (shortened), if there is
+    /// one.
+    pub description: String,
+    /// Advice on how to fix the problem. Defaults to the general hint for this kind of problem.
+    pub hint: String,
+    /// The ID of the offending message, if it was assigned one.
+    pub message: Option<u64>,
+    /// The history index of the invocation of the affected operation.
+    pub op: Option<u64>,
+}
