@@ -86,7 +86,7 @@ fn fuzz_node_stdout(name: &str, bytes: &[u8]) -> Option<()> {
         now_ns += 100_000_000;
         engine.step(now_ns, Input::Tick, &mut out);
     }
-    engine.step(now_ns, Input::Interrupt(String::new()), &mut out);
+    engine.step(now_ns, Input::Interrupt, &mut out);
     drop(engine.finish());
     Some(())
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::history::event_kind::EventKind;
+use crate::history::op_error::OpError;
 
 /// The event that starts an operation.
 #[derive(Debug, Clone, PartialEq)]
@@ -27,33 +28,6 @@ pub struct Invocation {
     pub message: Option<u64>,
     /// Whether the operation belongs to the final phase, after all faults are healed.
     pub is_final: bool,
-}
-
-/// The reason why an operation did not complete with `ok`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct OpError {
-    /// The protocol error code, if the node responded with one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub code: Option<i64>,
-    /// A short name, such as `timeout`, `key-does-not-exist`, `malformed-reply` or `node-down`.
-    pub name: String,
-    /// The error message from the node or the harness.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub text: String,
-}
-
-impl OpError {
-    /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`).
-    #[must_use]
-    pub fn is_temporary(&self) -> bool {
-        matches!(self.code, Some(0 | 11)) || self.name == "status" && self.code >= Some(500)
-    }
-
-    /// Returns whether the request never reached a node.
-    #[must_use]
-    pub fn was_not_sent(&self) -> bool {
-        matches!(self.name.as_str(), "node-down" | "connection-refused")
-    }
 }
 
 /// The event that ends an operation.

@@ -115,8 +115,7 @@ impl AnomalyKind {
         Some(self.def().example).filter(|example| !example.is_empty())
     }
 
-    /// Returns advice on how to fix a node's problem, or an empty string. This is the text that
-    /// journals record. Pass it through [`display_text`](super::display_text) before showing it.
+    /// Returns advice on how to fix a node's problem, or an empty string.
     #[must_use]
     pub fn hint(self) -> &'static str {
         self.def().hint

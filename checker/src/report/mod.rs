@@ -18,7 +18,6 @@ mod kind;
 mod levels;
 mod stats;
 mod verdict;
-mod wording;
 
 pub use anomaly::{Anomaly, Edge, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
@@ -30,7 +29,6 @@ pub use kind::{AnomalyCategory, AnomalyKind};
 pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
 pub use verdict::Verdict;
-pub use wording::display_text;
 
 use std::collections::BTreeMap;
 

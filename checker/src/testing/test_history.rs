@@ -216,6 +216,7 @@ impl TestHistory {
                     _ => "timeout".to_owned(),
                 },
                 text: String::new(),
+                cause: None,
             }),
         };
         self.events.push(TestEvent::Complete(Operation {

@@ -123,7 +123,7 @@ impl Cancellation {
             reason = request => StopReason::Interrupt(reason),
             () = timeout => {
                 let limit = self.deadline.take().map_or(0, |(_, limit)| limit.as_secs());
-                StopReason::WallLimit(format!("it had had its time of {limit} s (--wall-limit)"))
+                StopReason::WallLimit(format!("it exceeded the time limit of {limit} s (--wall-limit)"))
             }
         }
     }

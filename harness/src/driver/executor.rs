@@ -3,11 +3,12 @@
 use tracing::debug;
 use vtime::{LostChange, SocketCommand};
 use workloads::Event;
+use workloads::event::OutputTail;
 
 use super::spec::ClusterFiles;
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::ClockSkew;
-use crate::supervisor::{ExitStatus, ExitSummary, StderrLog};
+use crate::supervisor::{ExitStatus, summarize_exit};
 
 /// A backend that runs the nodes, either as processes or as in-process state machines.
 pub(super) trait NodeBackend {
@@ -112,22 +113,13 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     /// Passes the exit of a node's process to the engine.
     pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, stderr_tail: Vec<String>) {
         debug!(time_ns = self.now_ns, node, ?status, "node exited");
-        let summary = ExitSummary::new(status, &stderr_tail);
-        let exit = ExitInfo {
-            code: match status {
-                ExitStatus::Code(code) => Some(code),
-                _ => None,
-            },
-            output: match &self.files {
-                Some(files) if stderr_tail.is_empty() => files.stdout[node]
-                    .as_ref()
-                    .map(StderrLog::tail)
-                    .unwrap_or_default(),
-                _ => stderr_tail,
-            },
-            description: summary.description,
-            error: summary.error,
-        };
+        let summary = summarize_exit(status, &stderr_tail);
+        let stdout = self.files.as_ref().and_then(|it| it.stdout[node].as_ref());
+        let output = OutputTail::new(&match stdout {
+            Some(log) if stderr_tail.is_empty() => log.tail(),
+            _ => stderr_tail,
+        });
+        let exit = ExitInfo { summary, output };
         self.step(Input::Exited(node, exit));
     }
 

@@ -10,17 +10,15 @@ pub(crate) struct StopHandle<'a> {
 }
 
 impl StopHandle<'_> {
-    /// Waits for a stop request or a limit, then records the reason and returns its description.
-    pub(crate) async fn wait(&mut self) -> String {
+    /// Waits for a stop request or a limit, then records the reason.
+    pub(crate) async fn wait(&mut self) {
         let cause = self.cancellation.cancelled().await;
-        self.record(cause)
+        self.record(cause);
     }
 
-    /// Records the reason for stopping, and returns its description.
-    pub(crate) fn record(&mut self, cause: StopReason) -> String {
+    /// Records the reason for stopping.
+    pub(crate) fn record(&mut self, cause: StopReason) {
         tracing::debug!(reason = %cause, "stopping the run");
-        let text = cause.as_str().to_owned();
         *self.reason = Some(cause);
-        text
     }
 }

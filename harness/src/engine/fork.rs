@@ -1,6 +1,7 @@
 //! Executes the [`Fork`](crate::plan::Fork) of a plan: switches the random streams to a new seed at
 //! one message, and stops the run at a deadline. The plan already contains the resampled faults.
 
+use checker::history::EndReason;
 use workloads::Event;
 use workloads::event::MessageEventKind;
 
@@ -24,7 +25,7 @@ impl Engine<'_> {
         }
         if self.abort_reason.is_none() && fork.stop_ns.is_some_and(|ns| self.now_ns > ns) {
             self.checks.on_interrupt();
-            self.abort_reason = Some("the run was stopped at its deadline");
+            self.abort_reason = Some(EndReason::Deadline);
         }
     }
 }

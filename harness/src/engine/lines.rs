@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue, Service};
 use serde_json::{Number, Value};
-use workloads::event::{DropReason, Excerpt, MessageEventKind, Problem};
+use workloads::event::{DropReason, Excerpt, FormatMistake, MessageEventKind, Problem, Symptom};
 
 use super::Engine;
 use super::recorder::{Message, ProblemDetails};
@@ -28,11 +28,6 @@ enum InReplyTo {
     Invalid,
 }
 
-/// Quotes a line for display. Truncates it, and replaces control characters and invalid UTF-8.
-pub(super) fn quote(line: &[u8]) -> String {
-    Excerpt::new(line).to_string()
-}
-
 impl Engine<'_> {
     /// Handles a line from a node's stdout. Blank lines are ignored.
     pub(super) fn on_line(&mut self, from: usize, line: &[u8]) {
@@ -44,7 +39,7 @@ impl Engine<'_> {
         self.check_for_storm(from, line);
         match Envelope::parse(line) {
             Ok(envelope) => self.route_envelope(from, &envelope),
-            Err(error) => self.report_invalid_line(from, line, &error),
+            Err(error) => self.report_invalid_line(from, line, error),
         }
     }
 
@@ -53,14 +48,8 @@ impl Engine<'_> {
         let Some(rest) = line.strip_prefix("\u{feff}".as_bytes()) else {
             return line;
         };
-        let id = &self.nodes[from].id;
-        let description = format!("{id} wrote a byte order mark before {}.", quote(rest));
-        self.report_problem(
-            from,
-            Problem::ByteOrderMark,
-            description,
-            ProblemDetails::default(),
-        );
+        let symptom = Symptom::ByteOrderMark(Excerpt::new(rest));
+        self.report_problem(from, Problem::ByteOrderMark, symptom, ProblemDetails::NONE);
         rest
     }
 
@@ -166,62 +155,44 @@ impl Engine<'_> {
         }
     }
 
-    fn report_invalid_line(&mut self, from: usize, line: &[u8], error: &EnvelopeError) {
+    fn report_invalid_line(&mut self, from: usize, line: &[u8], error: EnvelopeError) {
         let problem = match error {
             _ if self.plan.options.lenient => Problem::StdoutLog,
             EnvelopeError::NotUtf8(_) => Problem::NotUtf8,
             EnvelopeError::NotJson(_) => Problem::NotJson,
-            EnvelopeError::NotObject(_) | EnvelopeError::InvalidField { .. } => {
-                Problem::BadEnvelope
-            }
+            _ => Problem::BadEnvelope,
         };
-        let id = &self.nodes[from].id;
-        let description = format!(
-            "{id} wrote a line that is no message ({error}): {}.",
-            quote(line)
-        );
-        let details = ProblemDetails {
-            hint: serialization_hint(line, error)
-                .map(str::to_owned)
-                .or_else(|| self.logging_hint(problem)),
-            ..ProblemDetails::default()
+        let symptom = Symptom::InvalidLine {
+            line: Excerpt::new(line),
+            mistake: find_format_mistake(line, &error),
+            error,
+            language: self.limits.language,
         };
-        self.report_problem(from, problem, description, details);
+        self.report_problem(from, problem, symptom, ProblemDetails::NONE);
     }
 
-    /// Reports a line of more than `limit` bytes, which was dropped.
-    pub(super) fn on_line_too_long(&mut self, from: usize, prefix: &[u8], limit: usize) {
-        let id = &self.nodes[from].id;
-        let description = format!(
-            "{id} wrote a line of more than {limit} bytes, which was dropped; it begins with {}.",
-            quote(&prefix[..prefix.len().min(Excerpt::MAX_BYTES)])
-        );
-        self.report_problem(
-            from,
-            Problem::LineTooLong,
-            description,
-            ProblemDetails::default(),
-        );
+    /// Reports a line of more than `limit_bytes`, which was dropped.
+    pub(super) fn on_line_too_long(&mut self, from: usize, prefix: &[u8], limit_bytes: usize) {
+        let symptom = Symptom::LineTooLong {
+            prefix: Excerpt::new(&prefix[..prefix.len().min(Excerpt::MAX_BYTES)]),
+            limit_bytes,
+        };
+        self.report_problem(from, Problem::LineTooLong, symptom, ProblemDetails::NONE);
     }
 
     /// Reports an unterminated last line of a node that exited.
     pub(super) fn on_partial_line(&mut self, from: usize, partial: &[u8]) {
-        let node = &self.nodes[from];
         // A process may be killed in the middle of a line.
-        if node.unreachable_reason().is_some() {
-            return;
+        if self.nodes[from].unreachable_reason().is_none() {
+            let symptom = Symptom::PartialLine(Excerpt::new(partial));
+            self.report_problem(from, Problem::PartialLine, symptom, ProblemDetails::NONE);
         }
-        let description = format!(
-            "{} ended in the middle of a line: {}.",
-            node.id,
-            quote(partial)
-        );
-        self.report_problem(
-            from,
-            Problem::PartialLine,
-            description,
-            ProblemDetails::default(),
-        );
+    }
+
+    /// Records that a node wrote `text` without a terminating newline. This never affects the run
+    /// or its verdict, only the explanation of a later timeout.
+    pub fn record_unterminated(&mut self, node: usize, text: &[u8]) {
+        self.nodes[node].unterminated = Some(text.to_vec());
     }
 
     /// Reports a `src` that is not the sender's ID. A client's ID is allowed, because nodes
@@ -232,50 +203,38 @@ impl Engine<'_> {
             Address::Client(_) => return,
             Address::Node(_) | Address::Service(_) | Address::Admin => Problem::ForeignSource,
         };
-        let description = format!(
-            "{} sent a message with src `{}`, which is not its id: {}.",
-            self.nodes[from].id,
-            envelope.src,
-            quote(envelope.body.get().as_bytes())
-        );
-        self.report_problem(from, problem, description, ProblemDetails::default());
+        let symptom = Symptom::WrongSource {
+            src: envelope.src.to_string(),
+            body: Excerpt::new(envelope.body.get().as_bytes()),
+        };
+        self.report_problem(from, problem, symptom, ProblemDetails::NONE);
     }
 
     fn report_unknown_destination(&mut self, from: usize, message: &Message) {
-        let id = &self.nodes[from].id;
-        let description = format!(
-            "{id} sent a message to `{}`, and there is nobody of this name: {}.",
-            message.dest,
-            quote(message.body.get().as_bytes())
-        );
-        let details = ProblemDetails {
-            message: Some(message.id),
-            ..ProblemDetails::default()
+        let symptom = Symptom::UnknownDestination {
+            dest: message.dest.to_string(),
+            body: message.excerpt(),
         };
-        self.report_problem(from, Problem::UnknownDestination, description, details);
+        let details = ProblemDetails::message(Some(message.id));
+        self.report_problem(from, Problem::UnknownDestination, symptom, details);
     }
 
     /// Returns the `in_reply_to` of a message to a client, and reports it if missing or malformed.
     fn check_in_reply_to(&mut self, from: usize, message: &Message) -> Option<u64> {
         let head = BodyHeader::parse(&message.body);
         let parsed = parse_in_reply_to(head.in_reply_to);
-        let (problem, detail) = match parsed {
+        let problem = match parsed {
             InReplyTo::Number(msg_id) => return Some(msg_id),
-            InReplyTo::Float(_) => (Problem::DecimalNumber, "whose in_reply_to has a point"),
-            InReplyTo::Missing => (Problem::MissingInReplyTo, "without in_reply_to"),
-            InReplyTo::Invalid => (Problem::BadInReplyTo, "whose in_reply_to is no msg_id"),
+            InReplyTo::Float(_) => Problem::DecimalNumber,
+            InReplyTo::Missing => Problem::MissingInReplyTo,
+            InReplyTo::Invalid => Problem::BadInReplyTo,
         };
-        let description = format!(
-            "{} sent {} a message {detail}: {}.",
-            self.nodes[from].id,
-            message.dest,
-            quote(message.body.get().as_bytes())
-        );
-        let details = ProblemDetails {
-            message: Some(message.id),
-            ..ProblemDetails::default()
+        let symptom = Symptom::InReplyTo {
+            client: message.dest.to_string(),
+            body: message.excerpt(),
         };
-        self.report_problem(from, problem, description, details);
+        let details = ProblemDetails::message(Some(message.id));
+        self.report_problem(from, problem, symptom, details);
         match parsed {
             InReplyTo::Float(msg_id) => Some(msg_id),
             _ => None,
@@ -289,21 +248,21 @@ fn starts_with_json_value(line: &[u8]) -> bool {
     values.next().is_some_and(|value| value.is_ok())
 }
 
-/// Returns a hint if the line shows a common serialization error, such as a printed Python dict.
-fn serialization_hint(line: &[u8], error: &EnvelopeError) -> Option<&'static str> {
+/// Recognizes a common serialization error, such as a printed Python dict.
+fn find_format_mistake(line: &[u8], error: &EnvelopeError) -> Option<FormatMistake> {
     let EnvelopeError::NotJson(_) = error else {
         return None;
     };
     if line.starts_with(b"{'") {
-        Some("This is how Python prints a dict. Print json.dumps(...) of it.")
+        Some(FormatMistake::PythonDict)
     } else if line.starts_with(b"{ ") && line.ends_with(b" }") {
-        Some("This is how JavaScript prints an object. Print JSON.stringify(...) of it.")
+        Some(FormatMistake::JavascriptObject)
     } else if line == b"{" {
-        Some("A message must stand on one line: print JSON without indentation.")
+        Some(FormatMistake::Indented)
     } else if line.starts_with(b"map[") {
-        Some("This is how Go prints a map. Print what json.Marshal makes of it.")
+        Some(FormatMistake::GoMap)
     } else if line.starts_with(b"{") && starts_with_json_value(line) {
-        Some("Two messages on one line? Each needs a line of its own, with a newline at its end.")
+        Some(FormatMistake::TwoMessages)
     } else {
         None
     }

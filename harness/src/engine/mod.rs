@@ -54,9 +54,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use checker::history::EndReason;
 use serde::{Deserialize, Serialize};
 use vtime::{LostChange, SocketCommand, SocketEvent};
 use workloads::checks::{RunChecks, RunReport};
+use workloads::event::{ExitSummary, Language, OutputTail, StartError};
 use workloads::suite::transcript::Case;
 use workloads::{Event, Generator, RunSetup, Workload};
 
@@ -64,8 +66,6 @@ use crate::plan::{ClockSkew, PROBE_NAME, Plan};
 use clients::Client;
 pub use connections::TrafficCounts;
 pub use diagnose::infinite_loop::{Computation, ComputeLimits};
-pub use diagnose::language::Language;
-pub use diagnose::output::format_output_tail;
 pub use diagnose::storm::MAX_LINES_PER_VIRTUAL_SECOND;
 use diagnose::storm::StormDetector;
 use nemesis::Nemesis;
@@ -89,8 +89,8 @@ pub(crate) const NS_PER_MS: TimeNs = 1_000_000;
 pub enum Input<'a> {
     /// A node's process has started.
     Started(usize),
-    /// A node's process could not be started. Contains the error message and a hint.
-    StartFailed(usize, String, String),
+    /// A node's process could not be started.
+    StartFailed(usize, StartError),
     /// A node wrote a line (without its newline).
     Line(usize, &'a [u8]),
     /// A node wrote a line that exceeds the length limit. Contains the start of the line and the
@@ -114,8 +114,8 @@ pub enum Input<'a> {
     File(std::io::Result<Vec<u8>>),
     /// Time has passed without any other event.
     Tick,
-    /// The run must stop now, for the given reason. Pending operations become indeterminate.
-    Interrupt(String),
+    /// The run must stop now. Pending operations become indeterminate.
+    Interrupt,
     /// No further events can occur.
     Idle,
 }
@@ -123,14 +123,10 @@ pub enum Input<'a> {
 /// The exit of a node's process.
 #[derive(Debug, Clone)]
 pub struct ExitInfo {
-    /// The exit code, unless a signal ended the process.
-    pub code: Option<i32>,
+    /// The exit status, and the error that the process printed.
+    pub summary: ExitSummary,
     /// The last lines that the process wrote to stderr, or else to its stdout log.
-    pub output: Vec<String>,
-    /// A description of the exit status.
-    pub description: String,
-    /// The error that the node printed, if any.
-    pub error: Option<String>,
+    pub output: OutputTail,
 }
 
 /// An action that the driver must execute.
@@ -169,7 +165,7 @@ pub struct HostLimits {
     /// runtimes from starving each other.
     pub max_concurrent_starts: usize,
     /// The program's language, if it can be inferred from the name.
-    pub language: Option<&'static Language>,
+    pub language: Option<Language>,
     /// The message storm threshold. The run is aborted if, within one second, nodes write more
     /// lines than this and also thousands of lines per client operation. With `None`, as in real
     /// time, a storm is reported but does not abort the run.
@@ -237,7 +233,7 @@ pub struct Engine<'a> {
     /// Number of operations in the latest pass of final reads that got no response.
     unanswered_final_ops: u64,
     /// The reason to abort the run, if a node's behaviour requires it.
-    abort_reason: Option<&'static str>,
+    abort_reason: Option<EndReason>,
     now_ns: TimeNs,
     outputs: Vec<Output>,
 }
@@ -369,13 +365,11 @@ impl<'a> Engine<'a> {
         };
         match input {
             Input::Started(node) => self.on_node_started(node),
-            Input::StartFailed(node, message, hint) => {
-                self.on_node_start_failed(node, &message, &hint);
-            }
+            Input::StartFailed(node, error) => self.on_node_start_failed(node, error),
             Input::Line(node, line) => self.on_line(node, line),
             Input::LineTooLong(node, prefix, limit) => self.on_line_too_long(node, prefix, limit),
             Input::PartialLine(node, partial) => self.on_partial_line(node, partial),
-            Input::Exited(node, exit) => self.on_node_exited(node, &exit),
+            Input::Exited(node, exit) => self.on_node_exited(node, exit),
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Socket(node, event) => self.on_socket_event(node, event),
@@ -383,12 +377,12 @@ impl<'a> Engine<'a> {
             Input::ChangesLost(node, changes) => self.on_changes_lost(node, &changes),
             Input::File(contents) => self.on_file(&contents),
             Input::Tick => {}
-            Input::Interrupt(reason) => {
+            Input::Interrupt => {
                 self.checks.on_interrupt();
-                self.interrupt(&reason);
+                self.interrupt(EndReason::Stopped);
             }
             // Otherwise the engine would wait forever for a node.
-            Input::Idle => self.interrupt("nothing is left to happen"),
+            Input::Idle => self.interrupt(EndReason::Idle),
         }
     }
 
@@ -433,7 +427,7 @@ impl<'a> Engine<'a> {
         if ends_run && self.checks.is_violated() {
             self.milestones.violation_ns = Some(event.time_ns());
             self.checks.on_interrupt();
-            self.abort_reason = Some("the run was stopped at its first violation");
+            self.abort_reason = Some(EndReason::Violation);
         }
         self.apply_fork(&event);
         self.outputs.push(Output::Event(event));

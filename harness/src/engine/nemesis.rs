@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::history::ErrorCause;
 use workloads::event::{DropReason, NodeEventKind, Selection};
 use workloads::scenario::{ExpectedText, ResponseCount};
 
@@ -243,7 +244,7 @@ impl<'a> Engine<'a> {
             self.record_node_event(node, NodeEventKind::Killed);
             self.outputs.push(Output::Kill(node));
             self.drop_held_messages(node, DropReason::NodeKilled);
-            self.abandon_ops_on_node(node, "the node was killed before it answered");
+            self.abandon_ops_on_node(node, &ErrorCause::KilledWhilePending);
             // While a host has another process, its kernel closes the sockets of a killed one.
             let host = self.plan.host_of(node);
             if self

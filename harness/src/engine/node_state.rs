@@ -4,11 +4,12 @@ use core::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use workloads::event::DropReason;
+use checker::formatting::truncate;
+use checker::history::{ErrorCause, OpError};
+use workloads::event::{DropReason, Excerpt, InitOutput, Language, TaskOutcome};
 
-use super::lines::quote;
+use super::TimeNs;
 use super::recorder::Message;
-use super::{ExitInfo, TimeNs};
 use crate::plan::Role;
 
 /// The engine's state for one node.
@@ -23,8 +24,8 @@ pub(super) struct Node {
     pub(super) ready_ns: TimeNs,
     pub(super) held: Vec<Message>,
     pub(super) held_bytes: usize,
-    /// The first line that the node wrote while `init` was pending, quoted for display.
-    pub(super) first_line: Option<String>,
+    /// The first line that the node wrote while `init` was pending.
+    pub(super) first_line: Option<Excerpt>,
     /// The node's output after its last newline, if that output looks like a message.
     pub(super) unterminated: Option<Vec<u8>>,
     /// The last message delivered to the node.
@@ -57,14 +58,6 @@ pub(super) enum NodeState {
     Dead,
 }
 
-/// The way in which a task ended.
-#[derive(Debug)]
-pub(super) enum TaskOutcome {
-    StartFailed(String),
-    Exited(ExitInfo),
-    TimedOut,
-}
-
 /// Maximum number of bytes that are queued for a node that is paused or not ready.
 const MAX_HELD_BYTES: usize = 16 << 20;
 
@@ -92,7 +85,28 @@ impl Node {
     pub(super) fn record_line(&mut self, line: &[u8]) {
         self.unterminated = None;
         if self.state == NodeState::Initializing && self.first_line.is_none() {
-            self.first_line = Some(quote(line));
+            self.first_line = Some(Excerpt::new(line));
+        }
+    }
+
+    /// Returns the output that explains why `init` has no response.
+    pub(super) fn init_output(&self, language: Option<Language>) -> InitOutput {
+        match (&self.unterminated, &self.first_line) {
+            (Some(text), _) => InitOutput::Unterminated(Excerpt::new(text)),
+            (None, Some(line)) => InitOutput::Line(line.clone()),
+            (None, None) => InitOutput::Nothing(language),
+        }
+    }
+
+    /// Returns the error of a request that this node has not responded to in `timeout_ms`.
+    pub(super) fn timeout_error(&self, timeout_ms: u64) -> OpError {
+        let Some(output) = &self.unterminated else {
+            return ErrorCause::Timeout { timeout_ms }.into();
+        };
+        let node = self.id.to_string();
+        OpError {
+            text: truncate(&String::from_utf8_lossy(output), Excerpt::MAX_BYTES),
+            ..ErrorCause::MissingNewline { node, timeout_ms }.into()
         }
     }
 

@@ -6,12 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::history::ErrorCause;
 use protocol::{BodyHeader, Request, init_request};
-use workloads::event::{DropReason, MessageEventKind, NodeEventKind, Problem};
+use workloads::event::{DropReason, MessageEventKind, NodeEventKind, Problem, StartError, Symptom};
 
 use super::admin::PendingRequest;
-use super::diagnose::hints::{describe_exit, describe_setup_timeout, exit_hint};
-use super::lines::quote;
 use super::node_state::{Node, NodeState};
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
@@ -81,24 +80,18 @@ impl Engine<'_> {
         }
     }
 
-    pub(super) fn on_node_start_failed(&mut self, node: usize, error: &str, hint: &str) {
+    pub(super) fn on_node_start_failed(&mut self, node: usize, error: StartError) {
         self.nodes[node].state = NodeState::Dead;
         if self.plan.is_cluster() {
-            return self.on_process_start_failed(node, error, hint);
+            return self.on_process_start_failed(node, error);
         }
-        let id = &self.nodes[node].id;
-        let description = format!("{id} could not be started: {error}.");
-        let hint = (!hint.is_empty()).then(|| format!("What to do: {hint}"));
-        let details = ProblemDetails {
-            hint,
-            ..ProblemDetails::default()
-        };
-        self.report_problem(node, Problem::StartFailed, description, details);
+        let symptom = Symptom::StartFailed(error);
+        self.report_problem(node, Problem::StartFailed, symptom, ProblemDetails::NONE);
         self.drop_held_messages(node, DropReason::NodeStartFailed);
         self.start_queued_nodes();
     }
 
-    pub(super) fn on_node_exited(&mut self, node: usize, exit: &ExitInfo) {
+    pub(super) fn on_node_exited(&mut self, node: usize, exit: ExitInfo) {
         if self.nodes[node].has_stopped() {
             return;
         }
@@ -114,32 +107,22 @@ impl Engine<'_> {
         );
         let last = self.nodes[node].last_message.take();
         let last = last.filter(|_| !before_init);
-        let description = describe_exit(&self.nodes[node].id, exit, last.as_ref());
         self.nodes[node].state = NodeState::Dead;
         self.nodes[node].paused = false;
-        let details = ProblemDetails {
-            hint: Some(exit_hint(exit)),
-            message: last.map(|message| message.id),
-            ..ProblemDetails::default()
+        let symptom = Symptom::Exited {
+            exit: exit.summary,
+            last_message: last.as_ref().map(Message::excerpt),
         };
-        self.report_problem(node, Problem::Exited, description, details);
+        let details = ProblemDetails::message(last.map(|message| message.id));
+        self.report_problem(node, Problem::Exited, symptom, details);
         self.drop_held_messages(node, DropReason::NodeExited);
-        self.abandon_ops_on_node(node, "the node ended before it answered");
+        self.abandon_ops_on_node(node, &ErrorCause::ExitedWhilePending);
         self.start_queued_nodes();
     }
 
     pub(super) fn on_node_stdin_full(&mut self, node: usize) {
-        let description = format!(
-            "{} does not read its stdin fast enough: too much waits for it, and messages to it \
-             were dropped.",
-            self.nodes[node].id
-        );
-        self.report_problem(
-            node,
-            Problem::NotReading,
-            description,
-            ProblemDetails::default(),
-        );
+        let symptom = Symptom::NotReading;
+        self.report_problem(node, Problem::NotReading, symptom, ProblemDetails::NONE);
     }
 
     /// Reports a node that has not responded to `init` or to a setup request in time.
@@ -160,17 +143,16 @@ impl Engine<'_> {
                 Timer::ReadyTimeout(node, incarnation),
             );
         }
-        let id = Arc::clone(&self.nodes[node].id);
-        let limit_s = self.plan.options.init_timeout as f64 / 1000.0;
+        let timeout_ms = self.plan.options.init_timeout;
         match self.nodes[node].state {
             NodeState::Starting | NodeState::Initializing => {
                 self.nodes[node].state = NodeState::InitTimedOut;
-                let (description, hint) = self.describe_init_timeout(node);
-                let details = ProblemDetails {
-                    hint: Some(hint),
-                    ..ProblemDetails::default()
+                let symptom = Symptom::InitTimeout {
+                    timeout_ms,
+                    msg_id: self.admin.sole_pending_id(node, incarnation).unwrap_or(1),
+                    output: self.nodes[node].init_output(self.limits.language),
                 };
-                self.report_problem(node, Problem::NoInitOk, description, details);
+                self.report_problem(node, Problem::NoInitOk, symptom, ProblemDetails::NONE);
                 self.start_queued_nodes();
             }
             NodeState::Initialized => {
@@ -178,12 +160,12 @@ impl Engine<'_> {
                 let Some((msg_id, reply_kind)) = self.admin.pending_setup(node, incarnation) else {
                     return;
                 };
-                let (description, hint) = describe_setup_timeout(&id, limit_s, msg_id, reply_kind);
-                let details = ProblemDetails {
-                    hint: Some(hint),
-                    ..ProblemDetails::default()
+                let symptom = Symptom::SetupTimeout {
+                    timeout_ms,
+                    msg_id,
+                    reply_kind: reply_kind.to_owned(),
                 };
-                self.report_problem(node, Problem::NoSetupOk, description, details);
+                self.report_problem(node, Problem::NoSetupOk, symptom, ProblemDetails::NONE);
                 self.mark_node_ready(node);
             }
             _ => {}
@@ -247,21 +229,18 @@ impl Engine<'_> {
         // A missing type becomes the empty string, which matches no expected type.
         let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
         if kind != reply_kind && (is_init || kind != "error") {
-            let description = format!(
-                "{} answered `{kind}` where `{reply_kind}` was expected: {}.",
-                self.nodes[node].id,
-                quote(message.body.get().as_bytes()),
-            );
+            let symptom = Symptom::WrongResponseType {
+                actual: kind.into_owned(),
+                expected: reply_kind.to_owned(),
+                body: message.excerpt(),
+            };
             let problem = if is_init {
                 Problem::InitRefused
             } else {
                 Problem::MalformedReply
             };
-            let details = ProblemDetails {
-                message: Some(message.id),
-                ..ProblemDetails::default()
-            };
-            self.report_problem(node, problem, description, details);
+            let details = ProblemDetails::message(Some(message.id));
+            self.report_problem(node, problem, symptom, details);
         }
         if is_init {
             self.on_node_initialized(node);

@@ -7,7 +7,7 @@
 //! the replicas have converged, or until the recovery deadline. An idle network is not taken as a
 //! sign of convergence, because a node may gossip only every few seconds.
 
-use checker::history::Operation;
+use checker::history::{EndReason, Operation};
 use protocol::Service;
 use tracing::debug;
 use workloads::checks::has_server_response;
@@ -199,7 +199,7 @@ impl Engine<'_> {
                 if self.abort_reason.is_none() {
                     self.report_missing_fields();
                 }
-                self.end_run(self.abort_reason.unwrap_or("the run is over"));
+                self.end_run(self.abort_reason.unwrap_or(EndReason::Complete));
             }
             Phase::Boot | Phase::Final(_) => {}
         }
@@ -271,15 +271,15 @@ impl Engine<'_> {
     }
 
     /// Ends the run immediately, and abandons pending operations with `reason`.
-    pub(super) fn interrupt(&mut self, reason: &str) {
+    pub(super) fn interrupt(&mut self, reason: EndReason) {
         if self.phase != Phase::Done {
             self.set_phase(Phase::Done);
             self.end_run(reason);
         }
     }
 
-    fn end_run(&mut self, reason: &str) {
-        debug!(time_ns = self.now_ns, reason, "run ended");
+    fn end_run(&mut self, reason: EndReason) {
+        debug!(time_ns = self.now_ns, ?reason, "run ended");
         self.report_needless_messages();
         self.abandon_all_ops(reason);
         debug_assert!(

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use checker::history::EndReason;
 use protocol::RawValue;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEvent, NodeEventKind, Problem,
-    ProblemCategory, ProblemEvent,
+    Excerpt, FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEvent, NodeEventKind,
+    Problem, ProblemCategory, ProblemEvent, Symptom,
 };
 use workloads::{Event, OpRecorder};
 
@@ -27,6 +28,11 @@ impl Message {
     pub(super) fn size_bytes(&self) -> usize {
         const OVERHEAD_BYTES: usize = 192;
         self.body.get().len() + OVERHEAD_BYTES
+    }
+
+    /// Returns the start of the body, for a problem report.
+    pub(super) fn excerpt(&self) -> Excerpt {
+        Excerpt::new(self.body.get().as_bytes())
     }
 }
 
@@ -133,17 +139,13 @@ impl Engine<'_> {
         &mut self,
         node: usize,
         problem: Problem,
-        description: String,
+        symptom: Symptom,
         details: ProblemDetails,
     ) {
-        let hint = details
-            .hint
-            .unwrap_or_else(|| problem.kind().hint().to_owned());
-        let (message, op) = (details.message, details.op);
+        let ProblemDetails { message, op } = details;
         let event = ProblemEvent {
             problem,
-            description,
-            hint,
+            symptom,
             message,
             op,
         };
@@ -154,7 +156,7 @@ impl Engine<'_> {
             _ => self.plan.client_of(node).is_some(),
         };
         if is_test_broken {
-            self.abort_reason = Some("the scenario or its adapter failed");
+            self.abort_reason = Some(EndReason::SetupFailed);
         }
     }
 
@@ -170,12 +172,20 @@ impl Engine<'_> {
 }
 
 /// Optional context for a reported problem.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct ProblemDetails {
-    /// Overrides the default hint for this kind of problem.
-    pub(super) hint: Option<String>,
     /// The ID of the related message.
     pub(super) message: Option<u64>,
     /// The history index of the related operation.
     pub(super) op: Option<u64>,
+}
+
+impl ProblemDetails {
+    /// No related message or operation.
+    pub(super) const NONE: Self = Self::message(None);
+
+    /// Returns the context of a problem that concerns the message with this ID, if any.
+    pub(super) const fn message(message: Option<u64>) -> Self {
+        Self { message, op: None }
+    }
 }

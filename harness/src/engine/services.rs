@@ -3,9 +3,10 @@
 
 use std::sync::Arc;
 
+use checker::history::EndReason;
 use nodes::{ErrorReply, ServiceReply, Services};
 use protocol::{RawValue, Service};
-use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem};
+use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem, Symptom};
 use workloads::random::{RandomStream, Seed};
 
 use super::Engine;
@@ -90,7 +91,7 @@ impl ServiceHost {
         fault: Option<ServiceFault>,
     ) -> ServiceReply {
         let mut execute = || self.services.execute(service, &request.src, &request.body);
-        let text: &str = DropReason::ServiceFailed.into();
+        let text = "the service failed";
         let failure = match fault {
             Some(ServiceFault::Unavailable) => ErrorReply::unavailable(text),
             Some(ServiceFault::CrashBefore) => ErrorReply::crash(text),
@@ -108,15 +109,9 @@ impl Engine<'_> {
     /// Reports a request to a service in a run that does not allow services. The service still
     /// responds, so that the violation causes no follow-up failures.
     pub(super) fn report_forbidden_service(&mut self, sender: usize, request: &Message) {
-        let description = format!(
-            "Forbidden service: {} sent a request to {}, but this task allows no services.",
-            self.nodes[sender].id, request.dest
-        );
-        let details = ProblemDetails {
-            message: Some(request.id),
-            ..ProblemDetails::default()
-        };
-        self.report_problem(sender, Problem::ForbiddenService, description, details);
+        let symptom = Symptom::ForbiddenService(request.dest.to_string());
+        let details = ProblemDetails::message(Some(request.id));
+        self.report_problem(sender, Problem::ForbiddenService, symptom, details);
     }
 
     /// Executes a service request from the node `sender`, and sends the response immediately.
@@ -139,7 +134,7 @@ impl Engine<'_> {
             .try_reserve(service, &request.src, &request.body)
         {
             self.checks.on_interrupt();
-            self.abort_reason = Some(DropReason::ServiceOutOfMemory.into());
+            self.abort_reason = Some(EndReason::ServiceOutOfMemory);
             return self.record_drop(request, DropReason::ServiceOutOfMemory);
         }
         self.record_message(MessageEventKind::Deliver, request, None);

@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use results::run_dir::open_regular_file;
 use tokio::sync::mpsc;
+use workloads::event::BuildFailure;
 
 use super::{ExitStatus, NodeEventKind, NodeLimits, Program, ResourceLimit, StderrLog, Supervisor};
 use crate::supervisor::StopReason;
@@ -70,7 +71,6 @@ fn copy_tree_with_quota(from: &Path, to: &Path, mut remaining_bytes: u64) -> io:
 
 /// The error for a command that failed to start or did not exit with code 0.
 pub(crate) struct CommandError {
-    pub(crate) reason: String,
     pub(crate) failure: CommandFailure,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
@@ -79,11 +79,11 @@ pub(crate) struct CommandError {
 /// The cause of a [`CommandError`].
 pub(crate) enum CommandFailure {
     /// The command could not be started or reported an error.
-    Failed,
+    Failed(BuildFailure),
     /// The command reached a limit.
     Limit(ResourceLimit),
-    /// The command used almost no CPU time for a long time.
-    Stalled,
+    /// The command used almost no CPU time for this long.
+    Stalled(Duration),
     /// The machine ran out of a resource.
     Host(StopReason),
 }
@@ -104,7 +104,6 @@ pub(crate) async fn run_to_completion(
 ) -> Result<(), CommandError> {
     let (sender, mut events) = mpsc::channel(64);
     let failed = |error: io::Error| CommandError {
-        reason: error.to_string(),
         failure: CommandFailure::Host(StopReason::HostFailure(error.to_string())),
         output: Vec::new(),
     };
@@ -133,8 +132,7 @@ pub(crate) async fn run_to_completion(
                         )),
                         _ => StopReason::from_start_error(&error),
                     };
-                    let hint = error.hint().map(|hint| format!("; {hint}"));
-                    return Err(format!("{error}{}", hint.unwrap_or_default()));
+                    return Err(error);
                 }
                 NodeEventKind::Exited(exit) => return Ok(exit.status),
                 NodeEventKind::Lines(batch) => {
@@ -146,27 +144,22 @@ pub(crate) async fn run_to_completion(
                 _ => {}
             }
         }
-        Err("it ended without a word".to_owned())
+        Ok(ExitStatus::Unknown)
     };
     let ended = tokio::select! {
         ended = end => Some(ended),
         () = wait_for_stall(&supervisor, cpu) => None,
     };
     supervisor.shutdown().await;
-    let (reason, failure) = match ended {
+    let failure = match ended {
         Some(Ok(ExitStatus::Code(0))) => return Ok(()),
-        Some(Ok(ExitStatus::Code(code))) => (format!("it exited with code {code}"), Failed),
-        Some(Ok(ExitStatus::LimitExceeded(limit))) => (limit.to_string(), Limit(limit)),
-        Some(Ok(_)) => ("it was ended by a signal".to_owned(), Failed),
-        Some(Err(reason)) => (reason, Failed),
-        None => (
-            format!("it made no progress for {} s", cpu.as_secs()),
-            Stalled,
-        ),
+        Some(Ok(ExitStatus::LimitExceeded(limit))) => Limit(limit),
+        Some(Ok(status)) => Failed(BuildFailure::Exited(status)),
+        Some(Err(error)) => Failed(BuildFailure::NotStarted(error)),
+        None => Stalled(cpu),
     };
     let host_failure = host_failure.or_else(|| StopReason::detect_full_disk(logs));
     Err(CommandError {
-        reason,
         failure: host_failure.map_or(failure, CommandFailure::Host),
         output: [stdout.tail(), supervisor.stderr_tail(0)].concat(),
     })

@@ -10,11 +10,10 @@
 
 use super::start_error::StartError;
 use bytes::Bytes;
-use nix::sys::signal::Signal;
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
+pub use workloads::event::{ExitStatus, ResourceLimit};
 
 /// An event from a node's process.
 #[derive(Debug)]
@@ -93,70 +92,13 @@ pub struct ProcessExit {
     pub killed_by_harness: bool,
 }
 
-/// Exit status as the operating system reports it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ExitStatus {
-    /// The process exited with this code.
-    Code(i32),
-    /// The process was killed by this signal.
-    Signal(i32),
-    /// The status is not available, because the process was reaped elsewhere.
-    Unknown,
-    /// The process was killed because it reached this limit.
-    LimitExceeded(ResourceLimit),
-}
-
-/// A limit that the harness enforces by killing a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ResourceLimit {
-    /// The CPU time of the node's processes.
-    Cpu(Duration),
-    /// The size of the node's files, in bytes.
-    Disk(u64),
-}
-
-impl fmt::Display for ResourceLimit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Cpu(limit) => {
-                let limit_s = limit.as_secs();
-                write!(f, "its processor time of {limit_s} s used up (--cpu-limit)")
-            }
-            Self::Disk(bytes) => write!(f, "more than {} MiB of files (--disk-limit)", bytes >> 20),
-        }
-    }
-}
-
-impl ExitStatus {
-    /// Returns true for a nonzero exit code, a signal or an exceeded limit.
-    #[must_use]
-    pub fn is_failure(self) -> bool {
-        !matches!(self, Self::Code(0) | Self::Unknown)
-    }
-}
-
-impl From<std::process::ExitStatus> for ExitStatus {
-    fn from(status: std::process::ExitStatus) -> Self {
-        use std::os::unix::process::ExitStatusExt;
-        match (status.code(), status.signal()) {
-            (Some(code), _) => Self::Code(code),
-            (None, Some(signal)) => Self::Signal(signal),
-            (None, None) => Self::Unknown,
-        }
-    }
-}
-
-impl fmt::Display for ExitStatus {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Code(code) => write!(f, "exit code {code}"),
-            Self::Signal(number) => match Signal::try_from(*number) {
-                Ok(signal) => write!(f, "signal {number} ({signal})"),
-                Err(_) => write!(f, "signal {number}"),
-            },
-            Self::Unknown => write!(f, "an unknown exit status"),
-            Self::LimitExceeded(limit) => limit.fmt(f),
-        }
+/// Converts the exit status of the standard library.
+pub(super) fn to_exit_status(status: std::process::ExitStatus) -> ExitStatus {
+    use std::os::unix::process::ExitStatusExt;
+    match (status.code(), status.signal()) {
+        (Some(code), _) => ExitStatus::Code(code),
+        (None, Some(signal)) => ExitStatus::Signal(signal),
+        (None, None) => ExitStatus::Unknown,
     }
 }
 
@@ -226,11 +168,5 @@ mod tests {
         };
         assert_eq!(batch.iter().collect::<Vec<_>>(), [&b"a"[..], b"", b"bc"]);
         assert_eq!(batch.byte_len(), 6);
-    }
-
-    #[test]
-    fn displays_exit_status() {
-        assert_eq!(ExitStatus::Code(3).to_string(), "exit code 3");
-        assert_eq!(ExitStatus::Signal(9).to_string(), "signal 9 (SIGKILL)");
     }
 }

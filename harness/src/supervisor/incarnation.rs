@@ -258,12 +258,14 @@ fn spawn(shared: &SharedState, node: usize) -> Result<(Child, Pid), StartError> 
     program.validate()?;
     let spawned = build_command(shared, node)
         .and_then(|mut command| command.spawn())
-        .map_err(|error| StartError::diagnose(program, &error))?;
+        .map_err(|error| program.diagnose(&error))?;
     let pid = spawned
         .id()
         .and_then(|pid| i32::try_from(pid).ok())
         .map(Pid::from_raw);
-    let no_id = || StartError::diagnose(program, &io::Error::other("it ended at once"));
+    let no_id = || StartError::ExitedImmediately {
+        file: program.bin.clone(),
+    };
     pid.map(|pid| (spawned, pid)).ok_or_else(no_id)
 }
 
@@ -305,7 +307,7 @@ async fn wait_for_exit(
         };
         let (status, by_harness) = match status {
             Ok(status) => {
-                let status = status.map_or(ExitStatus::Unknown, ExitStatus::from);
+                let status = status.map_or(ExitStatus::Unknown, super::event::to_exit_status);
                 (status, incarnation.lifecycle() == ProcessState::Killed)
             }
             Err(limit) => {

@@ -41,7 +41,7 @@ mod task;
 pub(crate) mod tests;
 
 pub(crate) use build::{CommandError, CommandFailure, copy_tree, run_to_completion};
-pub use diagnose::stack_trace::{CrashInfo, ExitSummary};
+pub use diagnose::stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use disk::{discard_large_dir, exceeds_disk_limit};
 pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};
 pub(crate) use incarnation::BUILD_DISK_FACTOR;

@@ -4,8 +4,6 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use checker::report::display_text;
-
 use super::{ExitStatus, StartError};
 
 /// The reason why a run stopped early.
@@ -28,14 +26,16 @@ impl StopReason {
     /// Returns a `Limit` reason if the process `name` was killed for exceeding a limit.
     #[must_use]
     pub fn from_exit_status(name: &str, status: ExitStatus) -> Option<Self> {
-        let is_limit = matches!(status, ExitStatus::LimitExceeded(_));
-        is_limit.then(|| Self::Limit(format!("{name} ended with {status}")))
+        match status {
+            ExitStatus::LimitExceeded(limit) => Some(Self::Limit(limit.describe_for(name))),
+            _ => None,
+        }
     }
 
     /// Returns a `HostFailure` reason if the host, and not the program, caused this start error.
     #[must_use]
     pub fn from_start_error(error: &StartError) -> Option<Self> {
-        let advice = "Check `ulimit -a` and the free memory, then run it again";
+        let advice = "Check `ulimit -a` and the available memory, then try again";
         matches!(error, StartError::HostFailure { .. })
             .then(|| Self::HostFailure(format!("{error}. {advice}")))
     }
@@ -63,18 +63,13 @@ impl StopReason {
     pub fn depends_on_machine(&self) -> bool {
         matches!(self, Self::WallLimit(_) | Self::HostFailure(_))
     }
-
-    /// Returns the text that is recorded in the history.
-    pub(crate) fn as_str(&self) -> &str {
-        match self {
-            Self::Interrupt(text) => text,
-            Self::Limit(text) | Self::WallLimit(text) | Self::HostFailure(text) => text,
-        }
-    }
 }
 
 impl fmt::Display for StopReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&display_text(self.as_str()))
+        f.write_str(match self {
+            Self::Interrupt(text) => text,
+            Self::Limit(text) | Self::WallLimit(text) | Self::HostFailure(text) => text,
+        })
     }
 }

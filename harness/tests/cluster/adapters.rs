@@ -124,12 +124,13 @@ fn broken_adapters_are_unknown_and_show_the_error() {
     let write = "db.put(key, request[\"value\"])";
     let (read, refusal) = ("{\"value\": value}", "\"code\": 10}");
     let unsupported = "return {'type': 'error', 'code': 10}";
+    let stdout_log = "not a valid message (not JSON: expected value at column 1): `debug`";
     for edit in [
         (write, "request.value", "AttributeError"),
         (write, "raise OSError('typo')", "OSError('typo')"),
         (write, unsupported, "no write request"),
         (write, "pass", "no response from a server"),
-        (write, "print('debug', flush=True)", "debug"),
+        (write, "print('debug', flush=True)", stdout_log),
         (read, "{'value': str(value)}", "returned the string"),
         (read, "{'val': value}", "`value`"),
         (refusal, "'code': 11, 'text': 'KeyError'}", "no cas request"),

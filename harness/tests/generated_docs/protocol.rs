@@ -1,6 +1,5 @@
 //! Generates the wire protocol page, and the problem and exit code tables of handwritten pages.
 
-use checker::report::display_text;
 use protocol::ERROR_CODES;
 use results::Exit;
 use workloads::event::{Problem, ProblemCategory};
@@ -139,7 +138,7 @@ pub(crate) fn render_common_problems() -> String {
         vec![
             inline_code(problem.kind().as_str()),
             problem.kind().meaning().to_owned(),
-            display_text(problem.kind().hint()).into_owned(),
+            problem.kind().hint().to_owned(),
         ]
     });
     table(&["Problem", "Symptom", "Fix"], rows)

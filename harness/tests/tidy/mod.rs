@@ -254,8 +254,7 @@ fn troubleshooting_page_quotes_existing_messages() {
     let code = rust_sources()
         .into_iter()
         .filter(|source| !source.is_test());
-    let mut texts: String = code.map(|source| source.text).collect();
-    texts += &sources::read_repo_file("checker/src/report/wording.txt");
+    let texts: String = code.map(|source| source.text).collect();
     let page = sources::read_repo_file("docs/how-to/troubleshooting.md");
     let quotes = page.lines().filter_map(|line| line.strip_prefix("### `"));
     let missing = quotes.filter(|quote| !texts.contains(quote.trim_end_matches('`')));

@@ -198,3 +198,19 @@ fn median_failure_report_is_short() {
         "{lengths:?}"
     );
 }
+
+#[test]
+fn exception_is_quoted_verbatim_even_if_it_resembles_a_fault() {
+    let Some(env) = TestEnv::new() else { return };
+    let code = "raise ValueError(\"quorum: one: n1\")";
+    let flags = ECHO_ARGS.trim_start_matches("test ");
+    let run = run(
+        &env,
+        &format!("{flags} --bin {PROGRAMS_DIR}/echo_after.py -- '{code}'"),
+    );
+    let summary = run["summary"].as_str().expect("a summary");
+    assert!(
+        summary.contains("ValueError: quorum: one: n1 in"),
+        "{summary}"
+    );
+}

@@ -72,7 +72,7 @@ impl CheckDriver {
 }
 
 fn dummy_error() -> OpError {
-    OpOutcome::malformed_error("nothing")
+    OpOutcome::malformed_error()
 }
 
 /// A small history in which one client sends the messages 0, 1, ... to one key and then performs

@@ -177,12 +177,9 @@ fn format_error(error: &OpError) -> String {
         Some(code) => format!("error {code} ({})", error.name),
         None => error.name.clone(),
     };
-    let text = if error.text.is_empty() {
-        name
-    } else if error.code.is_none() {
-        format!("{name}: {}", checker::report::display_text(&error.text))
-    } else {
-        format!("{name}: {}", error.text)
+    let text = match error.message() {
+        message if message.is_empty() => name,
+        message => format!("{name}: {message}"),
     };
     escape_and_truncate_middle(&text, MAX_EXCERPT_CHARS)
 }

@@ -48,7 +48,7 @@ fn faults_and_node_events_are_indexed_by_their_fields() {
     let first = trace.events.len();
     let kill =
         |state| json!({"event": "fault", "id": 3, "state": state, "kind": "kill", "nodes": ["n1"]});
-    let problem = json!({"problem": "not-reading", "description": "", "hint": ""});
+    let problem = json!({"problem": "not-reading", "symptom": "not-reading"});
     let problem = json!({"event": "node", "node": "n2", "problem": problem});
     push_line(&mut trace, 7000, kill("start"));
     push_line(&mut trace, 8000, problem.clone());

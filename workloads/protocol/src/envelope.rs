@@ -1,6 +1,7 @@
 //! The message envelope: a source, a destination and an unparsed body.
 
 use std::borrow::Cow;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -25,25 +26,44 @@ pub struct Envelope<'a> {
 
 /// An error from parsing an [`Envelope`]. The variants are listed in the order in which they are
 /// checked.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum EnvelopeError {
     /// The line is not valid UTF-8. Holds the offset of the first invalid byte.
     #[error("byte {0} is not valid UTF-8")]
     NotUtf8(usize),
-    /// The line is not JSON. The usual cause is log output that belongs on stderr.
+    /// The line is not JSON. The usual cause is log output that belongs on stderr. Holds the
+    /// error of the JSON parser.
     #[error("not JSON: {0}")]
     NotJson(String),
     /// The line is valid JSON, but not an object.
-    #[error("JSON, but {0} instead of an object")]
-    NotObject(&'static str),
-    /// `src`, `dest` or `body` is missing, is duplicated or has the wrong type.
-    #[error("`{field}` {problem}")]
-    InvalidField {
-        /// The name of the field.
-        field: &'static str,
-        /// A phrase that follows the field name in the error message, such as "is missing".
-        problem: String,
-    },
+    #[error("expected a JSON object, found {0}")]
+    NotObject(JsonType),
+    /// `src`, `dest` or `body` is missing.
+    #[error("`{0}` is missing")]
+    MissingField(String),
+    /// `src` or `dest` is not a string. Holds the name and the type of the field.
+    #[error("`{0}` is {1} instead of a string")]
+    AddressNotString(String, JsonType),
+    /// `body` is not an object.
+    #[error("`body` is {0} instead of an object")]
+    BodyNotObject(JsonType),
+    /// A field is duplicated.
+    #[error("`src`, `dest` or `body` appears twice")]
+    DuplicateField,
+}
+
+/// The type of a JSON value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "the names are those of the JSON standard")]
+pub enum JsonType {
+    Null,
+    Boolean,
+    Number,
+    String,
+    Array,
+    Object,
 }
 
 impl<'a> Envelope<'a> {
@@ -92,36 +112,47 @@ fn diagnose(text: &str) -> EnvelopeError {
         Err(e) => return EnvelopeError::NotJson(e.to_string().replace("line 1 column", "column")),
     };
     let Some(object) = value.as_object() else {
-        return EnvelopeError::NotObject(json_type_name(&value));
+        return EnvelopeError::NotObject(JsonType::of(&value));
     };
     for field in ["src", "dest", "body"] {
-        let problem = match object.get(field) {
-            None => "is missing".to_owned(),
-            Some(v) if field == "body" && !v.is_object() => {
-                format!("is {} instead of an object", json_type_name(v))
+        match object.get(field).map(JsonType::of) {
+            None => return EnvelopeError::MissingField(field.to_owned()),
+            Some(found) if field == "body" && found != JsonType::Object => {
+                return EnvelopeError::BodyNotObject(found);
             }
-            Some(v) if field != "body" && !v.is_string() => {
-                format!("is {} instead of a string", json_type_name(v))
+            Some(found) if field != "body" && found != JsonType::String => {
+                return EnvelopeError::AddressNotString(field.to_owned(), found);
             }
-            Some(_) => continue,
-        };
-        return EnvelopeError::InvalidField { field, problem };
+            Some(_) => {}
+        }
     }
-    // All fields are present and have the right type, so one of them must be duplicated.
-    EnvelopeError::InvalidField {
-        field: "src",
-        problem: "or `dest` or `body` is given twice".to_owned(),
+    // The fields are valid one by one, so one of them must be duplicated.
+    EnvelopeError::DuplicateField
+}
+
+impl JsonType {
+    fn of(value: &serde_json::Value) -> Self {
+        match value {
+            serde_json::Value::Null => Self::Null,
+            serde_json::Value::Bool(_) => Self::Boolean,
+            serde_json::Value::Number(_) => Self::Number,
+            serde_json::Value::String(_) => Self::String,
+            serde_json::Value::Array(_) => Self::Array,
+            serde_json::Value::Object(_) => Self::Object,
+        }
     }
 }
 
-fn json_type_name(value: &serde_json::Value) -> &'static str {
-    match value {
-        serde_json::Value::Null => "null",
-        serde_json::Value::Bool(_) => "a boolean",
-        serde_json::Value::Number(_) => "a number",
-        serde_json::Value::String(_) => "a string",
-        serde_json::Value::Array(_) => "a list",
-        serde_json::Value::Object(_) => "an object",
+impl fmt::Display for JsonType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Null => "null",
+            Self::Boolean => "a boolean",
+            Self::Number => "a number",
+            Self::String => "a string",
+            Self::Array => "a list",
+            Self::Object => "an object",
+        })
     }
 }
 
@@ -154,7 +185,7 @@ mod tests {
         let message = |line: &[u8]| Envelope::parse(line).expect_err("malformed").to_string();
         insta::assert_snapshot!(message(b"{\"a\":\"\xff\"}"), @"byte 6 is not valid UTF-8");
         insta::assert_snapshot!(message(b"hello"), @"not JSON: expected value at column 1");
-        insta::assert_snapshot!(message(b"[1]"), @"JSON, but a list instead of an object");
+        insta::assert_snapshot!(message(b"[1]"), @"expected a JSON object, found a list");
         assert_eq!(message(br#"{"dest":"n0","body":{}}"#), "`src` is missing");
         insta::assert_snapshot!(
             message(br#"{"src":"n0","dest":null,"body":{}}"#),
@@ -166,7 +197,7 @@ mod tests {
         );
         insta::assert_snapshot!(
             message(br#"{"src":"n0","src":"n0","dest":"n1","body":{}}"#),
-            @"`src` or `dest` or `body` is given twice"
+            @"`src`, `dest` or `body` appears twice"
         );
     }
 }

@@ -19,13 +19,15 @@
 mod body;
 mod envelope;
 mod error;
+mod expected;
 pub mod number;
 mod reply;
 mod service;
 
 pub use body::{Body, BodyHeader, Request, init_request};
-pub use envelope::{Envelope, EnvelopeError};
+pub use envelope::{Envelope, EnvelopeError, JsonType};
 pub use error::{ERROR_CODES, ErrorDef, error_by_code};
+pub use expected::{Expected, Shape};
 pub use reply::{FieldEncoding, Reply};
 pub use serde_json::value::RawValue;
 pub use service::Service;

@@ -11,6 +11,7 @@ use std::cell::RefCell;
 
 use serde_json::Value;
 
+use crate::expected::{Expected, Shape};
 use crate::{Body, number};
 
 /// The way a node encoded a field of a response.
@@ -78,9 +79,8 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the field has another type, returns a description of the expected value, such as "a list
-    /// in `x`".
-    pub fn get_list(&self, field: &'static str) -> Result<&[Value], String> {
+    /// If the field has another type, returns the expected shape.
+    pub fn get_list(&self, field: &'static str) -> Result<&[Value], Expected> {
         let (encoding, items) = match self.body.get(field) {
             Some(Value::Array(items)) if items.iter().any(number::is_float) => {
                 (FieldEncoding::Float, &items[..])
@@ -88,7 +88,7 @@ impl Reply {
             Some(Value::Array(items)) => (FieldEncoding::Canonical, &items[..]),
             Some(Value::Null) => (FieldEncoding::Null, &[][..]),
             None => (FieldEncoding::Omitted, &[][..]),
-            Some(_) => return Err(format!("a list in `{field}`")),
+            Some(_) => return Err(Shape::List.in_field(field)),
         };
         self.record_encoding(field, encoding);
         Ok(items)
@@ -99,17 +99,16 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the field has another type, returns a description of the expected value, such as "an
-    /// object in `x`".
+    /// If the field has another type, returns the expected shape.
     pub fn get_map(
         &self,
         field: &'static str,
-    ) -> Result<impl Iterator<Item = (&String, &Value)>, String> {
+    ) -> Result<impl Iterator<Item = (&String, &Value)>, Expected> {
         let (encoding, entries) = match self.body.get(field) {
             Some(Value::Object(entries)) => (FieldEncoding::Canonical, Some(entries)),
             Some(Value::Null) => (FieldEncoding::Null, None),
             None => (FieldEncoding::Omitted, None),
-            Some(_) => return Err(format!("an object in `{field}`")),
+            Some(_) => return Err(Shape::Object.in_field(field)),
         };
         self.record_encoding(field, encoding);
         Ok(entries.into_iter().flatten())
@@ -119,19 +118,18 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the conversion fails, returns a description of the expected value, such as "a whole
-    /// number in `x`".
+    /// If the conversion fails, returns the expected shape.
     pub fn get_integer<T: Default>(
         &self,
         field: &'static str,
         convert: impl FnOnce(&Value) -> Option<T>,
-    ) -> Result<T, String> {
+    ) -> Result<T, Expected> {
         let (encoding, number) = match self.body.get(field) {
             None => (FieldEncoding::Omitted, Some(T::default())),
             Some(value) if number::is_float(value) => (FieldEncoding::Float, convert(value)),
             Some(value) => (FieldEncoding::Canonical, convert(value)),
         };
-        let number = number.ok_or_else(|| format!("a whole number in `{field}`"))?;
+        let number = number.ok_or_else(|| Shape::Integer.in_field(field))?;
         self.record_encoding(field, encoding);
         Ok(number)
     }
@@ -140,13 +138,12 @@ impl Reply {
     ///
     /// # Errors
     ///
-    /// If the field has another type, returns a description of the expected value, such as "true or
-    /// false in `x`".
-    pub fn get_bool(&self, field: &'static str) -> Result<bool, String> {
+    /// If the field has another type, returns the expected shape.
+    pub fn get_bool(&self, field: &'static str) -> Result<bool, Expected> {
         let (encoding, value) = match self.body.get(field) {
             None => (FieldEncoding::Omitted, false),
             Some(Value::Bool(value)) => (FieldEncoding::Canonical, *value),
-            Some(_) => return Err(format!("true or false in `{field}`")),
+            Some(_) => return Err(Shape::Boolean.in_field(field)),
         };
         self.record_encoding(field, encoding);
         Ok(value)
@@ -184,8 +181,8 @@ mod tests {
     /// omits the field.
     fn read_field<T>(
         text: &str,
-        read: impl FnOnce(&Reply) -> Result<T, String>,
-    ) -> Result<(T, FieldEncoding), String> {
+        read: impl FnOnce(&Reply) -> Result<T, Expected>,
+    ) -> Result<(T, FieldEncoding), Expected> {
         let body = match text {
             "" => "{}".to_owned(),
             text => format!(r#"{{"x":{text}}}"#),
@@ -205,7 +202,7 @@ mod tests {
         assert_eq!(length("null"), Ok((0, FieldEncoding::Null)));
         assert_eq!(length(""), Ok((0, FieldEncoding::Omitted)));
         for text in ["{}", "\"\"", "0", "false"] {
-            assert_eq!(length(text), Err("a list in `x`".to_owned()), "{text}");
+            assert_eq!(length(text), Err(Shape::List.in_field("x")), "{text}");
         }
     }
 
@@ -217,7 +214,7 @@ mod tests {
         assert_eq!(integer("1e3"), Ok((1000, FieldEncoding::Float)));
         assert_eq!(integer(""), Ok((0, FieldEncoding::Omitted)));
         for text in ["\"3\"", "3.5", "null", "[]"] {
-            assert_eq!(integer(text), Err("a whole number in `x`".to_owned()));
+            assert_eq!(integer(text), Err(Shape::Integer.in_field("x")));
         }
         let boolean = |text: &str| read_field(text, |reply| reply.get_bool("x"));
         assert_eq!(boolean("true"), Ok((true, FieldEncoding::Canonical)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, display_text};
+use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult};
 
 use crate::event::{Event, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent};
 use crate::monitor::Monitor;
@@ -39,11 +39,11 @@ impl ProblemLog {
         if let Some((node, problem)) = as_problem(event)
             && problem.problem.category() == self.category
         {
-            self.add(&node.node, problem);
+            self.add(&node.node, node.time_ns, problem);
         }
     }
 
-    fn add(&mut self, node: &str, event: &ProblemEvent) {
+    fn add(&mut self, node: &str, time_ns: u64, event: &ProblemEvent) {
         let key = (event.problem, node.to_owned());
         let group = match self.group_indices.get(&key) {
             Some(position) => {
@@ -53,7 +53,8 @@ impl ProblemLog {
             }
             None => {
                 self.group_indices.insert(key, self.groups.len());
-                let mut anomaly = Anomaly::new(event.problem.kind(), describe(event));
+                let summary = event.describe_with_hint(node, time_ns);
+                let mut anomaly = Anomaly::new(event.problem.kind(), summary);
                 anomaly.nodes.push(node.to_owned());
                 self.groups.push(ProblemGroup {
                     anomaly,
@@ -85,16 +86,6 @@ impl ProblemGroup {
             anomaly.summary += &format!(" ({} more like this)", self.repeats);
         }
         anomaly
-    }
-}
-
-/// Returns the description of the problem, followed by the hint if there is one.
-fn describe(event: &ProblemEvent) -> String {
-    let description = display_text(&event.description);
-    if event.hint.is_empty() {
-        description.into_owned()
-    } else {
-        format!("{description} {}", display_text(&event.hint))
     }
 }
 

@@ -267,11 +267,11 @@ impl FinalTally {
             .unanswered
             .values()
             .filter_map(|(_, error)| error.as_ref());
-        if let Some(OpError { name, text, .. }) = errors.next() {
-            let text = if text.is_empty() {
-                text.clone()
-            } else {
-                format!(": {text:?}")
+        if let Some(error) = errors.next() {
+            let name = &error.name;
+            let text = match error.message() {
+                message if message.is_empty() => message,
+                message => format!(": {message:?}"),
             };
             let requests = pluralize(self.completed, &format!("final {request}"));
             let description =

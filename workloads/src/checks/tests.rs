@@ -11,7 +11,7 @@ use protocol::RawValue;
 use super::*;
 use crate::event::{
     FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem,
-    ProblemEvent,
+    ProblemEvent, Symptom,
 };
 use crate::loader::registry::workload_by_name;
 use crate::options::{Availability, Fault};
@@ -38,8 +38,7 @@ fn problem(node: &str, problem: Problem, message: u64) -> Event {
         node: node.into(),
         kind: NodeEventKind::Problem(Box::new(ProblemEvent {
             problem,
-            description: format!("{node} did something."),
-            hint: "Do it otherwise.".to_owned(),
+            symptom: Symptom::NotReading,
             message: Some(message),
             op: None,
         })),
@@ -279,6 +278,7 @@ fn events_with_failure(mut history: TestHistory, error: &str) -> Vec<Event> {
             code: None,
             name: error.to_owned(),
             text: String::new(),
+            cause: None,
         });
     }
     run

@@ -2,7 +2,7 @@
 
 use checker::EventKind;
 use checker::history::OpError;
-use protocol::{Body, Reply, Request, error_by_code};
+use protocol::{Body, Expected, Reply, Request, error_by_code};
 use serde_json::{Map, Value};
 
 use crate::options::RunOptions;
@@ -98,20 +98,15 @@ pub enum OpOutcome {
     Fail(OpError),
     /// The operation may or may not have taken effect.
     Info(OpError),
-    /// The response violates the protocol. Holds a phrase that completes "expected ...".
-    Malformed(String),
+    /// The response violates the protocol. Holds the requirement that it does not meet.
+    Malformed(Expected),
 }
 
 impl OpOutcome {
-    /// Builds the error that is recorded for a malformed response. `expected` describes a valid
-    /// response, such as "a field `ts` with a number".
+    /// Returns the error that is recorded for a malformed response. The journal has the details.
     #[must_use]
-    pub fn malformed_error(expected: &str) -> OpError {
-        OpError {
-            code: None,
-            name: "malformed-reply".to_owned(),
-            text: format!("expected {expected}"),
-        }
+    pub fn malformed_error() -> OpError {
+        OpError::new(None, "malformed-reply", "")
     }
 
     /// Returns the type of the completion in the history. A malformed response is indeterminate.
@@ -193,7 +188,7 @@ pub trait Generator: Send {
         process: ClientContext,
         op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String>;
+    ) -> Result<Value, Expected>;
 
     /// Notifies the generator that a client's operation ended without a successful response.
     fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
@@ -228,11 +223,7 @@ pub(crate) fn default_interpret_response<G: Generator + ?Sized>(
             .unwrap_or_default();
         let def = error_by_code(code);
         let name = def.map_or("unknown-error", |d| d.name);
-        let error = OpError {
-            code: Some(code),
-            name: name.to_owned(),
-            text: text.to_owned(),
-        };
+        let error = OpError::new(Some(code), name, text);
         generator.on_op_error(process, op, &error);
         return match def {
             Some(def) if def.definite => OpOutcome::Fail(error),
@@ -241,7 +232,7 @@ pub(crate) fn default_interpret_response<G: Generator + ?Sized>(
         };
     }
     if reply.kind() != op.reply_kind {
-        return OpOutcome::Malformed(format!("an answer of type `{}`", op.reply_kind));
+        return OpOutcome::Malformed(Expected::Type(op.reply_kind.to_owned()));
     }
     match generator.extract_result(process, op, reply) {
         Ok(value) => OpOutcome::Ok(value),

@@ -5,7 +5,8 @@
 
 use std::fmt::Write as _;
 
-use checker::history::OpError;
+use checker::formatting::truncate;
+use checker::history::{ErrorCause, OpError};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use protocol::Body;
 use serde_json::{Value, json};
@@ -82,8 +83,11 @@ impl Exchange {
         let matched = self.match_response(&response, bindings);
         let mut error = OpError {
             code: Some(status),
-            name: "status".to_owned(),
-            text: format!("answered {status}{}", excerpt(&response["body"])),
+            text: truncate(&to_plain_string(&response["body"]), MAX_EXCERPT_CHARS),
+            ..ErrorCause::HttpResponse {
+                unmatched: Vec::new(),
+            }
+            .into()
         };
         let has_failed = match matched {
             Some((ResponseKind::Ok, captured)) => return Ok(captured),
@@ -95,9 +99,9 @@ impl Exchange {
             }
             None if (200..300).contains(&status) => {
                 let comparisons = self.responses[0].1.compare(&response, bindings);
-                for field in comparisons.iter().filter(|field| !field.is_match) {
-                    error.text += &format!(" without {} in `{}`", field.expected, field.path);
-                }
+                let unmatched = comparisons.into_iter().filter(|field| !field.is_match);
+                let unmatched = unmatched.map(|field| (field.path, field.pattern)).collect();
+                error.cause = Some(ErrorCause::HttpResponse { unmatched });
                 "malformed-answer".clone_into(&mut error.name);
                 false
             }
@@ -107,18 +111,6 @@ impl Exchange {
             true => OpOutcome::Fail(error),
             false => OpOutcome::Info(error),
         })
-    }
-}
-
-/// Returns the start of a body in backticks, with a leading space, or an empty string if the body
-/// is blank.
-fn excerpt(body: &Value) -> String {
-    let text = to_plain_string(body);
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    match text.char_indices().nth(MAX_EXCERPT_CHARS) {
-        _ if text.is_empty() => String::new(),
-        Some((end, _)) => format!(" `{}...`", &text[..end]),
-        None => format!(" `{text}`"),
     }
 }
 

@@ -54,10 +54,9 @@ impl OpRecorder {
             OpOutcome::Fail(error) | OpOutcome::Info(error) => {
                 (invocation.value.clone(), Some(error))
             }
-            OpOutcome::Malformed(expected) => (
-                invocation.value.clone(),
-                Some(OpOutcome::malformed_error(&expected)),
-            ),
+            OpOutcome::Malformed(_) => {
+                (invocation.value.clone(), Some(OpOutcome::malformed_error()))
+            }
         };
         let completion = Completion {
             index: self.allocate_index(),

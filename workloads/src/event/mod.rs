@@ -4,20 +4,35 @@
 //! Events hold fields and the output of programs, but no text of the harness. Their `Display`
 //! implementations produce the wording, which therefore never affects a journal hash.
 
+mod check;
+mod describe;
 mod excerpt;
+mod exit;
 mod fault;
+mod language;
 mod node;
 mod note;
+mod output;
 mod problem;
+mod start_error;
+mod storm;
+mod symptom;
 
+pub use check::{CheckEvent, CheckFailure, LineDifference, Mismatch, PartialResponse, TaskOutcome};
 pub use excerpt::Excerpt;
+pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRestriction};
 pub use fault::{
     ConnectionEffect, FailureMode, FaultEffect, FaultEvent, FaultSpec, Partition, PartitionShape,
     Selection, TriggerMessage,
 };
-pub use node::{CheckEvent, LostChange, NodeEvent, NodeEventKind, ProblemEvent};
+pub use language::Language;
+pub use node::{LostChange, NodeEvent, NodeEventKind, ProblemEvent};
 pub use note::{DropReason, MessageNote};
+pub use output::OutputTail;
 pub use problem::{Problem, ProblemCategory};
+pub use start_error::StartError;
+pub use storm::{Storm, StormCriterion, StormSample};
+pub use symptom::{Exchange, FormatMistake, InitOutput, ServerStage, Symptom};
 
 use std::fmt;
 use std::sync::Arc;

@@ -4,10 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use checker::formatting::{format_list, pluralize};
-use checker::report::{AnomalyKind, display_text};
 use serde::{Deserialize, Serialize};
 
-use super::Problem;
+use super::{CheckEvent, ExitSummary, FaultSpec, Problem, Symptom};
 
 /// A lifecycle change or a problem of one node.
 #[derive(Debug, Clone)]
@@ -45,12 +44,21 @@ pub enum NodeEventKind {
     Leader,
     /// The harness stopped an adapter in order to start a new one.
     Replaced,
-    /// A foreground process of a cluster exited. Holds a description of its status.
-    Exited(String),
+    /// A process of a scenario exited, and is allowed to.
+    Exited(Box<ExitSummary>),
     /// The node misbehaved, for example by violating the protocol.
     Problem(Box<ProblemEvent>),
     /// The engine evaluated a check of the scenario.
     Checked(Box<CheckEvent>),
+    /// Some faults of the scenario never started.
+    FaultsNotStarted {
+        /// The number of these faults.
+        count: usize,
+        /// The number of all faults of the scenario.
+        total: usize,
+        /// The first of these faults.
+        first: Box<FaultSpec>,
+    },
 }
 
 impl NodeEvent {
@@ -72,9 +80,17 @@ impl NodeEvent {
             NodeEventKind::Resumed => "resumed by the nemesis".to_owned(),
             NodeEventKind::Leader => "became the leader".to_owned(),
             NodeEventKind::Replaced => "the adapter is restarted".to_owned(),
-            NodeEventKind::Exited(exit) => format!("exited with {}", display_text(exit)),
-            NodeEventKind::Problem(problem) => display_text(&problem.description).into_owned(),
-            NodeEventKind::Checked(check) => check.summary.clone(),
+            NodeEventKind::Exited(exit) => format!("exited with {}", exit.describe_status()),
+            NodeEventKind::Problem(problem) => problem.describe(&self.node, self.time_ns),
+            NodeEventKind::Checked(check) => match &check.failure {
+                None => format!("Check passed: {}.", check.name),
+                Some(failure) => format!("Check failed: {} ({}).", check.name, failure.kind()),
+            },
+            NodeEventKind::FaultsNotStarted {
+                count,
+                total,
+                first,
+            } => format!("Faults not tested: {count} of {total} never started (first: {first})."),
         }
     }
 }
@@ -110,29 +126,17 @@ impl fmt::Display for LostChange {
     }
 }
 
-/// The final outcome of a scenario's check.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct CheckEvent {
-    /// The index of the `[[check]]`, or `None` for the report that some faults never started.
-    pub check: Option<usize>,
-    /// The kind of failure, or `None` unless the check failed.
-    pub anomaly: Option<AnomalyKind>,
-    /// A description of the outcome.
-    pub summary: String,
-}
-
 /// One occurrence of a problem.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ProblemEvent {
     /// The kind of problem.
     pub problem: Problem,
-    /// A description in one or two sentences. It quotes the offending line (shortened), if there is
-    /// one.
-    pub description: String,
-    /// Advice on how to fix the problem. Defaults to the general hint for this kind of problem.
-    pub hint: String,
+    /// The observation that shows the problem.
+    pub symptom: Symptom,
     /// The ID of the offending message, if it was assigned one.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<u64>,
     /// The history index of the invocation of the affected operation.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub op: Option<u64>,
 }

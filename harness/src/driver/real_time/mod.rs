@@ -64,15 +64,15 @@ pub(crate) async fn run(
     while !driver.is_done {
         let deadline_ns = driver.next_deadline_ns();
         tokio::select! {
-            reason = stop.wait() => {
+            () = stop.wait() => {
                 driver.now_ns = elapsed_ns(start_time);
-                driver.step(Input::Interrupt(reason));
+                driver.step(Input::Interrupt);
             }
             _ = events.recv_many(&mut batch, MAX_EVENT_BATCH) => {
                 for event in batch.drain(..) {
                     if let Some(cause) = driver.backend.stop_reason(&event) {
-                        let reason = stop.record(cause);
-                        driver.step(Input::Interrupt(reason));
+                        stop.record(cause);
+                        driver.step(Input::Interrupt);
                     }
                     driver.now_ns = elapsed_ns(start_time);
                     driver.on_node_event(event);
@@ -139,10 +139,7 @@ impl Driver<'_, ProcessBackend<'_>> {
                 self.backend.proxy.watch_ports(node);
                 self.step(Input::Started(node));
             }
-            NodeEventKind::StartFailed(error) => {
-                let hint = error.hint().unwrap_or_default();
-                self.step(Input::StartFailed(node, error.to_string(), hint));
-            }
+            NodeEventKind::StartFailed(error) => self.step(Input::StartFailed(node, error)),
             NodeEventKind::Lines(batch) => {
                 for line in batch.iter() {
                     if !(self.log_stdout(node, line) && self.log_stdout(node, b"\n")) {

@@ -114,13 +114,13 @@ impl<'a> VirtualBackend<'a> {
                 .collect(),
             directory: directory.to_owned(),
             stderr: None,
-            sandbox: sandbox.map_err(|error| StartError::diagnose(program, &error))?,
+            sandbox: sandbox.map_err(|error| program.diagnose(&error))?,
         };
         self.world
             .start(node, &command)
             .map_err(|error| match error {
                 vtime::Error::Start { errno, .. } => {
-                    StartError::diagnose(program, &io::Error::from_raw_os_error(errno))
+                    program.diagnose(&io::Error::from_raw_os_error(errno))
                 }
                 vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => {
                     StartError::HostFailure {

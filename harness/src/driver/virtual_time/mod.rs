@@ -50,15 +50,14 @@ impl Driver<'_, VirtualBackend<'_>> {
     async fn run(&mut self, stop: &mut StopHandle<'_>, limits: ComputeLimits) {
         while !self.is_done {
             if let Err(failure) = self.run_time_slice() {
-                self.step(Input::Interrupt(stop.record(failure)));
+                stop.record(failure);
+                self.step(Input::Interrupt);
             }
             if !self.is_done {
                 self.check_for_infinite_loops(limits);
             }
-            if !self.is_done
-                && let Some(reason) = self.poll_stop_reason(stop).await
-            {
-                self.step(Input::Interrupt(reason));
+            if !self.is_done && self.poll_stop(stop).await {
+                self.step(Input::Interrupt);
             }
         }
     }
@@ -92,14 +91,14 @@ impl Driver<'_, VirtualBackend<'_>> {
         Ok(())
     }
 
-    /// Returns the reason if the run must stop now: a signal such as Ctrl-C, the wall-clock limit,
-    /// or a node's CPU or disk limit.
-    async fn poll_stop_reason(&mut self, stop: &mut StopHandle<'_>) -> Option<String> {
-        if let Some(reason) = poll_stop_request(stop).await {
-            return Some(reason);
+    /// Returns whether the run must stop now, and records the reason: a signal such as Ctrl-C, the
+    /// wall-clock limit, or a node's CPU or disk limit.
+    async fn poll_stop(&mut self, stop: &mut StopHandle<'_>) -> bool {
+        if poll_stop_request(stop).await {
+            return true;
         }
-        let cause = self.backend.poll_limits()?;
-        Some(stop.record(cause))
+        let cause = self.backend.poll_limits();
+        cause.map(|cause| stop.record(cause)).is_some()
     }
 
     fn check_for_infinite_loops(&mut self, limits: ComputeLimits) {
@@ -136,8 +135,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 Ok(()) => self.step(Input::Started(node)),
                 Err(error) => {
                     StopReason::from_start_error(&error).map_or(Ok(()), Err)?;
-                    let hint = error.hint().unwrap_or_default();
-                    self.step(Input::StartFailed(node, error.to_string(), hint));
+                    self.step(Input::StartFailed(node, error));
                 }
             }
         }
@@ -197,12 +195,12 @@ impl Driver<'_, VirtualBackend<'_>> {
 }
 
 /// Yields to the signal handler, then checks for a stop request without blocking.
-async fn poll_stop_request(stop: &mut StopHandle<'_>) -> Option<String> {
+async fn poll_stop_request(stop: &mut StopHandle<'_>) -> bool {
     // Yield twice: once to run the signal task, and once for its message to arrive.
     tokio::task::yield_now().await;
     tokio::select! {
         biased;
-        reason = stop.wait() => Some(reason),
-        () = tokio::task::yield_now() => None,
+        () = stop.wait() => true,
+        () = tokio::task::yield_now() => false,
     }
 }

@@ -6,11 +6,10 @@
 
 use protocol::{Reply, Request};
 use serde_json::Value;
-use workloads::event::{NodeEventKind, Problem};
+use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
 
-use crate::engine::lines::quote;
 use crate::engine::phases::Phase;
-use crate::engine::recorder::Message;
+use crate::engine::recorder::{Message, ProblemDetails};
 use crate::engine::{Engine, NS_PER_MS, TimeNs, Timer};
 use crate::plan::{Plan, ipv4_address};
 
@@ -31,7 +30,7 @@ pub(in crate::engine) struct LeaderTracker {
     /// Whether a fault is aimed at the leader.
     is_required: bool,
     /// The last response that named no leader.
-    last_refusal: Option<String>,
+    last_refusal: Option<Excerpt>,
 }
 
 /// Whether the adapter implements the `leader` request.
@@ -121,7 +120,7 @@ impl Engine<'_> {
     pub(super) fn on_leader_response(&mut self, slot: usize, reply: &Reply, message: &Message) {
         let process = self.adapter_process(slot);
         let node = self.plan.node_of(process);
-        let response = quote(message.body.get().as_bytes());
+        let response = message.excerpt();
         let named = reply.get("node").filter(|name| !name.is_null());
         let leader = named.and_then(|name| self.find_node(name));
         let tracker = &mut self.adapters.leader;
@@ -191,13 +190,7 @@ impl Engine<'_> {
     }
 
     fn report_no_leader(&mut self, process: usize) {
-        let actual = match &self.adapters.leader.last_refusal {
-            Some(response) => format!("it responded to `leader` with {response}"),
-            None => "it did not respond to `leader`".to_owned(),
-        };
-        let description = format!("The adapter did not name a leader: {actual}.");
-        let hint = "Expected `{\"type\": \"leader_ok\", \"node\": \"n0\"}`, with the name or the \
-                    address of a node.";
-        self.report_test_failure(process, Problem::NeverReady, description, hint.to_owned());
+        let symptom = Symptom::NoLeader(self.adapters.leader.last_refusal.clone());
+        self.report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
     }
 }

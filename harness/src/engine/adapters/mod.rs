@@ -14,10 +14,8 @@ mod leader;
 use checker::history::Operation;
 use protocol::{Reply, init_request};
 use workloads::checks::has_server_response;
-use workloads::event::{NodeEventKind, Problem};
+use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
 
-use super::diagnose::output::format_output_tail;
-use super::lines::quote;
 use super::node_state::NodeState;
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
@@ -40,7 +38,7 @@ struct Adapter {
     /// Whether the client's next operation is due, and waits for the adapter.
     is_awaited: bool,
     /// The text of the last error in response to `init`.
-    init_error: Option<String>,
+    init_error: Option<Excerpt>,
     /// The last time at which the adapter worked, or had a reason not to.
     excused_ns: TimeNs,
     /// The time by which the pending `leader` request must have a response.
@@ -117,7 +115,7 @@ impl Engine<'_> {
         if is_retried {
             let text = reply.get("text").and_then(|text| text.as_str());
             let text = text.unwrap_or(message.body.get());
-            self.adapters.all[slot].init_error = Some(quote(text.as_bytes()));
+            self.adapters.all[slot].init_error = Some(Excerpt::new(text.as_bytes()));
             let retry = Timer::AdapterInit(self.adapter_process(slot));
             self.timers.schedule(self.now_ns + INIT_RETRY_NS, retry);
         }
@@ -200,29 +198,16 @@ impl Engine<'_> {
         if state.state == NodeState::Initialized && !is_pending {
             return;
         }
-        let (id, node) = (&state.id, &self.nodes[self.plan.node_of(process)].id);
-        let limit_s = self.plan.options.init_timeout as f64 / 1e3;
-        let (description, hint) = match &self.adapters.all[slot].init_error {
-            Some(error) => (
-                format!(
-                    "The cluster did not form: {node} did not serve the adapter of {id} within \
-                     {limit_s} s. Last error: {error}."
-                ),
-                format!("See nodes/{node}.stderr.log and nodes/{node}.stdout.log."),
-            ),
-            None => (
-                format!("The adapter of {id} did not become ready within {limit_s} s."),
-                format!(
-                    "It must respond to `init` with one line on stdout, and flush it. If it \
-                     waits for the server, see nodes/{node}.stderr.log."
-                ),
-            ),
+        let symptom = Symptom::AdapterTimeout {
+            timeout_ms: self.plan.options.init_timeout,
+            server: self.nodes[self.plan.node_of(process)].id.to_string(),
+            error: self.adapters.all[slot].init_error.clone(),
         };
-        self.report_test_failure(process, Problem::NeverReady, description, hint);
+        self.report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
     }
 
     /// Reports an adapter that exited unexpectedly.
-    pub(super) fn on_adapter_exited(&mut self, slot: usize, exit: &ExitInfo) {
+    pub(super) fn on_adapter_exited(&mut self, slot: usize, exit: ExitInfo) {
         let process = self.adapter_process(slot);
         if self.give_up_on_leader(slot) {
             self.nodes[process].state = NodeState::Down;
@@ -230,29 +215,11 @@ impl Engine<'_> {
         }
         let state = &mut self.nodes[process];
         state.state = NodeState::Dead;
-        let request = state.last_message.take().map_or_else(String::new, |it| {
-            format!(" after the request {}", quote(it.body.get().as_bytes()))
-        });
-        let cause = match &exit.error {
-            Some(error) => format!(" {error}."),
-            None => format_output_tail(&exit.output),
+        let symptom = Symptom::AdapterExited {
+            request: state.last_message.take().as_ref().map(Message::excerpt),
+            output: exit.summary.error.is_none().then_some(exit.output),
+            exit: exit.summary,
         };
-        let (id, status) = (&state.id, &exit.description);
-        let description = format!("The adapter of {id} exited ({status}){request}.{cause}");
-        self.report_test_failure(process, Problem::Exited, description, String::new());
-    }
-
-    fn report_test_failure(
-        &mut self,
-        process: usize,
-        problem: Problem,
-        text: String,
-        hint: String,
-    ) {
-        let details = ProblemDetails {
-            hint: Some(hint),
-            ..ProblemDetails::default()
-        };
-        self.report_problem(process, problem, text, details);
+        self.report_problem(process, Problem::Exited, symptom, ProblemDetails::NONE);
     }
 }

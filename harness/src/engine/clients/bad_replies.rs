@@ -1,12 +1,12 @@
 //! Reports responses that are malformed, late, duplicated or unsolicited.
 
 use checker::history::Invocation;
+use protocol::Expected;
 use serde_json::Value;
 use workloads::GeneratedOp;
-use workloads::event::Problem;
+use workloads::event::{Excerpt, Exchange, Problem, Symptom};
 
 use crate::engine::Engine;
-use crate::engine::lines::quote;
 use crate::engine::recorder::{Message, ProblemDetails};
 
 impl Engine<'_> {
@@ -17,32 +17,15 @@ impl Engine<'_> {
         message: &Message,
         op: &GeneratedOp,
         invocation: &Invocation,
-        expected: &str,
+        expected: Expected,
     ) {
-        let exchange = self.describe_exchange(from, message, op);
-        let description = format!("{exchange}; expected {expected}.");
+        let exchange = to_exchange(op, message);
+        let symptom = Symptom::MalformedResponse { exchange, expected };
         let details = ProblemDetails {
-            hint: None,
             message: Some(message.id),
             op: Some(invocation.index),
         };
-        self.report_problem(from, Problem::MalformedReply, description, details);
-    }
-
-    /// Describes a request and its response, for use at the start of a problem description.
-    pub(in crate::engine) fn describe_exchange(
-        &self,
-        from: usize,
-        message: &Message,
-        op: &GeneratedOp,
-    ) -> String {
-        let request = Value::Object(op.request.body.clone()).to_string();
-        format!(
-            "{} answered {} with {}",
-            self.nodes[from].id,
-            quote(request.as_bytes()),
-            quote(message.body.get().as_bytes()),
-        )
+        self.report_problem(from, Problem::MalformedReply, symptom, details);
     }
 
     /// Classifies and reports a response to a request that is not pending.
@@ -71,21 +54,20 @@ impl Engine<'_> {
         message: &Message,
         problem: Problem,
     ) {
-        let detail = match problem {
-            Problem::LateReply => "that had been given up",
-            Problem::DuplicateReply => "that was answered already",
-            _ => "that it was never sent",
+        let symptom = Symptom::UnexpectedResponse {
+            client: message.dest.to_string(),
+            body: message.excerpt(),
         };
-        let description = format!(
-            "{} answered a request of {} {detail}: {}.",
-            self.nodes[from].id,
-            message.dest,
-            quote(message.body.get().as_bytes())
-        );
-        let details = ProblemDetails {
-            message: Some(message.id),
-            ..ProblemDetails::default()
-        };
-        self.report_problem(from, problem, description, details);
+        let details = ProblemDetails::message(Some(message.id));
+        self.report_problem(from, problem, symptom, details);
+    }
+}
+
+/// Returns excerpts of the request of `op` and of its response.
+pub(in crate::engine) fn to_exchange(op: &GeneratedOp, response: &Message) -> Exchange {
+    let request = Value::Object(op.request.body.clone()).to_string();
+    Exchange {
+        request: Excerpt::new(request.as_bytes()),
+        response: response.excerpt(),
     }
 }

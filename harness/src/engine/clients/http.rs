@@ -1,6 +1,6 @@
 //! Sends the operations of a cluster's clients as HTTP requests.
 
-use checker::history::Invocation;
+use checker::history::{ErrorCause, Invocation};
 use protocol::Reply;
 use workloads::http::decode_response;
 use workloads::{Event, GeneratedOp};
@@ -71,11 +71,11 @@ impl Engine<'_> {
         let pending = self.clients[slot].pending.as_ref();
         // If a resend is refused, the original request has still taken effect.
         let is_first = pending.is_some_and(|pending| pending.retry_response.is_none());
-        let (name, text) = match (failure, partial) {
-            (HttpFailure::Refused, _) if is_first => ("connection-refused", "connection refused"),
-            (_, PartialResponse::NotHttp(_)) => ("malformed-answer", "the response was not HTTP"),
-            _ => ("connection-reset", "connection closed before the response"),
+        let cause = match (failure, partial) {
+            (HttpFailure::Refused, _) if is_first => ErrorCause::ConnectionRefused,
+            (_, PartialResponse::NotHttp(_)) => ErrorCause::NotHttp,
+            _ => ErrorCause::ConnectionClosed,
         };
-        self.abandon_op(slot, name, text);
+        self.abandon_op(slot, cause.into());
     }
 }

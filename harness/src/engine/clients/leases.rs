@@ -1,6 +1,6 @@
 //! Leases, which a client releases without a message when they expire.
 
-use checker::history::OpError;
+use checker::history::{ErrorCause, OpError};
 use workloads::{Event, OpOutcome};
 
 use crate::engine::{Engine, TimeNs, Timer};
@@ -15,12 +15,7 @@ impl Engine<'_> {
             return Ok(());
         };
         if requested_ns + lease_ns <= self.now_ns {
-            let text = "the lease was over when its answer came".to_owned();
-            return Err(OpError {
-                code: None,
-                name: "expired".to_owned(),
-                text,
-            });
+            return Err(ErrorCause::LeaseExpired.into());
         }
         self.clients[slot].lease_release = Some(release);
         self.timers

@@ -1,7 +1,7 @@
 //! Simulated clients. Each has at most one pending request, which it writes to the stdin of its
 //! node or sends to a server over HTTP.
 
-mod bad_replies;
+pub(super) mod bad_replies;
 mod final_ops;
 mod http;
 mod leases;
@@ -9,8 +9,8 @@ mod leases;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use checker::history::{Invocation, OpError};
-use protocol::{Reply, Request};
+use checker::history::{EndReason, ErrorCause, Invocation, OpError};
+use protocol::{Expected, Reply, Request};
 use tracing::debug;
 use workloads::event::{DropReason, MessageEventKind};
 use workloads::random::RandomStream;
@@ -240,11 +240,12 @@ impl Engine<'_> {
         invocation: Invocation,
         reason: DropReason,
     ) {
-        let error = OpError {
-            code: None,
-            name: "node-down".to_owned(),
-            text: reason.to_string(),
-        };
+        let error = OpError::from(match reason {
+            DropReason::NodeRestarting => ErrorCause::NodeStarting,
+            DropReason::NodeExited => ErrorCause::NodeExited,
+            DropReason::InitTimedOut => ErrorCause::NodeNotInitialized,
+            _ => ErrorCause::NodeDown,
+        });
         let process = self.client_context(slot);
         self.generator.on_op_error(process, op, &error);
         self.complete(slot, invocation, OpOutcome::Fail(error), None);
@@ -275,11 +276,8 @@ impl Engine<'_> {
         if self.plan.has_adapters() && self.nodes[handler].paused {
             return;
         }
-        let mut text = format!("no answer within {} ms", self.plan.options.timeout);
-        if let Some(cause) = self.describe_missing_newline(handler) {
-            text = format!("{cause}, so {text}");
-        }
-        self.abandon_op(slot, "timeout", &text);
+        let error = self.nodes[handler].timeout_error(self.plan.options.timeout);
+        self.abandon_op(slot, error);
         self.replace_adapter(slot);
     }
 
@@ -294,21 +292,16 @@ impl Engine<'_> {
 
     /// Completes a client's pending operation without a response: `fail` if it cannot have had an
     /// effect, else `info`.
-    fn abandon_op(&mut self, slot: usize, name: &str, text: &str) {
+    fn abandon_op(&mut self, slot: usize, error: OpError) {
         let Some(pending) = self.clients[slot].pending.take() else {
             return;
         };
         let (time_ns, op) = (self.now_ns, pending.invocation.index);
-        debug!(time_ns, op, error = name, "operation abandoned");
+        debug!(time_ns, op, error = error.name, "operation abandoned");
         match pending.connection {
             Some(connection) => drop(self.cancel_request(connection)),
             None => drop(self.clients[slot].abandoned.insert(pending.msg_id)),
         }
-        let error = OpError {
-            code: None,
-            name: name.to_owned(),
-            text: text.to_owned(),
-        };
         let process = self.client_context(slot);
         self.generator.on_op_error(process, &pending.op, &error);
         let completion = match pending.op.is_read_only || error.was_not_sent() {
@@ -320,18 +313,18 @@ impl Engine<'_> {
     }
 
     /// Abandons all pending operations on a node that can no longer respond.
-    pub(super) fn abandon_ops_on_node(&mut self, node: usize, reason: &str) {
+    pub(super) fn abandon_ops_on_node(&mut self, node: usize, cause: &ErrorCause) {
         for slot in 0..self.clients.len() {
             if self.request_handler(slot, self.clients[slot].node) == node {
-                self.abandon_op(slot, "node-lost", reason);
+                self.abandon_op(slot, cause.clone().into());
             }
         }
     }
 
     /// Abandons all pending operations at the end of the run.
-    pub(super) fn abandon_all_ops(&mut self, reason: &str) {
+    pub(super) fn abandon_all_ops(&mut self, reason: EndReason) {
         for slot in 0..self.clients.len() {
-            self.abandon_op(slot, "interrupted", reason);
+            self.abandon_op(slot, ErrorCause::RunEnded(reason).into());
         }
     }
 
@@ -377,11 +370,11 @@ impl Engine<'_> {
                 outcome
             }
             // Valid JSON that serde_json rejects, such as a lone surrogate or very deep nesting.
-            Err(error) => OpOutcome::Malformed(format!("a body that can be read ({error})")),
+            Err(error) => OpOutcome::Malformed(Expected::ParsableBody(error.to_string())),
         };
         if let OpOutcome::Malformed(expected) = &outcome {
-            self.report_malformed_reply(from, message, &op, &invocation, expected);
-            let error = OpOutcome::malformed_error(expected);
+            self.report_malformed_reply(from, message, &op, &invocation, expected.clone());
+            let error = OpOutcome::malformed_error();
             self.generator.on_op_error(process, &op, &error);
         }
         let outcome = self

@@ -1,5 +1,6 @@
 //! Tests for client scheduling.
 
+use workloads::event::{ExitStatus, ExitSummary, OutputTail};
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, workload_by_name};
 
@@ -75,10 +76,8 @@ fn dead_node_is_not_retried() {
         Input::Exited(
             1,
             ExitInfo {
-                code: Some(1),
-                output: Vec::new(),
-                description: "exit code 1".to_owned(),
-                error: None,
+                summary: ExitSummary::new(ExitStatus::Code(1)),
+                output: OutputTail::default(),
             },
         ),
         &mut out,

@@ -4,6 +4,7 @@ use core::net::SocketAddr;
 
 use protocol::Body;
 use vtime::{ConnectionId, End, Side};
+pub(in crate::engine) use workloads::event::PartialResponse;
 use workloads::http::encode_request;
 
 use super::Party;
@@ -33,16 +34,6 @@ pub(in crate::engine) enum HttpFailure {
     Closed,
     /// The requester gave up.
     TimedOut,
-}
-
-/// The part of a response that was received before its request failed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::engine) enum PartialResponse {
-    Nothing,
-    /// Part of a response, with its `Content-Length` if that is known.
-    Incomplete(Option<String>),
-    /// These bytes, which are not HTTP.
-    NotHttp(String),
 }
 
 impl Engine<'_> {

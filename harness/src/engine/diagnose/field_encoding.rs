@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 
 use protocol::FieldEncoding;
 use workloads::GeneratedOp;
-use workloads::event::Problem;
+use workloads::event::{Problem, Symptom};
 
 use crate::engine::Engine;
+use crate::engine::clients::bad_replies::to_exchange;
 use crate::engine::recorder::{Message, ProblemDetails};
 
 /// Maps an operation name and a response field to the first response that omitted the field. The
@@ -21,7 +22,7 @@ pub(in crate::engine) type OmittedFields =
 /// A deferred problem report about a response that omitted a field.
 pub(in crate::engine) struct MissingField {
     node: usize,
-    description: String,
+    symptom: Symptom,
     details: ProblemDetails,
 }
 
@@ -35,18 +36,20 @@ impl Engine<'_> {
     ) {
         for (field, encoding) in encodings {
             let key = (op.f, field);
-            let (problem, detail) = match encoding {
+            let problem = match encoding {
                 FieldEncoding::Canonical => {
                     self.omitted_fields.insert(key, None);
                     continue;
                 }
-                FieldEncoding::Null => (Problem::NullForList, "is null"),
-                FieldEncoding::Float => (Problem::DecimalNumber, "has a decimal point"),
-                FieldEncoding::Omitted => (Problem::OmittedField, "is left out"),
+                FieldEncoding::Null => Problem::NullForList,
+                FieldEncoding::Float => Problem::DecimalNumber,
+                FieldEncoding::Omitted => Problem::OmittedField,
             };
-            let exchange = self.describe_exchange(node, message, op);
+            let symptom = Symptom::FieldEncoding {
+                exchange: to_exchange(op, message),
+                field: field.to_owned(),
+            };
             let details = ProblemDetails {
-                hint: None,
                 message: Some(message.id),
                 op: Some(index),
             };
@@ -54,17 +57,14 @@ impl Engine<'_> {
                 self.omitted_fields.entry(key).or_insert_with(|| {
                     Some(MissingField {
                         node,
-                        description: format!(
-                            "{exchange}; expected a field `{field}`, which no answer has."
-                        ),
-                        details: details.clone(),
+                        symptom: symptom.clone(),
+                        details,
                     })
                 });
             } else {
                 self.omitted_fields.insert(key, None);
             }
-            let description = format!("{exchange}, where `{field}` {detail}.");
-            self.report_problem(node, problem, description, details);
+            self.report_problem(node, problem, symptom, details);
         }
     }
 
@@ -76,10 +76,10 @@ impl Engine<'_> {
         {
             let MissingField {
                 node,
-                description: what,
+                symptom,
                 details,
             } = missing;
-            self.report_problem(node, Problem::MalformedReply, what, details);
+            self.report_problem(node, Problem::MalformedReply, symptom, details);
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use workloads::event::Problem;
+use checker::history::EndReason;
+use workloads::event::{Problem, Symptom};
 
 use crate::engine::Engine;
 use crate::engine::recorder::ProblemDetails;
@@ -48,27 +49,18 @@ impl Engine<'_> {
         if self.nodes[node].compute_time < limit {
             return;
         }
-        let id = &self.nodes[node].id;
         let last = self.nodes[node]
             .last_message
             .as_ref()
             .map(|message| message.id);
-        let since = last.map_or("its start".to_owned(), |id| format!("message {id}"));
-        let description = format!(
-            "{id} is in an endless loop since {since}: it has computed for {} s without \
-             responding, while a request waits.",
-            limit.as_secs_f64()
-        );
-        let details = ProblemDetails {
-            message: last,
-            ..ProblemDetails::default()
-        };
+        let cpu_ms = limit.as_millis() as u64;
+        let details = ProblemDetails::message(last);
         let problem = match self.plan.is_cluster() {
             true => Problem::TimedOut,
             false => Problem::EndlessLoop,
         };
-        self.report_problem(node, problem, description, details);
-        self.abort_reason = Some("an endless loop ended the run");
+        self.report_problem(node, problem, Symptom::EndlessLoop { cpu_ms }, details);
+        self.abort_reason = Some(EndReason::EndlessLoop);
     }
 
     /// Returns whether a client, a transcript or the harness is waiting for a response from `node`.
@@ -85,7 +77,7 @@ impl Engine<'_> {
 
 #[cfg(test)]
 mod tests {
-    use workloads::event::{NodeEventKind, Problem};
+    use workloads::event::{NodeEventKind, Problem, Symptom};
     use workloads::random::Seed;
     use workloads::{Event, RunOptions, workload_by_name};
 
@@ -151,11 +143,8 @@ mod tests {
         });
         let reported = reported.expect("an endless loop");
         assert_eq!(reported.problem, Problem::EndlessLoop);
-        insta::assert_snapshot!(
-            reported.description,
-            @"n0 is in an endless loop since message 2: it has computed for 5 s without \
-              responding, while a request waits."
-        );
+        assert_eq!(reported.symptom, Symptom::EndlessLoop { cpu_ms: 5000 });
+        assert_eq!(reported.message, Some(2));
         assert!(matches!(out.last(), Some(Output::Done)));
     }
 }

@@ -2,9 +2,8 @@
 
 use std::io;
 
-use checker::report::AnomalyKind;
 use protocol::Body;
-use workloads::event::{CheckEvent, NodeEventKind};
+use workloads::event::{CheckEvent, CheckFailure, NodeEventKind};
 use workloads::scenario::{Check, CheckTarget};
 
 use super::verdicts::{self, Outcome, PROBE_TIMEOUT_S};
@@ -44,13 +43,10 @@ impl Engine<'_> {
                 CheckTarget::Exit { process, code } => {
                     verdicts::check_exit(&self.nodes[self.node_named(process)], *code)
                 }
-                CheckTarget::Traffic(all) => match all.iter().find(|it| !self.is_traffic_met(it)) {
-                    Some(missing) => Err((
-                        AnomalyKind::NoTraffic,
-                        format!("No {missing} crossed a link."),
-                    )),
-                    None => Ok(()),
-                },
+                CheckTarget::Traffic(all) => {
+                    let missing = all.iter().position(|it| !self.is_traffic_met(it));
+                    missing.map_or(Ok(()), |index| Err(CheckFailure::NoTraffic(index)))
+                }
             };
             self.scenario
                 .outcomes
@@ -132,23 +128,13 @@ impl Engine<'_> {
             .into_iter()
             .enumerate()
         {
-            let node = self.subject(&self.scenario.checks[index]);
-            let (anomaly, summary) = match outcome {
-                Ok(()) => (
-                    None,
-                    format!("Check passed: {}.", self.scenario.checks[index].name),
-                ),
-                Err((kind, summary)) => (Some(kind), summary),
+            let check = &self.scenario.checks[index];
+            let event = CheckEvent {
+                index,
+                name: check.name.clone(),
+                failure: outcome.err(),
             };
-            let check = Some(index);
-            self.record_node_event(
-                node,
-                NodeEventKind::Checked(Box::new(CheckEvent {
-                    check,
-                    anomaly,
-                    summary,
-                })),
-            );
+            self.record_node_event(self.subject(check), NodeEventKind::Checked(Box::new(event)));
         }
         self.scenario.is_checked = true;
     }
@@ -178,18 +164,12 @@ impl Engine<'_> {
             .filter(|(index, _)| !self.nemesis.started.contains(index))
             .collect();
         if let Some((_, first)) = unstarted.first() {
-            let summary = format!(
-                "Faults not tested: {} of {} never started (first: {}).",
-                unstarted.len(),
-                scripted().count(),
-                self.plan.fault_spec(first)
-            );
-            let event = CheckEvent {
-                check: None,
-                anomaly: None,
-                summary,
+            let event = NodeEventKind::FaultsNotStarted {
+                count: unstarted.len(),
+                total: scripted().count(),
+                first: Box::new(self.plan.fault_spec(first)),
             };
-            self.record_node_event(0, NodeEventKind::Checked(Box::new(event)));
+            self.record_node_event(0, event);
         }
     }
 }

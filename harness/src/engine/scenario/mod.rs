@@ -11,7 +11,7 @@ mod verdicts;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use workloads::event::Problem;
+use workloads::event::{Problem, Symptom};
 use workloads::scenario::deployment::Deployment;
 use workloads::scenario::{Check, CheckTarget, Process, Scenario, TrafficCondition};
 
@@ -25,8 +25,8 @@ pub enum Setup {
     /// The programs can be started.
     #[default]
     Ready,
-    /// These nodes cannot be started, each with its problem and a description.
-    Failed(Vec<(usize, Problem, String)>),
+    /// These nodes cannot be started, each with its problem and its symptom.
+    Failed(Vec<(usize, Problem, Symptom)>),
     /// The run was stopped during a build.
     Stopped,
 }

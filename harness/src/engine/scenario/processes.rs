@@ -3,14 +3,12 @@
 use core::net::SocketAddr;
 use std::collections::BTreeSet;
 
-use checker::formatting::format_list;
-use checker::report::display_text;
-use workloads::event::{NodeEventKind, Problem};
+use checker::history::EndReason;
+use workloads::event::{NodeEventKind, Problem, ServerStage, StartError, Symptom, TaskOutcome};
 use workloads::scenario::deployment::ExitPolicy;
 
 use super::Setup;
-use crate::engine::diagnose::output::format_output_tail;
-use crate::engine::node_state::{NodeState, TaskOutcome};
+use crate::engine::node_state::NodeState;
 use crate::engine::phases::Phase;
 use crate::engine::recorder::ProblemDetails;
 use crate::engine::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
@@ -25,25 +23,21 @@ impl Engine<'_> {
         match std::mem::take(&mut self.scenario.setup) {
             Setup::Ready => return true,
             Setup::Failed(failures) => {
-                for (node, problem, description) in failures {
-                    self.report_process_problem(node, problem, description);
+                for (node, problem, symptom) in failures {
+                    self.report_process_problem(node, problem, symptom);
                 }
             }
             Setup::Stopped => {
                 self.checks.on_interrupt();
-                self.abort_reason = Some("the run was stopped");
+                self.abort_reason = Some(EndReason::Stopped);
             }
         }
         false
     }
 
-    fn report_process_problem(&mut self, node: usize, problem: Problem, description: String) {
+    fn report_process_problem(&mut self, node: usize, problem: Problem, symptom: Symptom) {
         self.scenario.has_failed_to_start |= self.phase == Phase::Boot;
-        let details = ProblemDetails {
-            hint: Some(String::new()),
-            ..ProblemDetails::default()
-        };
-        self.report_problem(node, problem, description, details);
+        self.report_problem(node, problem, symptom, ProblemDetails::NONE);
     }
 
     pub(in crate::engine) fn on_process_started(&mut self, node: usize) {
@@ -84,28 +78,17 @@ impl Engine<'_> {
             .find(|port| !is_open(*port))
     }
 
-    pub(in crate::engine) fn on_process_start_failed(
-        &mut self,
-        node: usize,
-        error: &str,
-        hint: &str,
-    ) {
-        let reason = if hint.is_empty() {
-            display_text(error).into_owned()
-        } else {
-            format!("{} ({})", display_text(error), display_text(hint))
-        };
-        let description = format!("{} could not be started: {reason}.", self.nodes[node].id);
-        self.nodes[node].outcome = Some(TaskOutcome::StartFailed(reason));
-        self.report_process_problem(node, Problem::NeverReady, description);
+    pub(in crate::engine) fn on_process_start_failed(&mut self, node: usize, error: StartError) {
+        self.nodes[node].outcome = Some(TaskOutcome::StartFailed(error.clone()));
+        self.report_process_problem(node, Problem::NeverReady, Symptom::StartFailed(error));
     }
 
-    pub(in crate::engine) fn on_process_exited(&mut self, node: usize, exit: &ExitInfo) {
+    pub(in crate::engine) fn on_process_exited(&mut self, node: usize, exit: ExitInfo) {
         let state = std::mem::replace(&mut self.nodes[node].state, NodeState::Dead);
         self.nodes[node].paused = false;
-        self.nodes[node].outcome = Some(TaskOutcome::Exited(exit.clone()));
+        self.nodes[node].outcome = Some(TaskOutcome::Exited(exit.summary.clone()));
         if self.nodes[node].role == Role::Task {
-            return self.record_node_event(node, NodeEventKind::Exited(exit.description.clone()));
+            return self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
         }
         let is_forming =
             self.plan.has_adapters() && matches!(self.phase, Phase::Boot | Phase::Setup);
@@ -116,26 +99,21 @@ impl Engine<'_> {
                 self.timers
                     .schedule(self.now_ns + RESTART_DELAY_NS, Timer::Restart(node));
             }
-            return self.record_node_event(node, NodeEventKind::Exited(exit.description.clone()));
+            return self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
         }
-        let (problem, when) = match state {
-            _ if is_forming && exit.code == Some(0) => (
-                Problem::NeverReady,
-                "before the cluster formed. A server must stay in the foreground",
-            ),
-            _ if is_forming => (Problem::NeverReady, "before the cluster formed"),
+        let (problem, stage) = match state {
+            _ if is_forming => (Problem::NeverReady, ServerStage::Forming),
             NodeState::Starting | NodeState::Initializing => {
-                (Problem::NeverReady, "before it was ready")
+                (Problem::NeverReady, ServerStage::Starting)
             }
-            _ => (Problem::ExitedEarly, "during the run"),
+            _ => (Problem::ExitedEarly, ServerStage::Running),
         };
-        let (id, output) = (&self.nodes[node].id, format_output_tail(&exit.output));
-        let status = exit.code.map_or_else(
-            || display_text(&exit.description),
-            |code| format!("code {code}").into(),
-        );
-        let description = format!("{id} exited with {status} {when}.{output}");
-        self.report_process_problem(node, problem, description);
+        let symptom = Symptom::ServerExited {
+            exit: exit.summary,
+            stage,
+            output: exit.output,
+        };
+        self.report_process_problem(node, problem, symptom);
     }
 
     fn exit_policy(&self, process: usize) -> ExitPolicy {
@@ -152,26 +130,26 @@ impl Engine<'_> {
     /// Reports a server that is not ready in time, or stops a task that has not exited.
     pub(in crate::engine) fn on_process_timeout(&mut self, node: usize) {
         let (state, spec) = (&mut self.nodes[node], &self.plan.processes[node]);
-        let (id, limit_s) = (state.id.clone(), spec.timeout_ms as f64 / 1e3);
         if state.role == Role::Task && state.kill() {
             (state.state, state.outcome) = (NodeState::Dead, Some(TaskOutcome::TimedOut));
             self.outputs.push(Output::Kill(node));
             self.crash_connections(node);
             if !spec.may_time_out {
-                let description =
-                    format!("{id} did not exit within {limit_s} s. See nodes/{id}.stderr.log.");
-                self.report_process_problem(node, Problem::TimedOut, description);
+                let symptom = Symptom::TaskTimeout {
+                    timeout_ms: spec.timeout_ms,
+                };
+                self.report_process_problem(node, Problem::TimedOut, symptom);
             }
         } else if matches!(state.state, NodeState::Starting | NodeState::Initializing)
             && !state.paused
         {
             state.state = NodeState::InitTimedOut;
-            let description = self.describe_not_listening(node);
-            self.report_process_problem(node, Problem::NeverReady, description);
+            let symptom = self.not_listening(node);
+            self.report_process_problem(node, Problem::NeverReady, symptom);
         }
     }
 
-    fn describe_not_listening(&self, node: usize) -> String {
+    fn not_listening(&self, node: usize) -> Symptom {
         let (state, spec) = (&self.nodes[node], &self.plan.processes[node]);
         // In real time, the numbers of assigned ports differ from those in the plan.
         let has_own_ports = self
@@ -179,22 +157,14 @@ impl Engine<'_> {
             .processes
             .get(node)
             .is_some_and(|it| !it.listen.is_empty());
-        let expected = match self.first_closed_port(node) {
-            Some(port) if has_own_ports => format!("port {port}"),
-            _ if spec.ports.len() > 1 => {
-                "all ports given by the PORTS environment variable".to_owned()
-            }
-            _ => "the port given by the PORT environment variable".to_owned(),
-        };
-        let others: BTreeSet<u16> = state.listening.iter().map(SocketAddr::port).collect();
-        let others = others.iter().filter(|port| !spec.ports.contains(port));
-        let others: Vec<String> = others.map(ToString::to_string).collect();
-        let (id, limit_s) = (&state.id, spec.timeout_ms as f64 / 1e3);
-        let actual = match others.is_empty() {
-            true => format!("See nodes/{id}.stderr.log."),
-            false => format!("It listens on {} instead.", format_list(&others)),
-        };
-        format!("{id} did not listen on {expected} within {limit_s} s. {actual}")
+        let listening: BTreeSet<u16> = state.listening.iter().map(SocketAddr::port).collect();
+        let others = listening.into_iter().filter(|it| !spec.ports.contains(it));
+        Symptom::NotListening {
+            timeout_ms: spec.timeout_ms,
+            port: self.first_closed_port(node).filter(|_| has_own_ports),
+            port_count: spec.ports.len(),
+            other_ports: others.collect(),
+        }
     }
 
     /// Starts the next task, unless one is running. Returns whether all tasks have ended.

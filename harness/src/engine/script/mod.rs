@@ -11,6 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::{Envelope, Service};
 use serde_json::json;
+use workloads::event::StartError;
 use workloads::suite::transcript::Case;
 
 use super::node_state::NodeState;
@@ -24,8 +25,8 @@ const EXIT_TIMEOUT: Duration = Duration::from_millis(300);
 /// The reason why a transcript ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScriptEnd {
-    /// This node could not be started. Holds the error and a hint, which may be empty.
-    StartFailed(usize, String, String),
+    /// This node could not be started.
+    StartFailed(usize, StartError),
     /// This node exited.
     Exited(usize),
     /// All expected output has arrived. A program is not required to exit on EOF.
@@ -146,8 +147,8 @@ impl Engine<'_> {
                 script.started_count += 1;
                 script.start_ns = (script.started_count == self.nodes.len()).then_some(self.now_ns);
             }
-            Input::StartFailed(node, error, hint) => {
-                script.end = Some(ScriptEnd::StartFailed(node, error, hint));
+            Input::StartFailed(node, error) => {
+                script.end = Some(ScriptEnd::StartFailed(node, error));
             }
             Input::Exited(node, _) => script.end = Some(ScriptEnd::Exited(node)),
             Input::Line(_, line) | Input::LineTooLong(_, line, _) | Input::PartialLine(_, line) => {

@@ -8,11 +8,11 @@ use std::time::Duration;
 use std::{fs, io};
 
 use results::run_dir::PROGRAMS_DIR;
+use workloads::event::{OutputTail, Symptom};
 use workloads::scenario::{Process, Scenario};
 
 use super::{NOMINAL_DURATION_S, staging, to_program};
 use crate::driver::cancellation::Cancellation;
-use crate::engine::format_output_tail;
 use crate::supervisor::prepare::{CacheEntry, Upload, hash_uploads};
 use crate::supervisor::{
     CommandError, CommandFailure, GoCacheAccess, Program, StopReason, copy_tree, run_to_completion,
@@ -35,8 +35,8 @@ const GO_VALUE_FLAGS: [&str; 7] = [
 
 /// The reason why a build did not succeed.
 pub(super) enum BuildError {
-    /// The build failed. Contains the message for the user.
-    Failed(String),
+    /// The build failed.
+    Failed(Box<Symptom>),
     /// The run was stopped during the build.
     Stopped(StopReason),
 }
@@ -187,30 +187,30 @@ impl<'a> Job<'a> {
             } else {
                 &process.build
             };
-            let action = format!("Building {}", process.name);
-            result.map_err(|error| describe_failure(&action, &command.join(" "), error))?;
+            result.map_err(|error| BuildError::new(command.join(" "), false, error))?;
         }
         Ok(())
     }
 }
 
-/// Describes the failure of `command`. `action` is its purpose, such as "Building peer0".
-pub(super) fn describe_failure(action: &str, command: &str, error: CommandError) -> BuildError {
-    let CommandError {
-        reason,
-        failure,
-        output,
-    } = error;
-    let reason = checker::report::display_text(&reason);
-    let stopped = |text| BuildError::Stopped(StopReason::Limit(text));
-    match failure {
-        CommandFailure::Host(cause) => BuildError::Stopped(cause),
-        CommandFailure::Limit(limit) => stopped(format!("`{command}` ended with {limit}")),
-        CommandFailure::Stalled => stopped(format!("`{command}` was stopped because {reason}")),
-        CommandFailure::Failed => BuildError::Failed(format!(
-            "{action} with `{command}` failed: {reason}.{}",
-            format_output_tail(&output)
-        )),
+impl BuildError {
+    /// Classifies the failure of `command`, which either builds a program or prepares a directory.
+    pub(super) fn new(command: String, is_preparation: bool, error: CommandError) -> Self {
+        let stopped = |text| Self::Stopped(StopReason::Limit(text));
+        match error.failure {
+            CommandFailure::Host(cause) => Self::Stopped(cause),
+            CommandFailure::Limit(limit) => stopped(limit.describe_for(&format!("`{command}`"))),
+            CommandFailure::Stalled(period) => stopped(format!(
+                "`{command}` was stopped because it made no progress for {} s",
+                period.as_secs()
+            )),
+            CommandFailure::Failed(failure) => Self::Failed(Box::new(Symptom::BuildFailed {
+                is_preparation,
+                command,
+                failure,
+                output: OutputTail::new(&error.output),
+            })),
+        }
     }
 }
 

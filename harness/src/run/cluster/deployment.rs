@@ -11,7 +11,7 @@ use results::run_dir::PROGRAMS_DIR;
 use workloads::event::Problem;
 use workloads::scenario::deployment::{Deployment, Variables};
 
-use super::build::{BuildError, COMPLETE_FILE, describe_failure};
+use super::build::{BuildError, COMPLETE_FILE};
 use super::packages::{check_packages, find_command};
 use super::{NOMINAL_DURATION_S, to_program};
 use crate::driver::cancellation::Cancellation;
@@ -115,7 +115,7 @@ impl PreparedServers {
                 let command = crate::supervisor::program_argv(&step).join(" ");
                 let result = tokio::select! {
                     result = run_to_completion(&step, &name, &entry.dir, cpu_limit) => result
-                        .map_err(|e| describe_failure(&format!("Preparing n{node}"), &command, e)),
+                        .map_err(|error| BuildError::new(command, true, error)),
                     reason = stop.cancelled() => Err(BuildError::Stopped(reason)),
                 };
                 if let Err(error) = result {
@@ -193,8 +193,8 @@ impl PreparedServers {
         let setup = match self.error {
             None => Setup::Ready,
             Some((_, BuildError::Stopped(_))) => Setup::Stopped,
-            Some((node, BuildError::Failed(text))) => {
-                Setup::Failed(vec![(node, Problem::BuildFailed, text)])
+            Some((node, BuildError::Failed(symptom))) => {
+                Setup::Failed(vec![(node, Problem::BuildFailed, *symptom)])
             }
         };
         spec.cluster = Some((dirs.directory(0).to_owned(), setup));

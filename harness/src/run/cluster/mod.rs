@@ -13,7 +13,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use results::run_dir::PROGRAMS_DIR;
-use workloads::event::Problem;
+use workloads::event::{Problem, Symptom};
 use workloads::scenario::{PeerAddress, Process, Scenario};
 
 use super::RunError;
@@ -213,18 +213,14 @@ impl ClusterBuild {
         let mut failures = Vec::new();
         for (node, process) in self.scenario.processes.iter().enumerate() {
             if !root.join(&process.dir).is_dir() {
-                let (dir, name) = (&process.dir, &process.name);
-                let message = format!(
-                    "The directory `{dir}` for {name} does not exist. The path is \
-                     relative to --dir."
-                );
-                failures.push((node, Problem::NoProgram, message));
+                let symptom = Symptom::NoDirectory(process.dir.clone());
+                failures.push((node, Problem::NoProgram, symptom));
             }
         }
         for (node, error) in self.build_errors() {
             match error {
-                BuildError::Failed(message) => {
-                    failures.push((*node, Problem::BuildFailed, message.clone()));
+                BuildError::Failed(symptom) => {
+                    failures.push((*node, Problem::BuildFailed, (**symptom).clone()));
                 }
                 BuildError::Stopped(_) => return Setup::Stopped,
             }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use checker::Verdict;
 use results::run_dir::remove_tree;
+use workloads::event::{Language, StartError};
 use workloads::random::Seed;
 use workloads::suite::transcript::{Case, TranscriptResult};
 use workloads::{RunOptions, resolve_workload};
@@ -44,8 +45,8 @@ pub struct TranscriptRun {
 /// The way in which a program terminated in a transcript case.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Termination {
-    /// The process could not be started. Holds the error and a hint, which may be empty.
-    StartFailed(String, String),
+    /// The process could not be started.
+    StartFailed(StartError),
     /// The program exited without being stopped by the harness.
     Exited(ExitStatus),
     /// The program was stopped after it produced all expected output. It is not required to exit on
@@ -118,7 +119,7 @@ pub async fn run_transcript(
         termination: &termination,
         output: &output,
         stderr_tail: &stderr_tail,
-        flush_hint: program.language().map(|language| language.flush_hint),
+        flush_hint: program.language().map(Language::flush_hint),
     };
     result.note = outcome.format_note(&result);
     if matches!(termination, Termination::Cancelled(_)) {
@@ -165,8 +166,8 @@ fn classify_end(
         .unwrap_or(0);
     match (cause, end) {
         (Some(cause), _) => (Termination::Cancelled(cause), own),
-        (None, Some(ScriptEnd::StartFailed(node, error, hint))) => {
-            (Termination::StartFailed(error, hint), node)
+        (None, Some(ScriptEnd::StartFailed(node, error))) => {
+            (Termination::StartFailed(error), node)
         }
         (None, Some(ScriptEnd::Exited(node))) => (
             Termination::Exited(nodes[node].exit.unwrap_or(ExitStatus::Unknown)),

@@ -1,11 +1,10 @@
 //! Builds the explanatory note in the result of a transcript case.
 
-use checker::report::display_text;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
 use crate::engine::OutputBuffer;
-use crate::supervisor::ExitSummary;
+use crate::supervisor::summarize_exit;
 
 /// The state of a case after its program has terminated.
 pub(super) struct CaseOutcome<'a> {
@@ -29,12 +28,8 @@ impl CaseOutcome<'_> {
 
     /// Combines the note in `result` with the cause of termination and any hints.
     pub(super) fn format_note(&self, result: &TranscriptResult) -> String {
-        if let Termination::StartFailed(error, hint) = self.termination {
-            let text = format!("could not be started: {}", display_text(error));
-            return match hint.is_empty() {
-                false => format!("{text} ({})", display_text(hint)),
-                true => text,
-            };
+        if let Termination::StartFailed(error) = self.termination {
+            return format!("could not be started: {}", error.describe_with_hint());
         }
         let failed = !result.missing.is_empty();
         let mut parts = vec![result.note.clone()];
@@ -56,14 +51,11 @@ impl CaseOutcome<'_> {
             Termination::Cancelled(reason) => return Some(reason.to_string()),
             _ => return None,
         };
-        let ExitSummary {
-            description: how,
-            error,
-        } = ExitSummary::new(*status, self.stderr_tail);
-        let ended = format!("the program exited with {}", display_text(&how));
-        let text = error.map_or(ended.clone(), |error| {
-            format!("{}; {ended}", display_text(&error))
-        });
+        let exit = summarize_exit(*status, self.stderr_tail);
+        let error = exit
+            .describe_error()
+            .map_or_else(String::new, |it| it + "; ");
+        let text = format!("{error}the program exited with {}", exit.describe_status());
         status.is_failure().then_some(text)
     }
 
@@ -82,9 +74,7 @@ impl CaseOutcome<'_> {
     }
 
     fn buffering_hint(&self, result: &TranscriptResult) -> Option<String> {
-        let flush_hint = self
-            .flush_hint
-            .map_or(String::new(), |h| format!(": {}", display_text(h)));
+        let flush_hint = self.flush_hint.map_or(String::new(), |h| format!(": {h}"));
         let silent = self.output.lines.is_empty() && !result.missing.is_empty();
         let may_be_stuck = silent && *self.termination == Termination::TimedOut;
         if may_be_stuck {

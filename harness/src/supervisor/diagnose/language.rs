@@ -1,110 +1,40 @@
-//! Detects a program's language, and provides hints on how to flush stdout and write to stderr in
-//! it.
-//!
-//! A program that appears unresponsive has often only buffered its output.
+//! Detects a program's language, so that hints can be specific to it.
 
-use crate::engine::Language;
+use workloads::event::Language;
+
 use crate::supervisor::program::Program;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-const fn language(
-    names: &'static [&'static str],
-    flush_hint: &'static str,
-    stderr_hint: &'static str,
-) -> Language {
-    Language {
-        names,
-        flush_hint,
-        stderr_hint,
-    }
-}
-
-const LANGUAGES: [Language; 14] = [
-    language(
-        &["py", "python", "pypy"],
-        "print(..., flush=True), or start the program with python3 -u",
-        "print(..., file=sys.stderr)",
-    ),
-    language(
+/// The file extensions and interpreter names that identify each language.
+const LANGUAGES: &[(Language, &[&str])] = &[
+    (Language::Python, &["py", "python", "pypy"]),
+    (
+        Language::JavaScript,
         &[
             "js", "mjs", "cjs", "ts", "node", "nodejs", "deno", "bun", "npx", "tsx",
         ],
-        "console.log and process.stdout.write need no flush, but process.exit() may cut off what \
-         was written just before",
-        "console.error(...)",
     ),
-    language(
-        &["go"],
-        "after writing to a bufio.Writer, call its Flush() (os.Stdout alone is not buffered)",
-        "fmt.Fprintln(os.Stderr, ...) or log.Println(...)",
-    ),
-    language(
-        &["rb", "ruby", "jruby"],
-        "$stdout.sync = true, once at the start of the program",
-        "warn(...)",
-    ),
-    language(
-        &["c", "gcc"],
-        "fflush(stdout) after each line, or setvbuf(stdout, NULL, _IOLBF, 0) at the start",
-        "fprintf(stderr, ...)",
-    ),
-    language(
-        &["cpp", "cc", "cxx"],
-        "end each line with std::endl, or call std::cout.flush()",
-        "std::cerr",
-    ),
-    language(
+    (Language::Go, &["go"]),
+    (Language::Ruby, &["rb", "ruby", "jruby"]),
+    (Language::C, &["c", "gcc"]),
+    (Language::Cpp, &["cpp", "cc", "cxx"]),
+    (
+        Language::Java,
         &["java", "jar", "kt", "kotlin", "scala", "clj"],
-        "System.out.flush() after each line",
-        "System.err.println(...)",
     ),
-    language(
-        &["rs", "cargo"],
-        "std::io::stdout().flush() after each line (use std::io::Write)",
-        "eprintln!(...)",
-    ),
-    language(
-        &["pl", "perl"],
-        "$| = 1; once at the start of the program",
-        "print STDERR ...",
-    ),
-    language(
-        &["awk", "gawk", "mawk"],
-        "fflush() after each print",
-        "print ... > \"/dev/stderr\"",
-    ),
-    language(
-        &["sh", "bash", "dash", "zsh"],
-        "echo needs no flush, but filters do: fflush() in awk, sed -u, grep --line-buffered, jq \
-         --unbuffered",
-        "echo ... >&2",
-    ),
-    language(
-        &["lua", "luajit"],
-        "io.stdout:setvbuf(\"line\"), once at the start of the program",
-        "io.stderr:write(...)",
-    ),
-    language(
-        &["cs", "csx", "fsx", "dotnet"],
-        "Console.Out.Flush() after each line",
-        "Console.Error.WriteLine(...)",
-    ),
-    language(
-        &["ex", "exs", "erl", "hs", "ml", "php"],
-        "flush stdout after each line",
-        "the function that writes to stderr",
-    ),
+    (Language::Rust, &["rs", "cargo"]),
+    (Language::Perl, &["pl", "perl"]),
+    (Language::Awk, &["awk", "gawk", "mawk"]),
+    (Language::Shell, &["sh", "bash", "dash", "zsh"]),
+    (Language::Lua, &["lua", "luajit"]),
+    (Language::CSharp, &["cs", "csx", "fsx", "dotnet"]),
 ];
 
 /// Detects the language of `program` from its file extension, its shebang line, an interpreter
 /// name, or a file in `args`.
-fn detect_language(
-    program: &Path,
-    first_line: Option<&str>,
-    args: &[String],
-) -> Option<&'static Language> {
+fn detect_language(program: &Path, first_line: Option<&str>, args: &[String]) -> Option<Language> {
     let by_file = extension(program).or_else(|| shebang_interpreter(first_line?));
     let by_command = [interpreter_name(program)]
         .into_iter()
@@ -114,8 +44,8 @@ fn detect_language(
         .chain(by_command)
         .flatten()
         .find_map(|name| {
-            let known = |language: &&Language| language.names.contains(&name.as_str());
-            LANGUAGES.iter().find(known)
+            let known = LANGUAGES.iter().find(|it| it.1.contains(&name.as_str()));
+            known.map(|(language, _)| *language)
         })
 }
 
@@ -123,7 +53,7 @@ impl Program {
     /// Detects the language of this program. Returns `None` if neither its file nor its arguments
     /// identify it.
     #[must_use]
-    pub fn language(&self) -> Option<&'static Language> {
+    pub fn language(&self) -> Option<Language> {
         let mut head = [0; 128];
         let read = File::open(&self.bin).and_then(|mut file| file.read(&mut head));
         let head = String::from_utf8_lossy(&head[..read.unwrap_or(0)]);
@@ -168,7 +98,7 @@ mod tests {
 
     fn hint(program: &str, args: &[&str], first_line: Option<&str>) -> Option<&'static str> {
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-        detect_language(Path::new(program), first_line, &args).map(|language| language.flush_hint)
+        detect_language(Path::new(program), first_line, &args).map(Language::flush_hint)
     }
 
     #[test]

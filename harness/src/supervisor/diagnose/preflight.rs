@@ -90,7 +90,7 @@ fn check_format(file: &Path) -> Result<(), StartError> {
         return match is_executable_format(&head) {
             true => Ok(()),
             false => Err(StartError::UnknownFormat {
-                suggested_shebang: suggest_shebang(&file, &head),
+                suggested_shebang: suggest_shebang(&file, &head).map(str::to_owned),
                 file,
             }),
         };

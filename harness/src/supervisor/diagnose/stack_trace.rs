@@ -3,51 +3,26 @@
 //! Each language prints errors and stack traces in its own format. The reported location is the
 //! innermost frame in the program's own code, skipping its runtime and libraries.
 
-use std::fmt;
-
 use checker::formatting::truncate;
+use workloads::event::{ExitStatus, ExitSummary};
 
-use crate::supervisor::event::ExitStatus;
+use crate::supervisor::sandbox_policy::find_restriction;
 
-/// A description of a program's exit for reports, when the harness did not cause the exit.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ExitSummary {
-    /// The exit code or signal. If no error was recognized, this also quotes the last line of
-    /// stderr.
-    pub description: String,
-    /// The error that terminated the program, with its file and line.
-    pub error: Option<String>,
-}
-
-impl ExitSummary {
-    /// Summarizes an exit from its status and the last lines of stderr.
-    #[must_use]
-    pub fn new(status: ExitStatus, stderr: &[String]) -> Self {
-        let plain = Self {
-            description: status.to_string(),
-            error: None,
-        };
-        if !status.is_failure() {
-            return plain;
-        }
-        if let Some(crash) = CrashInfo::from_stderr(stderr) {
-            let hint = crate::supervisor::sandbox_policy::error_hint(&crash.error)
-                .map(|hint| format!(" ({hint})"));
-            let error = Some(format!("{crash}{}", hint.unwrap_or_default()));
-            return Self { error, ..plain };
-        }
-        let description = match stderr.iter().rfind(|line| !is_noise(line)) {
-            Some(line) => format!(
-                "{status}, and at the end of its stderr `{}`",
-                truncate_message(line.trim())
-            ),
-            None => format!("{status}, and nothing on its stderr"),
-        };
-        Self {
-            description,
-            error: None,
-        }
+/// Summarizes an exit from its status and the last lines of stderr.
+#[must_use]
+pub fn summarize_exit(status: ExitStatus, stderr: &[String]) -> ExitSummary {
+    let mut summary = ExitSummary::new(status);
+    if !status.is_failure() {
+        return summary;
     }
+    if let Some(CrashInfo { error, location }) = CrashInfo::from_stderr(stderr) {
+        summary.restriction = find_restriction(&error);
+        (summary.error, summary.location) = (Some(error), location);
+    } else {
+        let last_line = stderr.iter().rfind(|line| !is_noise(line));
+        summary.last_line = last_line.map(|line| truncate_message(line.trim()));
+    }
+    summary
 }
 
 /// The error that terminated a program, parsed from its stack trace.
@@ -57,15 +32,6 @@ pub struct CrashInfo {
     pub error: String,
     /// File and line (`node.py:31`), if stderr names them.
     pub location: Option<String>,
-}
-
-impl fmt::Display for CrashInfo {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.location {
-            Some(location) => write!(f, "{} in {location}", self.error),
-            None => f.write_str(&self.error),
-        }
-    }
 }
 
 /// A parser for the error format of one language.

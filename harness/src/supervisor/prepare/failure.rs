@@ -1,7 +1,5 @@
 //! Decides whether a failed build is the fault of the submission or of the machine.
 
-use checker::report::display_text;
-
 use super::error::{PrepareError, PrepareErrorKind};
 use crate::supervisor::{CommandError, CommandFailure, ResourceLimit, StopReason};
 
@@ -62,23 +60,23 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
     let first_error = find(&|line| {
         line.contains("error:") || line.contains(": error ") || line.starts_with("error")
     });
-    let reason = display_text(&error.reason);
     let (kind, message) = match (&error.failure, machine) {
         (CommandFailure::Host(failure), _) => return machine_error(failure),
         (CommandFailure::Limit(ResourceLimit::Cpu(_)), _) => (
             BuildLimit,
             format!("the build used more than {limit_s} s of CPU time (--build-limit)"),
         ),
-        (CommandFailure::Limit(limit), _) => (BuildLimit, format!("the build ended with {limit}")),
-        (CommandFailure::Stalled, _) => (
+        (CommandFailure::Limit(limit), _) => (BuildLimit, limit.describe_for("the build")),
+        (CommandFailure::Stalled(_), _) => (
             BuildLimit,
             format!("the build made no progress for {limit_s} s (--build-limit)"),
         ),
-        (CommandFailure::Failed, Some(line)) => (
+        (CommandFailure::Failed(_), Some(line)) => (
             MachineFailed,
             format!("this machine could not build the program: {}", line.trim()),
         ),
-        (CommandFailure::Failed, None) => {
+        (CommandFailure::Failed(failure), None) => {
+            let reason = failure.to_string();
             let line = first_error.or(lines.clone().next()).unwrap_or(&reason);
             (BuildFailed, format!("the build failed: {}", line.trim()))
         }

@@ -158,7 +158,7 @@ impl Recipe {
         match self.program.validate() {
             Err(error @ StartError::MissingInterpreter { .. }) => Err(PrepareError::new(
                 PrepareErrorKind::MachineFailed,
-                checker::report::display_text(&error.to_string()),
+                error.to_string(),
             )),
             _ => Ok(self.program),
         }

@@ -16,6 +16,7 @@ use results::document::{SandboxInfo, SandboxLevel};
 use results::quote::shell_quote;
 use sandbox::{Access, Layers, Policy, Sandbox, View};
 use serde::{Deserialize, Serialize};
+use workloads::event::{SandboxRestriction, StartError};
 
 use crate::supervisor::Program;
 
@@ -177,8 +178,8 @@ pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo 
     }
 }
 
-/// Returns a hint if a program's error message suggests that the sandbox caused the error.
-pub(crate) fn error_hint(error: &str) -> Option<&'static str> {
+/// Returns the rule of the sandbox that a program's error message points to, if any.
+pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
     const WRITE_ERRORS: [&str; 2] = ["read-only file system", "permission denied"];
     const READ_ERRORS: [&str; 7] = [
         "can't open file",
@@ -195,14 +196,13 @@ pub(crate) fn error_hint(error: &str) -> Option<&'static str> {
             .any(|pattern| error.to_lowercase().contains(pattern))
     };
     if is_grading_submissions() && error.contains("splitbrain:") {
-        return Some("a submission cannot run Splitbrain or its reference nodes");
+        return Some(SandboxRestriction::Harness);
     }
     active_layers()?;
     match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
-        (true, _) => Some("in the sandbox a program writes only to its working directory"),
-        (_, true) => Some("if it lies outside the program's folder: --sandbox-read DIR"),
-        _ => contains_any(&["address family not supported"])
-            .then_some("a network needs --sandbox off --time real"),
+        (true, _) => Some(SandboxRestriction::Write),
+        (_, true) => Some(SandboxRestriction::Read),
+        _ => contains_any(&["address family not supported"]).then_some(SandboxRestriction::Network),
     }
 }
 
@@ -271,7 +271,7 @@ impl SandboxFactory {
             .zip(folder.as_ref())
             .is_some_and(|(dir, folder)| !is_within(dir, folder))
         {
-            return Err(io::Error::other("its directory is a link to elsewhere"));
+            return Err(io::Error::other(StartError::DirectoryOutside));
         }
         if self.is_traced && layers.namespaces {
             let root = folder.as_deref().filter(|_| dir.is_some());

@@ -42,7 +42,7 @@ async fn reports_name_not_in_path() {
     let (error, hint) = start_error(dir.path(), "no-such-node").await;
     insta::assert_snapshot!(
         error.to_string(),
-        @"there is no program no-such-node in the directories of PATH"
+        @"no-such-node was not found in PATH"
     );
     insta::assert_snapshot!(
         hint,
@@ -121,7 +121,7 @@ async fn suggests_missing_shebang() {
             error,
             StartError::UnknownFormat {
                 file,
-                suggested_shebang: Some(shebang)
+                suggested_shebang: Some(shebang.to_owned())
             }
         );
         assert_eq!(

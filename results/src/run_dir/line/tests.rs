@@ -26,7 +26,14 @@ fn lines_round_trip() {
 
 #[test]
 fn events_are_described() {
-    let describe = |text| format!("{}\n", parse(text).event);
+    let describe = |text| match parse(text).event {
+        Event::Node(NodeEvent {
+            kind: NodeEventKind::Problem(problem),
+            node,
+            time_ns,
+        }) => problem.describe_with_hint(&node, time_ns) + "\n",
+        event => format!("{event}\n"),
+    };
     insta::assert_snapshot!(EXAMPLES.lines().map(describe).collect::<String>());
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use protocol::{Reply, Request, number};
+use protocol::{Expected, Reply, Request, number};
 use serde_json::{Map, Value, json};
 
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
@@ -206,7 +206,7 @@ impl AntiEntropyGenerator {
         node: usize,
         op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let matched = reply.get_bool("match")?;
         let mut response = Map::new();
         response.insert("match".to_owned(), matched.into());
@@ -288,7 +288,7 @@ impl Generator for AntiEntropyGenerator {
         process: ClientContext,
         op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let node = process.node;
         match op.f {
             "broadcast" => {
@@ -297,7 +297,9 @@ impl Generator for AntiEntropyGenerator {
             }
             "digest" => {
                 let returned = reply.get("digest").filter(|digest| !digest.is_null());
-                let returned = returned.ok_or("a field `digest`")?.clone();
+                let returned = returned
+                    .ok_or_else(|| Expected::Field("digest".to_owned()))?
+                    .clone();
                 let count = reply.get_integer("count", number::to_u64)?;
                 if self.in_final_phase {
                     self.final_states.entry(node).or_default().digest = Some(returned.clone());

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use checker::history::OpError;
-use protocol::Reply;
+use protocol::{Expected, Reply};
 use serde_json::Value;
 
 use super::MAX_KEYS_PER_REQUEST;
@@ -130,7 +130,7 @@ impl Generator for KafkaGenerator {
         process: ClientContext,
         op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let result = wire::parse_result(op, reply)?;
         if let Some(reader) = self.readers.get_mut(process.slot) {
             reader.on_result(op.f, &result);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::history::Operation;
 use checker::json_integer;
-use protocol::{Reply, Request, number};
+use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Map, Value, json};
 
 use crate::client::generator::GeneratedOp;
@@ -57,8 +57,8 @@ fn multi_key_op([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -
 ///
 /// # Errors
 ///
-/// If the response is malformed, returns a phrase that completes "expected ...".
-pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, String> {
+/// If the response is malformed, returns the requirement that it does not meet.
+pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, Expected> {
     let mut result = Map::new();
     match op.f {
         SEND => {
@@ -71,9 +71,8 @@ pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, Str
             for (key, pairs) in reply.get_map("msgs")?.filter(|(_, pairs)| !pairs.is_null()) {
                 let all = pairs.as_array();
                 let all = all.filter(|all| all.iter().all(|item| parse_pair(item).is_some()));
-                let expected = "in `msgs` a list of [offset, message] for each key, with offsets \
-                                that are whole numbers from 0 on";
-                if !all.ok_or(expected)?.is_empty() {
+                let expected = || Shape::MessagesPerKey.in_field("msgs");
+                if !all.ok_or_else(expected)?.is_empty() {
                     result.insert(key.clone(), pairs.clone());
                 }
             }
@@ -84,7 +83,7 @@ pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, Str
                 .filter(|(_, value)| !value.is_null())
             {
                 let offset =
-                    json_integer(offset).ok_or("in `offsets` a whole number for each key")?;
+                    json_integer(offset).ok_or_else(|| Shape::IntegerPerKey.in_field("offsets"))?;
                 if let Ok(offset) = u64::try_from(offset) {
                     result.insert(key.clone(), offset.into());
                 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use checker::history::OpError;
-use protocol::{Reply, Request, number};
+use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Map, Value};
 
 use super::entry::{Entry, Timestamp};
@@ -278,12 +278,12 @@ impl Generator for LwwKvGenerator {
         process: ClientContext,
         op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
         match op.f {
             "write" => {
-                let ts =
-                    Timestamp::from_json(reply.get("ts")).ok_or("a field `ts` with a number")?;
+                let ts = Timestamp::from_json(reply.get("ts"))
+                    .ok_or_else(|| Shape::Number.in_field("ts"))?;
                 let mut fields = Map::new();
                 fields.insert("value".to_owned(), op.value.clone());
                 fields.insert("ts".to_owned(), Value::Number(ts.0));
@@ -316,9 +316,9 @@ impl LwwKvGenerator {
         process: ClientContext,
         key: &str,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         if reply.get("key").is_some_and(|k| k.as_str() != Some(key)) {
-            return Err(format!("the key that was asked for, {key:?}"));
+            return Err(Expected::RequestedKey(key.to_owned()));
         }
         let mut fields = reply.body.clone();
         fields.retain(|name, _| !NON_ENTRY_FIELDS.contains(&name.as_str()));
@@ -333,7 +333,7 @@ impl LwwKvGenerator {
                 }
             }
             None if !value.is_null() => {
-                return Err("a field `ts` with a number beside the value".to_owned());
+                return Err(Shape::Number.in_field("ts"));
             }
             // A null value for a missing key is well-formed. The checks report it as an anomaly.
             _ => {}

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use checker::ModelKind;
 use checker::history::{OpError, Val};
-use protocol::{Reply, Request};
+use protocol::{Expected, Reply, Request, Shape};
 use serde_json::{Value, json};
 
 use crate::client::generator::{
@@ -133,11 +133,11 @@ impl Generator for TxnGenerator {
         process: ClientContext,
         _op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let is_triple = |one: &Value| one.as_array().is_some_and(|parts| parts.len() == 3);
         let micro_ops = reply.get("txn").and_then(Value::as_array);
         let micro_ops = micro_ops.filter(|all| all.iter().all(is_triple));
-        let micro_ops = micro_ops.ok_or("in `txn` a list of [function, key, value]")?;
+        let micro_ops = micro_ops.ok_or_else(|| Shape::MicroOps.in_field("txn"))?;
         self.finish_final_read(process);
         Ok(micro_ops.clone().into())
     }
@@ -157,7 +157,7 @@ impl Generator for TxnGenerator {
         ) {
             (OpOutcome::Ok(value), Some(Some(time))) => OpOutcome::Committed(value, time),
             (OpOutcome::Ok(_), Some(None)) => {
-                OpOutcome::Malformed("in `commit_ts` an integer below 2^62".to_owned())
+                OpOutcome::Malformed(Shape::Timestamp.in_field("commit_ts"))
             }
             (outcome, _) => outcome,
         }

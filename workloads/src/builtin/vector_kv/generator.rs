@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use checker::history::OpError;
 use checker::models::VectorClock;
-use protocol::{Reply, Request, number};
+use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Value, json};
 
 use super::clocks::ClockGenerator;
@@ -248,7 +248,7 @@ impl Generator for VectorKvGenerator {
         process: ClientContext,
         op: &GeneratedOp,
         reply: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
         match op.f {
             "kv_put" => {
@@ -273,7 +273,7 @@ impl Generator for VectorKvGenerator {
                 match reply.get("status").and_then(Value::as_str) {
                     Some("resolved") => {}
                     Some("conflict") if state.stored.len() > 1 => {}
-                    _ => return Err("the status \"resolved\"".to_owned()),
+                    _ => return Err(expected_status(&["resolved"])),
                 }
                 Ok(json!({"status": "resolved"}))
             }
@@ -308,11 +308,7 @@ impl Generator for VectorKvGenerator {
                     .get("text")
                     .and_then(Value::as_str)
                     .unwrap_or_default();
-                let error = OpError {
-                    code: Some(code),
-                    name: "rejected".to_owned(),
-                    text: text.to_owned(),
-                };
+                let error = OpError::new(Some(code), "rejected", text);
                 self.on_op_error(process, op, &error);
                 OpOutcome::Fail(error)
             }
@@ -322,7 +318,7 @@ impl Generator for VectorKvGenerator {
 }
 
 /// Parses the response to a put. Returns its value for the history, and whether the put was stored.
-fn parse_put_response(reply: &Reply) -> Result<(Value, bool), String> {
+fn parse_put_response(reply: &Reply) -> Result<(Value, bool), Expected> {
     let status = reply
         .get("status")
         .and_then(Value::as_str)
@@ -336,19 +332,23 @@ fn parse_put_response(reply: &Reply) -> Result<(Value, bool), String> {
         _ if status.contains("stale") || status.starts_with("reject") => {
             Ok((json!({"status": status}), false))
         }
-        _ => Err("a `status`: written, conflict, rejected or stale".to_owned()),
+        _ => Err(expected_status(&[
+            "written", "conflict", "rejected", "stale",
+        ])),
     }
 }
 
-fn parse_get_response(reply: &Reply) -> Result<Vec<Sibling>, String> {
+fn expected_status(values: &[&str]) -> Expected {
+    Shape::OneOf(values.iter().map(|&value| value.to_owned()).collect()).in_field("status")
+}
+
+fn parse_get_response(reply: &Reply) -> Result<Vec<Sibling>, Expected> {
     let siblings = reply
         .get_list("values")?
         .iter()
         .map(Sibling::from_value)
         .collect();
-    Option::ok_or_else(siblings, || {
-        "a `value` and a `clock` in each of the values".to_owned()
-    })
+    Option::ok_or_else(siblings, || Shape::Siblings.in_field("values"))
 }
 
 fn write_op(

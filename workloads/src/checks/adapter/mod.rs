@@ -120,8 +120,8 @@ impl AdapterMonitor {
                 if category == ProblemCategory::Start
                     || is_adapter && category != ProblemCategory::Note
                 {
-                    let text = format!("{} {}", it.description, it.hint);
-                    self.failure.get_or_insert(text.trim_end().to_owned());
+                    let text = it.describe_with_hint(&event.node, event.time_ns);
+                    self.failure.get_or_insert(text);
                     return false;
                 }
             }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::format_list;
 use checker::history::{OpError, Operation};
-use checker::report::display_text;
 use serde_json::Value;
 
 use super::has_server_response;
@@ -101,14 +100,12 @@ impl Outcomes {
         tally.declined += u64::from(error.is_some_and(|it| it.code == Some(NOT_SUPPORTED)));
         tally.healthy.0 += u64::from(is_healthy);
         tally.healthy.1 += u64::from(is_healthy && error.is_some_and(is_uncertain));
-        let text = error.filter(|_| !has_server_response(op)).map(|it| {
-            display_text(if it.text.is_empty() {
-                &it.name
-            } else {
-                &it.text
-            })
-            .into_owned()
-        });
+        let text = error
+            .filter(|_| !has_server_response(op))
+            .map(|it| match it.message() {
+                message if message.is_empty() => it.name.clone(),
+                message => message,
+            });
         if let Some(text) = &text
             && (tally.errors.len() < MAX_ERROR_TEXTS || tally.errors.contains_key(text))
         {

@@ -113,10 +113,8 @@ impl RequestTally {
 
 /// Formats an error as `error 11 (temporarily-unavailable) "no leader"`.
 fn describe_error(error: &OpError) -> String {
-    let OpError { code, name, text } = error;
-    // An error with a code comes from the node and is quoted as it is.
-    let text = code.map_or_else(|| checker::report::display_text(text), |_| text.into());
-    let text: String = text.chars().take(MAX_ERROR_CHARS).collect();
+    let OpError { code, name, .. } = error;
+    let text: String = error.message().chars().take(MAX_ERROR_CHARS).collect();
     match (code, text.is_empty()) {
         (Some(code), true) => format!("error {code} ({name})"),
         (Some(code), false) => format!("error {code} ({name}) {text:?}"),

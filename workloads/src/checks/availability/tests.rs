@@ -69,6 +69,7 @@ fn operation(n: u64, kind: &str, code: Option<i64>) -> Operation {
             .map_or("timeout", |def| def.name)
             .to_owned(),
         text: String::new(),
+        cause: None,
     });
     Operation {
         invocation: Invocation {

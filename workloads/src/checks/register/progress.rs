@@ -88,7 +88,7 @@ fn no_write_anomaly(settings: &Settings, ops: &[CompletedOp]) -> Anomaly {
     let request = request_line(&settings.mapping.write);
     let summary = format!(
         "No write was acknowledged. {request} failed {share}: {}.",
-        describe_error(&error)
+        error.message()
     );
     never_acknowledged_anomaly(
         first,
@@ -116,7 +116,7 @@ fn no_read_anomaly(settings: &Settings, ops: &[CompletedOp], counts: OpCounts) -
     let (first, error, share) = most_common_error(reads());
     let summary = format!(
         "No read succeeded. {request} failed {share}: {}.",
-        describe_error(&error)
+        error.message()
     );
     never_acknowledged_anomaly(
         first,
@@ -187,19 +187,9 @@ fn most_common_error<'a>(
         code: None,
         name: String::new(),
         text: "no error was recorded".to_owned(),
+        cause: None,
     });
     (first, error, format!("{} of {count} times", most.len()))
-}
-
-/// Returns an error as it is shown to users. It is reworded here because the text that histories
-/// record must stay stable.
-fn describe_error(error: &OpError) -> String {
-    match (error.name.as_str(), error.code) {
-        ("timeout" | "node-down" | "node-lost", _) => {
-            checker::report::display_text(&error.text).into_owned()
-        }
-        _ => error.text.replacen("answered", "status", 1),
-    }
 }
 
 /// Returns a likely cause of `error` and a suggested fix. `table` is the TOML table that configures

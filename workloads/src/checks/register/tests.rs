@@ -42,6 +42,7 @@ fn connection_reset() -> HttpResult {
         code: None,
         name: "connection-reset".to_owned(),
         text: "connection closed before the response".to_owned(),
+        cause: None,
     }))
 }
 

@@ -1,5 +1,7 @@
 //! The results of a scenario's `[[check]]` tables, and the points of a cluster run.
 
+mod describe;
+
 use checker::Verdict;
 use checker::report::{Anomaly, CheckResult};
 
@@ -16,6 +18,8 @@ const REQUIRED_KEY: &str = "required";
 pub(super) struct ScenarioResults {
     scenario: &'static Scenario,
     outcomes: Vec<CheckEvent>,
+    /// The description of the faults that never started, if there are any.
+    unstarted_faults: Option<String>,
 }
 
 impl ScenarioResults {
@@ -23,14 +27,18 @@ impl ScenarioResults {
         Self {
             scenario,
             outcomes: Vec::new(),
+            unstarted_faults: None,
         }
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        if let Event::Node(node) = event
-            && let NodeEventKind::Checked(outcome) = &node.kind
-        {
-            self.outcomes.push((**outcome).clone());
+        let Event::Node(event) = event else { return };
+        match &event.kind {
+            NodeEventKind::Checked(outcome) => self.outcomes.push((**outcome).clone()),
+            NodeEventKind::FaultsNotStarted { .. } => {
+                self.unstarted_faults = Some(event.describe())
+            }
+            _ => {}
         }
     }
 
@@ -50,20 +58,25 @@ impl ScenarioResults {
                 *last = with_points(last.clone(), settings.points, has_passed);
             }
         }
-        let outcome = |index| self.outcomes.iter().find(|outcome| outcome.check == index);
-        let faults = outcome(None).map(|it| CheckResult::unknown(FAULTS_CHECK, &it.summary));
+        let outcome = |index| self.outcomes.iter().find(|outcome| outcome.index == index);
+        let faults = self
+            .unstarted_faults
+            .as_ref()
+            .map(|it| CheckResult::unknown(FAULTS_CHECK, it));
         let checks = self.scenario.checks.iter().enumerate();
-        let checks = checks.map(|(index, check)| to_result(check, outcome(Some(index))));
+        let checks = checks.map(|(index, check)| to_result(check, outcome(index)));
         results.splice(first_own..first_own, faults.into_iter().chain(checks));
     }
 }
 
 fn to_result(check: &Check, outcome: Option<&CheckEvent>) -> CheckResult {
-    let result = match outcome.map(|outcome| (outcome.anomaly, &outcome.summary)) {
+    let result = match outcome.map(|outcome| &outcome.failure) {
         None => CheckResult::unknown(&check.name, "The run was stopped before this check ran."),
-        Some((None, _)) => CheckResult::valid(&check.name, "Passed."),
-        Some((Some(kind), summary)) => {
-            CheckResult::invalid(&check.name, summary, vec![Anomaly::new(kind, summary)])
+        Some(None) => CheckResult::valid(&check.name, "Passed."),
+        Some(Some(failure)) => {
+            let summary = &describe::describe_failure(check, failure);
+            let anomaly = Anomaly::new(failure.kind(), summary);
+            CheckResult::invalid(&check.name, summary, vec![anomaly])
         }
     };
     let has_passed = result.verdict == Verdict::Valid;

@@ -1,6 +1,5 @@
 //! Tests that load a scenario as a workload, and run its checks on handwritten events.
 
-use checker::report::AnomalyKind;
 use checker::testing::{TestEvent, TestHistory};
 use protocol::Reply;
 use serde_json::{Value, json};
@@ -9,9 +8,9 @@ use super::*;
 use crate::checks::RunChecks;
 use crate::client::generator::{ClientContext, OpOutcome, RunSetup};
 use crate::client::http::decode_response;
-use crate::event::{MessageEvent, MessageEventKind, NodeEvent};
+use crate::event::{CheckFailure, FaultSpec, MessageEvent, MessageEventKind, NodeEvent};
 use crate::loader::registry::load_workload;
-use crate::options::RunOptions;
+use crate::options::{Fault, RunOptions};
 use crate::random::Seed;
 use crate::workload::Workload;
 
@@ -56,16 +55,19 @@ fn check(workload: &Workload, events: &[Event]) -> Vec<CheckResult> {
     check_with(workload, &workload.options, events)
 }
 
-fn checked(check: Option<usize>, has_passed: bool) -> Event {
-    let outcome = CheckEvent {
-        check,
-        anomaly: (!has_passed).then_some(AnomalyKind::WrongFile),
-        summary: "A summary.".to_owned(),
-    };
+fn checked(index: usize, has_passed: bool) -> Event {
+    node_event(NodeEventKind::Checked(Box::new(CheckEvent {
+        index,
+        name: String::new(),
+        failure: (!has_passed).then_some(CheckFailure::NoFile),
+    })))
+}
+
+fn node_event(kind: NodeEventKind) -> Event {
     Event::Node(NodeEvent {
         time_ns: 0,
         node: "n0".into(),
-        kind: NodeEventKind::Checked(Box::new(outcome)),
+        kind,
     })
 }
 
@@ -76,13 +78,18 @@ fn names(checks: &[CheckResult]) -> Vec<&str> {
 #[test]
 fn score_sums_passed_checks_unless_the_run_is_void() {
     let score = |events: &[Event]| cluster_score(&check(load(CHECKS), events));
-    let [a, b] = [0, 1].map(|index| move |has_passed| checked(Some(index), has_passed));
+    let [a, b] = [0, 1].map(|index| move |has_passed| checked(index, has_passed));
     assert_eq!(score(&[a(true), b(true)]), (5, 5));
     assert_eq!(score(&[a(true), b(false)]), (2, 5));
     assert_eq!(score(&[a(true)]), (2, 5), "`b` never ran");
     assert_eq!(score(&[a(false), b(true)]), (0, 5), "`a` is required");
+    let unstarted = node_event(NodeEventKind::FaultsNotStarted {
+        count: 1,
+        total: 1,
+        first: Box::new(FaultSpec::new(Fault::Kill, Vec::new())),
+    });
     assert_eq!(
-        score(&[a(true), b(true), checked(None, true)]),
+        score(&[a(true), b(true), unstarted]),
         (0, 5),
         "a fault never started"
     );

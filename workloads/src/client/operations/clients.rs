@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use checker::history::OpError;
-use protocol::{Body, Reply, Request};
+use protocol::{Body, Expected, Reply, Request};
 use serde_json::Value;
 
 use super::definition::{FinalMode, OpDef, Operations};
@@ -217,7 +217,7 @@ impl TemplateGenerator {
         &mut self,
         slot: usize,
         (index, mut bindings): BoundOp,
-    ) -> Result<OpOutcome, String> {
+    ) -> Result<OpOutcome, Expected> {
         let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
         let result = op.completion_value(&bindings, &self.node_ids)?;
         let keep_draining =
@@ -402,7 +402,7 @@ impl Generator for TemplateGenerator {
         _: ClientContext,
         op: &GeneratedOp,
         _: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         Ok(op.value.clone())
     }
 
@@ -426,6 +426,7 @@ impl Generator for TemplateGenerator {
             code: reply.error_code(),
             name: "refused".to_owned(),
             text: reply.get("text").map(to_plain_string).unwrap_or_default(),
+            cause: None,
         };
         let definition = &self.operations.ops[index];
         if definition.exchange.is_http() {

@@ -2,7 +2,7 @@
 //! produce.
 
 use checker::{ModelKind, json_integer};
-use protocol::Reply;
+use protocol::{Expected, Reply, Shape};
 use serde_json::Value;
 
 use super::definition::OpDef;
@@ -22,7 +22,7 @@ impl OpDef {
         &'static self,
         reply: &Reply,
         bindings: &OwnedBindings,
-    ) -> Result<Option<(ResponseKind, OwnedBindings)>, String> {
+    ) -> Result<Option<(ResponseKind, OwnedBindings)>, Expected> {
         let mut body = Value::Object(reply.body.clone());
         let patterns = self.exchange.responses.iter().map(|(_, pattern)| pattern);
         let candidates = patterns.filter(|pattern| pattern.message_type() == Some(reply.kind()));
@@ -57,7 +57,7 @@ impl OpDef {
         field: &Pattern,
         reply: &Reply,
         bindings: &OwnedBindings,
-    ) -> Result<Option<Value>, String> {
+    ) -> Result<Option<Value>, Expected> {
         let shape = match field {
             Pattern::Variable(variable) if variable.name == "value" => self.shape(),
             Pattern::Element(_) => ValueShape::List,
@@ -76,29 +76,34 @@ impl OpDef {
         })
     }
 
-    /// Describes the expected response, given the patterns that share the actual response's type.
+    /// Returns the requirement that failed, given the patterns that share the actual response's type.
     fn describe_expected(
         &self,
         candidates: &[&Pattern],
         body: &Value,
         bindings: &OwnedBindings,
-    ) -> String {
+    ) -> Expected {
         let first_mismatch = |only: &Pattern| {
             only.compare(body, bindings)
                 .into_iter()
                 .find(|field| !field.is_match)
         };
         match candidates {
-            [] => format!("an answer of type `{}`", self.exchange.reply_kind()),
+            [] => Expected::Type(self.exchange.reply_kind().to_owned()),
             [only] if let Some(field) = first_mismatch(only) => match field.actual {
-                None => format!("a field `{}`", field.path),
-                Some(_) => format!("{} in `{}`", field.expected, field.path),
+                None => Expected::Field(field.path),
+                Some(_) => Expected::FieldPattern {
+                    field: field.path,
+                    pattern: field.pattern,
+                    bound: field.bound,
+                },
             },
-            _ => candidates
-                .iter()
-                .map(|pattern| pattern.to_display_string(bindings))
-                .collect::<Vec<_>>()
-                .join(" or "),
+            _ => Expected::AnyPattern(
+                candidates
+                    .iter()
+                    .map(|pattern| pattern.to_display_string(bindings))
+                    .collect(),
+            ),
         }
     }
 
@@ -106,12 +111,12 @@ impl OpDef {
     ///
     /// # Errors
     ///
-    /// Returns a description of the expected type if the value has a different one.
+    /// Returns the expected shape if the value has a different one.
     pub(super) fn completion_value(
         &self,
         bindings: &OwnedBindings,
         node_ids: &[String],
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         let mut result = self.result.fill(bindings);
         match (self.model, self.shape(), &mut result) {
             (Some(ModelKind::LwwRegister | ModelKind::MvRegister), ..)
@@ -127,13 +132,13 @@ impl OpDef {
             (_, ValueShape::List, Value::Null) => result = Value::Array(Vec::new()),
             (_, ValueShape::Integer, Value::Null) => result = 0.into(),
             (_, ValueShape::List, value) if !value.is_array() => {
-                return Err("a list of values".to_owned());
+                return Err(Expected::Result(Shape::List));
             }
             (_, ValueShape::Integer, value) if json_integer(value).is_none() => {
-                return Err("a whole number".to_owned());
+                return Err(Expected::Result(Shape::Integer));
             }
             (_, ValueShape::Balances, value) if !is_balances(value) => {
-                return Err("an integer balance for each account".to_owned());
+                return Err(Expected::Result(Shape::Balances));
             }
             _ => {}
         }

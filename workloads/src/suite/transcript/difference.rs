@@ -33,20 +33,13 @@ impl fmt::Display for Difference {
 
 /// Returns a difference for each expected field that is missing or does not match.
 pub(super) fn differences(fields: &[FieldComparison]) -> Vec<Difference> {
-    let mismatched = fields.iter().filter(|field| !field.is_match).cloned();
+    let mismatched = fields.iter().filter(|field| !field.is_match);
     mismatched
-        .map(
-            |FieldComparison {
-                 path,
-                 expected,
-                 actual: got,
-                 ..
-             }| Difference {
-                path,
-                expected,
-                got,
-            },
-        )
+        .map(|field| Difference {
+            path: field.path.clone(),
+            expected: field.expected(),
+            got: field.actual.clone(),
+        })
         .collect()
 }
 

@@ -226,7 +226,8 @@ impl ExpectedLine {
             Some((pattern, json)) => pattern.compare(json, bindings),
             None => vec![FieldComparison {
                 path: String::new(),
-                expected: self.text.clone(),
+                pattern: self.text.clone(),
+                bound: Vec::new(),
                 actual: Some(actual.text.clone()),
                 is_match: self.matches(actual, strict, bindings),
             }],

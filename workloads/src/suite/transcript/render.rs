@@ -49,11 +49,7 @@ fn field_rows(fields: &[FieldComparison]) -> Vec<[String; 3]> {
         .map(|field| {
             let mark = if field.is_match { ' ' } else { '!' };
             let got = field.actual.clone().unwrap_or("(missing)".to_owned());
-            [
-                format!("{mark} {}", field.path),
-                field.expected.clone(),
-                got,
-            ]
+            [format!("{mark} {}", field.path), field.expected(), got]
         })
         .collect()
 }

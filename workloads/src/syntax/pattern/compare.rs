@@ -10,9 +10,21 @@ use super::syntax::Pattern;
 pub(crate) struct FieldComparison {
     /// The dotted path, such as `body.value`. Empty for the root value.
     pub(crate) path: String,
-    pub(crate) expected: String,
+    /// The pattern of the field, in the notation of workload files.
+    pub(crate) pattern: String,
+    /// The names and the values of the variables that the pattern depends on.
+    pub(crate) bound: Vec<(String, String)>,
     pub(crate) actual: Option<String>,
     pub(crate) is_match: bool,
+}
+
+impl FieldComparison {
+    /// Describes the pattern with the values of its variables.
+    pub(crate) fn expected(&self) -> String {
+        let values = self.bound.iter();
+        let values = values.map(|(name, value)| format!(" ({name} is {value})"));
+        self.pattern.clone() + &values.collect::<String>()
+    }
 }
 
 impl Pattern {
@@ -44,17 +56,20 @@ impl Pattern {
             }
             return;
         }
-        let mut expected = self.to_example(bindings).to_string();
+        let (mut pattern, mut bound) = (self.to_example(bindings).to_string(), Vec::new());
         if let Self::Variable(variable) = self {
             let names = [variable.name].into_iter().chain(variable.operands());
-            let values =
-                names.filter_map(|name| Some(format!(" ({name} is {})", bindings.get(name)?)));
-            expected = variable.source.to_owned() + &values.collect::<String>();
+            let with_value = |name: &str| Some((name.to_owned(), bindings.get(name)?.to_string()));
+            (pattern, bound) = (
+                variable.source.to_owned(),
+                names.filter_map(with_value).collect(),
+            );
         }
         let matched = value.and_then(|value| self.first_match(value, bindings));
         results.push(FieldComparison {
             path: path.to_owned(),
-            expected,
+            pattern,
+            bound,
             actual: value.map(Value::to_string),
             is_match: matched.is_some(),
         });

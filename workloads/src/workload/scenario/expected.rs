@@ -2,6 +2,11 @@
 
 use regex::Regex;
 
+use crate::event::{LineDifference, Mismatch};
+
+/// Maximum number of characters that a message quotes.
+const MAX_CHARS: usize = 200;
+
 /// The expected contents of a file or response body. Except for `SameAsFile`, trailing whitespace
 /// on each line and at the end of the text is ignored.
 #[derive(Debug, Clone)]
@@ -35,27 +40,6 @@ impl PartialEq for ExpectedText {
     }
 }
 
-/// A difference between the actual and the expected text.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mismatch {
-    /// A description of the actual text, truncated if it is long.
-    pub actual: String,
-    /// A description of the expected text.
-    pub expected: String,
-    /// The first difference, if it can be located.
-    pub difference: Option<String>,
-}
-
-impl std::fmt::Display for Mismatch {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "found {}, expected {}", self.actual, self.expected)?;
-        match &self.difference {
-            Some(difference) => write!(f, ": {difference}"),
-            None => Ok(()),
-        }
-    }
-}
-
 impl ExpectedText {
     /// Creates an expectation that the text equals `text`.
     #[must_use]
@@ -82,17 +66,20 @@ impl ExpectedText {
     /// Returns the mismatch if `text` does not meet the expectation.
     pub fn check(&self, text: &str) -> Result<(), Mismatch> {
         if let Self::SameAsFile { text: expected, .. } = self {
-            return compare_bytes(text, expected, self.describe());
+            return compare_bytes(text, expected);
         }
         let text = trim_line_ends(text);
-        let (holds, difference) = match self {
+        let (holds, line) = match self {
             Self::Equals(expected) => (text == *expected, first_difference(&text, expected)),
             Self::Contains(part) => (text.contains(part.as_str()), None),
             Self::Matches(pattern) => (pattern.is_match(&text), None),
             Self::Lines(lines) => {
                 let found = sorted_lines(&text);
                 let difference = lines.iter().find(|line| !found.contains(line));
-                let missing = difference.map(|line| format!("{} is missing", quote(line)));
+                let missing = difference.map(|line| LineDifference::Missing {
+                    number: None,
+                    expected: shorten(line),
+                });
                 (found == *lines, missing)
             }
             Self::SameAsFile { .. } => return Ok(()),
@@ -100,11 +87,31 @@ impl ExpectedText {
         if holds {
             return Ok(());
         }
-        Err(Mismatch {
-            actual: quote(&text),
-            expected: self.describe(),
-            difference,
-        })
+        let actual = shorten(&text);
+        Err(Mismatch::Text { actual, line })
+    }
+
+    /// Describes a mismatch that [`Self::check`] has returned.
+    #[must_use]
+    pub fn describe_mismatch(&self, mismatch: &Mismatch) -> String {
+        let (actual, difference) = match mismatch {
+            Mismatch::Text { actual, line } => (quote(actual), line.as_ref().map(describe_line)),
+            Mismatch::Bytes {
+                length,
+                common_length,
+            } => {
+                let difference = match self {
+                    _ if common_length == length => "truncated",
+                    Self::SameAsFile { text, .. } if *common_length == text.len() => "extra data",
+                    _ => "first difference",
+                };
+                let difference = format!("{difference} at offset {common_length}");
+                (format!("{length} bytes"), Some(difference))
+            }
+        };
+        let mut text = format!("found {actual}, expected {}", self.describe());
+        text.extend(difference.map(|difference| format!(": {difference}")));
+        text
     }
 
     /// Describes the expected text, for messages.
@@ -123,21 +130,14 @@ impl ExpectedText {
 }
 
 /// Compares two strings byte for byte, and reports the offset of the first difference.
-fn compare_bytes(text: &str, expected: &str, description: String) -> Result<(), Mismatch> {
+fn compare_bytes(text: &str, expected: &str) -> Result<(), Mismatch> {
     if text == expected {
         return Ok(());
     }
     let pairs = text.bytes().zip(expected.bytes());
-    let common_len = pairs.take_while(|(one, other)| one == other).count();
-    let difference = match (text.len(), expected.len()) {
-        (found, _) if common_len == found => format!("truncated at offset {found}"),
-        (_, all) if common_len == all => format!("extra data at offset {all}"),
-        _ => format!("first difference at offset {common_len}"),
-    };
-    Err(Mismatch {
-        actual: format!("{} bytes", text.len()),
-        expected: description,
-        difference: Some(difference),
+    Err(Mismatch::Bytes {
+        length: text.len(),
+        common_length: pairs.take_while(|(one, other)| one == other).count(),
     })
 }
 
@@ -152,9 +152,9 @@ fn sorted_lines(text: &str) -> Vec<String> {
     lines
 }
 
-/// Describes the first line that differs. Returns `None` if the actual text is empty or the
+/// Finds the first line that differs. Returns `None` if the actual text is empty or the
 /// expected text has only one line.
-fn first_difference(actual: &str, expected: &str) -> Option<String> {
+fn first_difference(actual: &str, expected: &str) -> Option<LineDifference> {
     if actual.is_empty() || expected.lines().count() < 2 {
         return None;
     }
@@ -162,19 +162,50 @@ fn first_difference(actual: &str, expected: &str) -> Option<String> {
     (1..).find_map(|number| match (actual.next(), expected.next()) {
         (None, None) => Some(None),
         (one, other) if one == other => None,
-        (Some(one), Some(other)) => Some(Some(format!(
-            "line {number} is {}, expected {}",
-            quote(one),
-            quote(other)
-        ))),
-        (None, Some(other)) => Some(Some(format!("missing line {number}: {}", quote(other)))),
-        (Some(one), None) => Some(Some(format!("unexpected line {number}: {}", quote(one)))),
+        (Some(one), Some(other)) => Some(Some(LineDifference::Changed {
+            number,
+            actual: shorten(one),
+            expected: shorten(other),
+        })),
+        (None, Some(other)) => Some(Some(LineDifference::Missing {
+            number: Some(number),
+            expected: shorten(other),
+        })),
+        (Some(one), None) => Some(Some(LineDifference::Unexpected {
+            number,
+            actual: shorten(one),
+        })),
     })?
+}
+
+fn describe_line(difference: &LineDifference) -> String {
+    match difference {
+        LineDifference::Changed {
+            number,
+            actual,
+            expected,
+        } => format!(
+            "line {number} is {}, expected {}",
+            quote(actual),
+            quote(expected)
+        ),
+        LineDifference::Missing { number, expected } => match number {
+            Some(number) => format!("missing line {number}: {}", quote(expected)),
+            None => format!("{} is missing", quote(expected)),
+        },
+        LineDifference::Unexpected { number, actual } => {
+            format!("unexpected line {number}: {}", quote(actual))
+        }
+    }
+}
+
+/// Keeps one character more than [`quote`] shows, so that it still marks the truncation.
+fn shorten(text: &str) -> String {
+    text.chars().take(MAX_CHARS + 1).collect()
 }
 
 /// Quotes `text` for a message, truncating it if it is long.
 fn quote(text: &str) -> String {
-    const MAX_CHARS: usize = 200;
     let prefix: String = text.chars().take(MAX_CHARS).collect();
     let rest = if prefix.len() < text.len() { "..." } else { "" };
     match prefix.is_empty() {
@@ -188,9 +219,10 @@ mod tests {
     use super::*;
 
     fn check_message(expected: &ExpectedText, text: &str) -> String {
-        expected
-            .check(text)
-            .map_or_else(|mismatch| mismatch.to_string(), |()| "right".to_owned())
+        expected.check(text).map_or_else(
+            |mismatch| expected.describe_mismatch(&mismatch),
+            |()| "right".to_owned(),
+        )
     }
 
     #[test]

@@ -34,7 +34,7 @@ use crate::workload::scenario::register::{ClientSetup, Settings};
 
 pub use built_in::{BUILT_IN, BuiltInScenario, built_in};
 pub use environment::PeerAddress;
-pub use expected::{ExpectedText, Mismatch};
+pub use expected::ExpectedText;
 pub use fault_kinds::{
     FailureMode, FaultTrigger, LinkFault, ResponseCount, ScenarioFault, ScheduledFault, Signal,
 };

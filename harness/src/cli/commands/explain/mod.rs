@@ -2,7 +2,7 @@
 
 pub(crate) mod concepts;
 
-use checker::report::{AnomalyKind, display_text};
+use checker::report::AnomalyKind;
 use results::Exit;
 use workloads::options::similar_names;
 use workloads::workload_names;
@@ -42,7 +42,7 @@ fn explain_anomaly(name: &str, output: &Output) -> Option<String> {
         text += &format!("\nExample:\n\n{}\n", example.trim_end());
     }
     if !kind.hint().is_empty() {
-        let hint = format!("How to fix it: {}", display_text(kind.hint()));
+        let hint = format!("How to fix it: {}", kind.hint());
         text += &format!("\n{}", output.wrap(&hint));
     }
     Some(text)

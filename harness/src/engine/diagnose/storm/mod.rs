@@ -11,10 +11,10 @@
 
 mod sample;
 
+use checker::history::EndReason;
 use protocol::{BodyHeader, Envelope};
-use workloads::event::Problem;
+use workloads::event::{Excerpt, Problem, Storm, StormCriterion, Symptom};
 
-use crate::engine::lines::quote;
 use crate::engine::recorder::ProblemDetails;
 use crate::engine::{Engine, NS_PER_MS, TimeNs};
 use crate::plan::Plan;
@@ -79,17 +79,6 @@ pub(in crate::engine) struct StormDetector {
     is_reported: bool,
 }
 
-/// The criterion by which a storm was detected.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum StormKind {
-    /// Too many lines in one second.
-    LineRate,
-    /// Too many messages in flight at once. Holds their number.
-    Amplification(usize),
-    /// Too many messages in flight throughout a window. Holds the minimum over the window.
-    Sustained(usize),
-}
-
 impl StormDetector {
     /// Creates a detector. `limit` is in lines per second, and defaults to the real-time threshold.
     pub(in crate::engine) fn new(plan: &Plan, limit: Option<u64>) -> Self {
@@ -151,7 +140,7 @@ impl StormDetector {
             (kind.into_owned(), src, dest)
         });
         let message = kind.as_ref().map(|_| message);
-        self.sample.add(kind, message, || quote(line));
+        self.sample.add(kind, message, || Excerpt::new(line));
     }
 
     /// Updates the window's minimum with the number of messages in flight after a delivery.
@@ -161,12 +150,17 @@ impl StormDetector {
 
     /// Detects a storm from the `count` messages in flight, given that clients have invoked `ops`
     /// operations.
-    fn check_in_flight(&mut self, now_ns: TimeNs, count: usize, ops: u64) -> Option<StormKind> {
+    fn check_in_flight(
+        &mut self,
+        now_ns: TimeNs,
+        count: usize,
+        ops: u64,
+    ) -> Option<StormCriterion> {
         let ops = usize::try_from(ops).unwrap_or(usize::MAX);
         let per_op = MAX_IN_FLIGHT_PER_OP[usize::from(!self.has_default_latency)];
         let allowed = (per_op * self.links).saturating_mul(ops);
         if count > allowed.max(MAX_IN_FLIGHT) {
-            return Some(StormKind::Amplification(count));
+            return Some(StormCriterion::Amplification(count));
         }
         let window = now_ns / WINDOW_NS;
         if window == self.window {
@@ -177,7 +171,7 @@ impl StormDetector {
         let recent = ops - std::mem::replace(&mut self.ops_before_window, ops);
         let is_sustained = self.has_default_latency
             && min_in_flight >= self.links * (SUSTAINED_THRESHOLD_PER_LINK + recent);
-        is_sustained.then_some(StormKind::Sustained(min_in_flight))
+        is_sustained.then_some(StormCriterion::Sustained(min_in_flight))
     }
 
     fn busiest_node(&self) -> usize {
@@ -196,14 +190,17 @@ impl Engine<'_> {
             return;
         }
         let (ops, message) = (self.recorder.op_count, self.recorder.next_message_id());
-        let storm_kind = if self.storm.on_line(self.now_ns, from, line, ops, message) {
-            Some(StormKind::LineRate)
+        let criterion = if self.storm.on_line(self.now_ns, from, line, ops, message) {
+            Some(StormCriterion::LineRate {
+                limit: self.storm.limit,
+                node_lines: self.storm.lines_by_node[self.storm.busiest_node()],
+            })
         } else {
             let count = self.router.in_flight();
             self.storm.check_in_flight(self.now_ns, count, ops)
         };
-        if let Some(storm_kind) = storm_kind {
-            self.report_storm(storm_kind);
+        if let Some(criterion) = criterion {
+            self.report_storm(criterion);
         }
     }
 
@@ -217,22 +214,22 @@ impl Engine<'_> {
         if self.storm.is_reported || self.plan.is_cluster() || sent <= allowed * links {
             return;
         }
-        let description = format!(
-            "The nodes sent each other {sent} messages, {} for each operation of a client.",
-            sent / ops.max(1)
-        );
+        let symptom = Symptom::ExcessMessages {
+            messages: sent,
+            ops,
+        };
         let busiest = self.storm.busiest_node();
         self.report_problem(
             busiest,
             Problem::ExcessMessages,
-            description,
-            ProblemDetails::default(),
+            symptom,
+            ProblemDetails::NONE,
         );
     }
 
-    fn report_storm(&mut self, storm_kind: StormKind) {
-        let ends_run = self.limits.max_lines_per_second.is_some();
-        if storm_kind != StormKind::LineRate {
+    fn report_storm(&mut self, criterion: StormCriterion) {
+        let stops_run = self.limits.max_lines_per_second.is_some();
+        if !matches!(criterion, StormCriterion::LineRate { .. }) {
             self.storm.sample = Sample::default();
             for message in self.router.messages() {
                 let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
@@ -241,74 +238,25 @@ impl Engine<'_> {
                     message.src.to_string(),
                     message.dest.to_string(),
                 );
-                let text = || quote(message.body.get().as_bytes());
+                let text = || message.excerpt();
                 self.storm.sample.add(Some(kind), Some(message.id), text);
             }
         }
-        let description = self.describe_storm(storm_kind, ends_run);
-        let details = ProblemDetails {
-            hint: self.storm_hint(),
-            message: self
-                .storm
-                .sample
-                .most_frequent()
-                .and_then(|(_, most)| most.message),
-            ..ProblemDetails::default()
-        };
+        let symptom = Symptom::Storm(Storm {
+            criterion,
+            ops: self.recorder.op_count,
+            sample: self.storm.sample.summarize(),
+            has_zero_latency: self.plan.options.latency == Some(0.0),
+            stops_run,
+        });
+        let most_frequent = self.storm.sample.most_frequent();
+        let details = ProblemDetails::message(most_frequent.and_then(|(_, most)| most.message));
         let busiest = self.storm.busiest_node();
         self.storm.is_reported = true;
-        self.abort_reason = ends_run.then_some("a storm of messages ended the run");
-        self.report_problem(busiest, Problem::MessageStorm, description, details);
-    }
-
-    fn describe_storm(&self, storm_kind: StormKind, ends_run: bool) -> String {
-        let storm = &self.storm;
-        let busiest = storm.busiest_node();
-        let ops = match self.recorder.op_count {
-            0 => "before the first operation of a client".to_owned(),
-            1 => "and there had been 1 operation by then".to_owned(),
-            ops => format!("and there had been {ops} operations by then"),
-        };
-        let at_s = self.now_ns as f64 / 1e9;
-        let mut description = "A storm of messages: ".to_owned();
-        description += &match storm_kind {
-            StormKind::LineRate => format!(
-                "between {from_s} s and {to_s} s of the run the nodes wrote more than {limit} \
-                 lines, {count} of them {id}, {ops}.",
-                from_s = storm.second,
-                to_s = storm.second + 1,
-                limit = storm.limit,
-                count = storm.lines_by_node[busiest],
-                id = self.nodes[busiest].id,
-            ),
-            StormKind::Amplification(count) => format!(
-                "they multiply. After {at_s:.1} s of the run {count} were on their way between \
-                 nodes at once, {ops}."
-            ),
-            StormKind::Sustained(min_in_flight) => format!(
-                "they never come to an end. After {at_s:.1} s of the run at least {min_in_flight} were on \
-                 their way between nodes at every moment, {ops}."
-            ),
-        };
-        description += &storm.sample.describe();
-        if ends_run {
-            description += " The run was ended.";
-        }
-        description
-    }
-
-    /// Returns a specific hint for this storm, or `None` if the default hint applies.
-    fn storm_hint(&self) -> Option<String> {
-        let (kind, _) = self.storm.sample.most_frequent()?;
-        let hint = sample::hint(kind);
-        let without_latency = self.plan.options.latency == Some(0.0);
-        hint.or_else(|| without_latency.then(|| ZERO_LATENCY_HINT.to_owned()))
+        self.abort_reason = stops_run.then_some(EndReason::MessageStorm);
+        self.report_problem(busiest, Problem::MessageStorm, symptom, details);
     }
 }
-
-const ZERO_LATENCY_HINT: &str = "With `--latency 0` an answer takes no time, so what answers every \
-                               answer at once is a storm as well: leave it out, or send on only \
-                               what is new.";
 
 #[cfg(test)]
 mod tests;

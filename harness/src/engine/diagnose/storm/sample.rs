@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use workloads::event::{Excerpt, StormSample};
+
 /// The `(type, src, dest)` of a message, or `None` for a line that is not a message.
 pub(super) type LineKind = Option<(String, String, String)>;
 
@@ -15,8 +17,8 @@ pub(super) struct Sample {
 /// The number of sampled lines of one kind, with an example.
 pub(super) struct SampleEntry {
     count: u64,
-    /// The first line of this kind, quoted.
-    line: String,
+    /// The first line of this kind.
+    line: Excerpt,
     /// The message ID of the first line of this kind, if it is a message.
     pub(super) message: Option<u64>,
 }
@@ -28,7 +30,7 @@ impl Sample {
         &mut self,
         kind: LineKind,
         message: Option<u64>,
-        line: impl FnOnce() -> String,
+        line: impl FnOnce() -> Excerpt,
     ) {
         self.total += 1;
         let first = || SampleEntry {
@@ -44,40 +46,19 @@ impl Sample {
         self.kinds.iter().rev().max_by_key(|(_, s)| s.count)
     }
 
-    /// Describes the most frequent kind in one sentence, with a leading space.
-    pub(super) fn describe(&self) -> String {
-        let Some((kind, SampleEntry { line, .. })) = self.most_frequent() else {
-            return String::new();
-        };
-        let total = self.total;
+    /// Returns the most frequent kind with its share of the sample.
+    pub(super) fn summarize(&self) -> Option<StormSample> {
+        let (kind, entry) = self.most_frequent()?;
         let of_type = self.kinds.iter().filter(|(k, _)| has_same_type(k, kind));
-        let percent = of_type.map(|(_, s)| s.count).sum::<u64>() * 100 / total;
-        match kind {
-            Some((kind, src, dest)) => format!(
-                " Of the last {total}, {percent}% were of type `{kind}`, most often from {src} to \
-                 {dest}, such as {line}."
-            ),
-            None => format!(" Of the last {total}, {percent}% were no messages, such as {line}."),
-        }
+        Some(StormSample {
+            total: self.total,
+            percent: of_type.map(|(_, s)| s.count).sum::<u64>() * 100 / self.total,
+            kind: kind.clone(),
+            example: entry.line.clone(),
+        })
     }
 }
 
 fn has_same_type(a: &LineKind, b: &LineKind) -> bool {
     a.as_ref().map(|a| &a.0) == b.as_ref().map(|b| &b.0)
-}
-
-/// Returns a hint for a storm of lines that are not messages between two different nodes.
-pub(super) fn hint(kind: &LineKind) -> Option<String> {
-    let text = match kind {
-        None => "Look for a loop that prints without end.",
-        Some((_, _, dest)) if dest.starts_with('c') => {
-            "Answer each request once; look for a loop that sends answers without end."
-        }
-        Some((_, src, dest)) if src == dest => {
-            "The node sends messages to itself without end. Use a timer of the language instead, \
-             and let some time pass between two of them."
-        }
-        Some(_) => return None,
-    };
-    Some(text.to_owned())
 }

@@ -39,10 +39,8 @@ fn storm_report(output: &Output) -> Option<String> {
         && let NodeEventKind::Problem(problem) = &event.kind
         && problem.problem == Problem::MessageStorm
     {
-        return Some(format!(
-            "{}: {} {}",
-            event.node, problem.description, problem.hint
-        ));
+        let text = problem.describe_with_hint(&event.node, event.time_ns);
+        return Some(format!("{}: {text}", event.node));
     }
     None
 }

@@ -4,7 +4,11 @@ use super::*;
 
 fn parse(stderr: &str) -> String {
     let lines: Vec<String> = stderr.lines().map(str::to_owned).collect();
-    CrashInfo::from_stderr(&lines).map_or(String::new(), |crash| crash.to_string())
+    let exit = ExitSummary {
+        restriction: None,
+        ..summarize_exit(ExitStatus::Code(1), &lines)
+    };
+    exit.describe_error().unwrap_or_default()
 }
 
 #[test]
@@ -170,24 +174,27 @@ fn parses_ruby_rust_and_csharp_errors() {
 fn exit_summary_uses_error_or_last_stderr_line() {
     let summarize = |status, stderr: &[&str]| {
         let lines: Vec<String> = stderr.iter().map(|&line| line.to_owned()).collect();
-        ExitSummary::new(status, &lines)
+        summarize_exit(status, &lines)
     };
     let failed = ExitStatus::Code(1);
     let unknown = summarize(failed, &["starting", "config is missing", ""]);
     insta::assert_snapshot!(
-        unknown.description,
-        @"exit code 1, and at the end of its stderr `config is missing`"
+        unknown.describe_status(),
+        @"exit code 1 (last line of stderr: `config is missing`)"
     );
     insta::assert_snapshot!(
-        summarize(failed, &[]).description,
-        @"exit code 1, and nothing on its stderr"
+        summarize(failed, &[]).describe_status(),
+        @"exit code 1 (stderr was empty)"
     );
     let known = summarize(failed, &["  File \"node.py\", line 8", "SyntaxError: no"]);
-    assert_eq!(known.description, "exit code 1");
-    assert_eq!(known.error.as_deref(), Some("SyntaxError: no in node.py:8"));
+    assert_eq!(known.describe_status(), "exit code 1");
+    assert_eq!(
+        known.describe_error().as_deref(),
+        Some("SyntaxError: no in node.py:8")
+    );
     let success = summarize(ExitStatus::Code(0), &["handled 17 messages"]);
     assert_eq!(
-        (success.description.as_str(), success.error),
+        (success.describe_status().as_str(), success.error),
         ("exit code 0", None)
     );
 }

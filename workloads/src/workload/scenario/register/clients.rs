@@ -1,6 +1,6 @@
 //! Generates client operations: reads, and writes of unique values.
 
-use protocol::Reply;
+use protocol::{Expected, Reply};
 use serde_json::Value;
 
 use super::mapping::{HttpMapping, KvOp};
@@ -60,7 +60,7 @@ impl Generator for RegisterGenerator {
         _: ClientContext,
         op: &GeneratedOp,
         _: &Reply,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, Expected> {
         Ok(op.value.clone())
     }
 

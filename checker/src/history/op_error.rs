@@ -1,0 +1,173 @@
+//! The errors of client operations.
+
+use serde::{Deserialize, Serialize};
+
+/// The reason why an operation did not complete with `ok`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct OpError {
+    /// The protocol error code or the HTTP status, if the node responded with one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<i64>,
+    /// A short name, such as `timeout`, `key-does-not-exist`, `malformed-reply` or `node-down`.
+    pub name: String,
+    /// The output of the node, such as its error message. Never a text of the harness.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub text: String,
+    /// The observation of the harness, unless the node reported the error itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<ErrorCause>,
+}
+
+/// The observation from which the harness concluded that an operation did not succeed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "the variants describe their fields")]
+pub enum ErrorCause {
+    /// No response arrived in time.
+    Timeout { timeout_ms: u64 },
+    /// No response arrived in time, and `node` wrote the error's text without a newline.
+    MissingNewline { node: String, timeout_ms: u64 },
+    /// The nemesis has killed the node, so no request was sent.
+    NodeDown,
+    /// The node is restarting, so no request was sent.
+    NodeStarting,
+    /// The node has exited, so no request was sent.
+    NodeExited,
+    /// The node has not responded to `init`, so no request was sent.
+    NodeNotInitialized,
+    /// The nemesis killed the node while the request was pending.
+    KilledWhilePending,
+    /// The node exited while the request was pending.
+    ExitedWhilePending,
+    /// The run ended while the request was pending.
+    RunEnded(EndReason),
+    /// The response granted a lease that had already expired.
+    LeaseExpired,
+    /// The connection was not established.
+    ConnectionRefused,
+    /// The connection ended before the response was complete.
+    ConnectionClosed,
+    /// The response was not HTTP.
+    NotHttp,
+    /// An HTTP response did not show success. The error's text is the start of its body.
+    /// `unmatched` has the path and the pattern of each field that a 2xx response lacked.
+    HttpResponse { unmatched: Vec<(String, String)> },
+}
+
+/// The reason why a run ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
+#[serde(rename_all = "kebab-case")]
+pub enum EndReason {
+    /// All phases are complete.
+    #[strum(serialize = "the run ended")]
+    Complete,
+    /// A signal, a limit or a failure of the host stopped the run. The verdict has the details.
+    #[strum(serialize = "the run was stopped")]
+    Stopped,
+    /// No further event can occur.
+    #[strum(serialize = "all nodes are idle and no events are pending")]
+    Idle,
+    /// A check failed, and the run stops at its first violation.
+    #[strum(serialize = "the run was stopped at its first violation")]
+    Violation,
+    /// A continuation of `blame` reached its deadline.
+    #[strum(serialize = "the run was stopped at its deadline")]
+    Deadline,
+    /// The nodes caused a message storm.
+    #[strum(serialize = "a message storm stopped the run")]
+    MessageStorm,
+    /// A node is in an endless loop.
+    #[strum(serialize = "an endless loop ended the run")]
+    EndlessLoop,
+    /// The cluster did not form, or an adapter failed.
+    #[strum(serialize = "the scenario or its adapter failed")]
+    SetupFailed,
+    /// The services reached their memory limit.
+    #[strum(serialize = "the services reached their memory limit")]
+    ServiceOutOfMemory,
+}
+
+impl OpError {
+    /// Creates an error without a cause, such as one that the node reported.
+    #[must_use]
+    pub fn new(code: Option<i64>, name: &str, text: &str) -> Self {
+        Self {
+            code,
+            name: name.to_owned(),
+            text: text.to_owned(),
+            cause: None,
+        }
+    }
+
+    /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`).
+    #[must_use]
+    pub fn is_temporary(&self) -> bool {
+        matches!(self.code, Some(0 | 11)) || self.name == "status" && self.code >= Some(500)
+    }
+
+    /// Returns whether the request never reached a node.
+    #[must_use]
+    pub fn was_not_sent(&self) -> bool {
+        matches!(self.name.as_str(), "node-down" | "connection-refused")
+    }
+
+    /// Describes the cause, or returns the node's own message, which may be empty.
+    #[must_use]
+    pub fn message(&self) -> String {
+        let Some(cause) = &self.cause else {
+            return self.text.clone();
+        };
+        match cause {
+            ErrorCause::Timeout { timeout_ms } => format!("no response within {timeout_ms} ms"),
+            ErrorCause::MissingNewline { node, timeout_ms } => format!(
+                "{node} wrote a message without a newline: `{}`, so the request timed out after \
+                 {timeout_ms} ms",
+                self.text
+            ),
+            ErrorCause::NodeDown => "the node is down".into(),
+            ErrorCause::NodeStarting => "the node is starting".into(),
+            ErrorCause::NodeExited => "the node has exited".into(),
+            ErrorCause::NodeNotInitialized => "the node has not responded to init".into(),
+            ErrorCause::KilledWhilePending => "the node was killed before it responded".into(),
+            ErrorCause::ExitedWhilePending => "the node exited before it responded".into(),
+            ErrorCause::RunEnded(reason) => reason.to_string(),
+            ErrorCause::LeaseExpired => "the lease expired before the response arrived".into(),
+            ErrorCause::ConnectionRefused => "connection refused".into(),
+            ErrorCause::ConnectionClosed => "connection closed before the response".into(),
+            ErrorCause::NotHttp => "the response was not HTTP".into(),
+            ErrorCause::HttpResponse { unmatched } => self.describe_http_response(unmatched),
+        }
+    }
+
+    fn describe_http_response(&self, unmatched: &[(String, String)]) -> String {
+        let mut words = Vec::from_iter(self.code.map(|status| format!("status {status}")));
+        let body = Vec::from_iter(self.text.split_whitespace()).join(" ");
+        words.extend((!body.is_empty()).then(|| format!("`{body}`")));
+        let describe = |(path, pattern): &(_, _)| format!("without {pattern} in `{path}`");
+        words.extend(unmatched.iter().map(describe));
+        words.join(" ")
+    }
+}
+
+impl From<ErrorCause> for OpError {
+    fn from(cause: ErrorCause) -> Self {
+        let name = match cause {
+            ErrorCause::Timeout { .. } | ErrorCause::MissingNewline { .. } => "timeout",
+            ErrorCause::NodeDown
+            | ErrorCause::NodeStarting
+            | ErrorCause::NodeExited
+            | ErrorCause::NodeNotInitialized => "node-down",
+            ErrorCause::KilledWhilePending | ErrorCause::ExitedWhilePending => "node-lost",
+            ErrorCause::RunEnded(_) => "interrupted",
+            ErrorCause::LeaseExpired => "expired",
+            ErrorCause::ConnectionRefused => "connection-refused",
+            ErrorCause::ConnectionClosed => "connection-reset",
+            ErrorCause::NotHttp => "malformed-answer",
+            ErrorCause::HttpResponse { .. } => "status",
+        };
+        Self {
+            cause: Some(cause),
+            ..Self::new(None, name, "")
+        }
+    }
+}

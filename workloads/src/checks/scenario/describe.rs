@@ -1,0 +1,134 @@
+//! Describes the failure of a `[[check]]`, from its definition and the recorded outcome.
+
+use checker::formatting::format_list;
+
+use crate::event::{CheckFailure, ExitStatus, PartialResponse, TaskOutcome};
+use crate::workload::scenario::{Check, CheckTarget};
+
+/// Describes the failure, followed by the check's own explanation.
+pub(super) fn describe_failure(check: &Check, failure: &CheckFailure) -> String {
+    let target = &check.target;
+    let message = match failure {
+        CheckFailure::Forbidden => Some(format!(
+            "Forbidden outcome: {}.",
+            describe_condition(target)
+        )),
+        _ => describe_unmet_condition(target, failure),
+    };
+    // A failure fits its check, unless the files of a recorded run were edited.
+    let message = message.unwrap_or_else(|| format!("Failed with {}.", failure.kind()));
+    match &check.explanation {
+        Some(explanation) => format!("{message} {}", explanation.trim()),
+        None => message,
+    }
+}
+
+fn describe_condition(target: &CheckTarget) -> String {
+    match target {
+        CheckTarget::File { path, expected } => format!("{path} has {}", expected.describe()),
+        CheckTarget::Exit { process, code } => format!("{process} exited with code {code}"),
+        CheckTarget::Http {
+            process,
+            path,
+            status,
+            expected,
+        } => {
+            let mut text = format!("GET {path} on {process} returned status {status}");
+            text.extend(
+                expected
+                    .as_ref()
+                    .map(|it| format!(" and {}", it.describe())),
+            );
+            text
+        }
+        CheckTarget::Traffic(all) => {
+            format_list(&Vec::from_iter(all.iter().map(ToString::to_string)))
+        }
+    }
+}
+
+fn describe_unmet_condition(target: &CheckTarget, failure: &CheckFailure) -> Option<String> {
+    Some(match (target, failure) {
+        (CheckTarget::File { path, expected }, CheckFailure::WrongFile(mismatch)) => {
+            format!("{path}: {}.", expected.describe_mismatch(mismatch))
+        }
+        (CheckTarget::File { path, .. }, _) => describe_missing_file(path, failure)?,
+        (CheckTarget::Exit { process, code }, CheckFailure::WrongExit(outcome)) => {
+            format!("{process} {}.", describe_task(outcome, *code))
+        }
+        (CheckTarget::Traffic(all), CheckFailure::NoTraffic(index)) => {
+            format!("No {} crossed a link.", all.get(*index)?)
+        }
+        (
+            CheckTarget::Http {
+                process,
+                path,
+                status,
+                expected,
+            },
+            _,
+        ) => {
+            let detail = match failure {
+                CheckFailure::WrongStatus(actual) => {
+                    format!("returned status {actual}, expected {status}")
+                }
+                CheckFailure::WrongBody(mismatch) => expected.as_ref()?.describe_mismatch(mismatch),
+                CheckFailure::Refused => "connection refused".to_owned(),
+                CheckFailure::NoResponse { timeout_s, partial } => {
+                    describe_partial(partial, *timeout_s)
+                }
+                _ => return None,
+            };
+            format!("GET {path} on {process}: {detail}.")
+        }
+        _ => return None,
+    })
+}
+
+fn describe_missing_file(path: &str, failure: &CheckFailure) -> Option<String> {
+    Some(match failure {
+        CheckFailure::NoFile => format!("{path} was not created."),
+        CheckFailure::UnreadableFile(error) => format!("Cannot read {path}: {error}."),
+        CheckFailure::OwnerCrashed { process, exit } => {
+            let error = exit
+                .describe_error()
+                .map_or_else(String::new, |it| it + ". ");
+            let status = exit.describe_status();
+            format!("{error}{process} exited with {status} before writing {path}.")
+        }
+        _ => return None,
+    })
+}
+
+fn describe_task(outcome: &TaskOutcome, expected: i32) -> String {
+    match outcome {
+        TaskOutcome::Exited(exit) => match exit.status {
+            ExitStatus::Code(code) => format!("exited with code {code}, expected {expected}"),
+            _ => format!("ended with {}", exit.describe_status()),
+        },
+        TaskOutcome::TimedOut => "did not exit before its timeout".to_owned(),
+        TaskOutcome::StartFailed(error) => {
+            format!("could not be started: {}", error.describe_with_hint())
+        }
+        TaskOutcome::NotRun => "was not run".to_owned(),
+        TaskOutcome::Killed => "was killed".to_owned(),
+        TaskOutcome::Running => "is still running".to_owned(),
+    }
+}
+
+fn describe_partial(partial: &PartialResponse, timeout_s: Option<u64>) -> String {
+    let when = match timeout_s {
+        Some(timeout_s) => format!("after {timeout_s} seconds"),
+        None => "when the connection closed".to_owned(),
+    };
+    match partial {
+        PartialResponse::Nothing => format!("no response {when}"),
+        PartialResponse::Incomplete(None) => format!("the response was incomplete {when}"),
+        PartialResponse::Incomplete(Some(length)) => {
+            format!("the body was still shorter than its Content-Length of {length} {when}")
+        }
+        PartialResponse::NotHttp(text) => {
+            format!("expected an HTTP response, but received data starting with {text:?}")
+        }
+    }
+}
