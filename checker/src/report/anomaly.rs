@@ -33,17 +33,14 @@ pub struct Anomaly<Id = u64> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step<Id>>,
     /// The operations involved, by the 0-based index of their invocation. Index 6 is `op 7`.
-    #[serde(default)]
     pub ops: Vec<Id>,
     /// The operations that form a counterexample: those that the explanation mentions and those
     /// they depend on. Present if the history was checked against a model.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witness: Vec<Id>,
     /// The ids of the messages involved.
-    #[serde(default)]
     pub messages: Vec<u64>,
     /// The nodes involved.
-    #[serde(default)]
     pub nodes: Vec<String>,
 }
 
@@ -258,16 +255,5 @@ mod tests {
             );
             assert!(!steps.any(|step| anomaly.summary.contains(&step.text)));
         }
-    }
-
-    #[test]
-    fn loads_anomaly_of_earlier_version() {
-        let json = r#"{"type":"cas-circle","summary":"s","ops":[6],"messages":[],"nodes":[]}"#;
-        let anomaly: Anomaly = serde_json::from_str(json).expect("an anomaly");
-        let expected = Anomaly {
-            ops: vec![6],
-            ..Anomaly::new(AnomalyKind::Unknown, "s")
-        };
-        assert_eq!(anomaly, expected);
     }
 }

@@ -58,10 +58,8 @@ pub struct CheckResult {
     /// A short explanation of the verdict.
     pub summary: String,
     /// The anomalies found, most informative first. Only the first few are kept.
-    #[serde(default)]
     pub anomalies: Vec<Anomaly>,
     /// Measurements that do not affect the verdict.
-    #[serde(default)]
     pub figures: CheckStats,
 }
 

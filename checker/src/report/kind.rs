@@ -25,12 +25,10 @@ macro_rules! anomaly_kinds {
         #[non_exhaustive]
         pub enum AnomalyKind {
             $(#[doc = $meaning] $kind,)+
-            /// An id that is not in the catalogue, read from a document that another version wrote.
-            Unknown,
         }
 
         impl AnomalyKind {
-            /// All kinds except [`Self::Unknown`], grouped by topic.
+            /// All kinds, grouped by topic.
             pub const ALL: &'static [Self] = &[$(Self::$kind,)+];
         }
 
@@ -43,7 +41,6 @@ macro_rules! anomaly_kinds {
                 example: concat!($($example)?),
                 hint: concat!($($hint)?),
             },)+
-            KindDef { id: "unknown", label: "unknown", meaning: "", example: "", hint: "" },
         ];
     };
 }
@@ -141,7 +138,8 @@ impl Serialize for AnomalyKind {
 impl<'de> Deserialize<'de> for AnomalyKind {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let id = String::deserialize(deserializer)?;
-        Ok(Self::from_id(&id).unwrap_or(Self::Unknown))
+        let unknown = || serde::de::Error::custom(format!("unknown anomaly type `{id}`"));
+        Self::from_id(&id).ok_or_else(unknown)
     }
 }
 

@@ -35,7 +35,7 @@ pub use targets::{Aim, RareMessage};
 /// j and the responses received.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
-    /// Format and version of this document.
+    /// The format of the run directory.
     pub schema: String,
     /// The version of Splitbrain that generated the plan.
     pub version: String,
@@ -135,7 +135,7 @@ impl Plan {
         validate_options(&options)?;
         let scenario = resolve_workload(&options).ok().and_then(|it| it.scenario);
         let mut plan = Self {
-            schema: validate::SCHEMA.to_owned(),
+            schema: results::run_dir::FORMAT.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             bin,
             dir: None,

@@ -7,9 +7,6 @@ use super::{
     ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, Trigger, validate_options,
 };
 
-/// The schema identifier of plan files.
-pub(super) const SCHEMA: &str = "splitbrain/plan/1";
-
 impl Plan {
     /// Checks that the plan is consistent and can be executed.
     ///
@@ -17,12 +14,6 @@ impl Plan {
     ///
     /// Returns the first inconsistency or out-of-range value.
     pub fn validate(&self) -> Result<(), PlanError> {
-        if self.schema != SCHEMA {
-            let schema = &self.schema;
-            return Err(PlanError::Invalid(format!(
-                "unsupported format `{schema}`, expected `{SCHEMA}`"
-            )));
-        }
         validate_options(&self.options)?;
         let nodes = self.options.node_count;
         if let Some(scenario) = resolve_workload(&self.options)
@@ -132,11 +123,7 @@ mod tests {
         let original = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
         assert_eq!(original.validate(), Ok(()));
         type Edit = fn(&mut Plan);
-        let edits: [(Edit, &str); 7] = [
-            (
-                |p| p.schema = "splitbrain/plan/9".to_owned(),
-                "unsupported format",
-            ),
+        let edits: [(Edit, &str); 6] = [
             (
                 |p| p.options.node_count = 1_000_000_000,
                 "--node-count must be",

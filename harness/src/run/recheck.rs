@@ -36,11 +36,6 @@ pub fn recheck(
         checks.on_interrupt();
     }
     let mut check_results = checks.finish().checks;
-    if verdict.confinement.sandbox_open.is_empty() {
-        // Only runs from older versions have an empty `sandbox_open`. Their journals do not record
-        // which node wrote a message, so the side-channel check cannot be recomputed.
-        check_results.retain(|check| check.name != workloads::SIDE_CHANNEL);
-    }
     let copied = verdict
         .checks
         .iter()

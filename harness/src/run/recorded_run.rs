@@ -19,8 +19,8 @@ pub struct RecordedRun {
     pub plan: Plan,
     /// The verdict, or `None` if the run was killed before it finished.
     pub verdict: Option<VerdictDocument>,
-    /// The contents of `environment.json`, or `None` if the run was recorded by an older version.
-    pub environment: Option<EnvironmentDocument>,
+    /// The contents of `environment.json`.
+    pub environment: EnvironmentDocument,
 }
 
 /// An error from opening a recorded run.
@@ -38,18 +38,6 @@ pub enum OpenRunError {
     /// The workload file is invalid, for example because it was edited.
     #[error("invalid workload file:\n\n{0}")]
     Workload(#[from] FileErrors),
-    /// The run is a cluster run from a version that stored no plan for it.
-    #[error(
-        "cannot replay {}: an older version recorded this cluster run without a plan. To start a \
-         new run, use `{rerun_command}`",
-        path.display()
-    )]
-    Cluster {
-        /// The run directory.
-        path: PathBuf,
-        /// The command that starts a new run with the same settings.
-        rerun_command: String,
-    },
     /// The plan is inconsistent, for example because it was edited.
     #[error("invalid plan {}: {source}", path.display())]
     InvalidPlan {
@@ -58,12 +46,8 @@ pub enum OpenRunError {
         /// The validation error.
         source: PlanError,
     },
-    /// The plan file cannot be parsed by this version.
-    #[error(
-        "cannot parse the plan {}: {source}. The file may have been edited or created by another \
-         version of Splitbrain",
-        path.display()
-    )]
+    /// The plan file cannot be parsed.
+    #[error("cannot parse the plan {}: {source}", path.display())]
     MalformedPlan {
         /// The plan file.
         path: PathBuf,
@@ -79,7 +63,6 @@ impl OpenRunError {
         match self {
             Self::NotFound { .. } => Exit::NoInput,
             Self::Directory(error) => error.exit_code(),
-            Self::Cluster { .. } => Exit::Usage,
             Self::MalformedPlan { .. } | Self::InvalidPlan { .. } | Self::Workload(_) => {
                 Exit::BadData
             }
@@ -92,7 +75,7 @@ impl RecordedRun {
     ///
     /// # Errors
     ///
-    /// Fails if the run does not exist, is an old cluster run, or has unreadable or invalid files.
+    /// Fails if the run does not exist, is in another format, or has unreadable or invalid files.
     pub fn open(path: &Path) -> Result<Self, OpenRunError> {
         // Resolve symlinks now: `latest` may point to another run by the time of the comparison.
         let Ok(real) = path.canonicalize() else {
@@ -108,19 +91,8 @@ impl RecordedRun {
             false => None,
         };
         let scenario = std::fs::read_to_string(directory.path().join(SCENARIO_FILE)).ok();
-        let plan = match load_plan(&directory, scenario.as_deref()) {
-            Err(OpenRunError::MalformedPlan { .. })
-                if scenario.is_some() && !has_schema(&directory) =>
-            {
-                return Err(OpenRunError::Cluster {
-                    path: directory.path().to_owned(),
-                    rerun_command: verdict.map_or("splitbrain cluster".to_owned(), |it| it.replay),
-                });
-            }
-            plan => plan?,
-        };
         Ok(Self {
-            plan,
+            plan: load_plan(&directory, scenario.as_deref())?,
             verdict,
             environment: directory.read_environment()?,
             directory,
@@ -155,10 +127,7 @@ impl RecordedRun {
         };
         // For a bare program name, use the path that it resolved to in the run, because `PATH` may
         // have changed since.
-        let mut files = self
-            .environment
-            .iter()
-            .flat_map(|environment| &environment.program);
+        let mut files = self.environment.program.iter();
         if let Some(found) = files.find(|file| file.role == FileRole::Program)
             && program.is_bare_name()
             && Path::new(&found.path).is_file()
@@ -169,10 +138,11 @@ impl RecordedRun {
             (!program.has_bin() || program.bin.exists())
                 && program.cluster_dir.iter().all(|dir| dir.exists())
         };
-        let original_dir = self.environment.as_ref().map(|e| Path::new(&e.directory));
-        match original_dir.map(|directory| program.to_absolute(directory)) {
-            Some(anchored) if is_present(&anchored) => anchored,
-            _ => program,
+        let anchored = program.to_absolute(Path::new(&self.environment.directory));
+        if is_present(&anchored) {
+            anchored
+        } else {
+            program
         }
     }
 
@@ -182,24 +152,19 @@ impl RecordedRun {
     pub fn is_recorded_by_current_user(&self) -> bool {
         let scenario = self.plan.options.workload_text.as_deref();
         let scenario = scenario.filter(|text| workloads::loader::is_scenario_file(text));
-        self.environment.as_ref().is_some_and(|environment| {
-            environment.seal.is_some()
-                && environment.seal
-                    == super::auth_tag::program_mac(
-                        &self.program(),
-                        &environment.variables,
-                        scenario,
-                    )
-        })
+        let EnvironmentDocument {
+            seal, variables, ..
+        } = &self.environment;
+        seal.is_some()
+            && *seal == super::auth_tag::program_mac(&self.program(), variables, scenario)
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.
     #[must_use]
     pub fn is_real_time(&self) -> bool {
-        match (&self.verdict, &self.environment) {
-            (Some(verdict), _) => verdict.time_mode == TimeMode::Real,
-            (None, Some(environment)) => environment.time == "real",
-            (None, None) => true,
+        match &self.verdict {
+            Some(verdict) => verdict.time_mode == TimeMode::Real,
+            None => self.environment.time == "real",
         }
     }
 
@@ -222,12 +187,6 @@ impl RecordedRun {
         let mut free = names.map(|n| parent.join(n)).filter(|path| !is_taken(path));
         free.next().unwrap_or_else(|| parent.join(name))
     }
-}
-
-fn has_schema(directory: &RunDir) -> bool {
-    let plan =
-        serde_json::from_str::<serde_json::Value>(&directory.read_plan().unwrap_or_default());
-    plan.is_ok_and(|plan| plan.get("schema").is_some())
 }
 
 /// Reads the plan of a run with its workload or scenario, and validates it, because the files may

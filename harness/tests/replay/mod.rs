@@ -262,5 +262,13 @@ fn shrink_and_replay_reject_invalid_input() {
     plan["options"]["node_count"] = Value::from(1_000_000_000);
     let expected_error = "--node-count must be from 1 to 1000, not 1000000000";
     assert_corruption_rejected("plan.json", plan.to_string().as_bytes(), expected_error);
-    assert_corruption_rejected("plan.json", b"{}", "cannot parse the plan");
+    plan["options"] = Value::from(3);
+    assert_corruption_rejected(
+        "plan.json",
+        plan.to_string().as_bytes(),
+        "cannot parse the plan",
+    );
+    plan["schema"] = Value::from("splitbrain/run/0");
+    let expected_error = "expected splitbrain/run/1, found splitbrain/run/0";
+    assert_corruption_rejected("plan.json", plan.to_string().as_bytes(), expected_error);
 }

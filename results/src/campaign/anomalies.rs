@@ -56,10 +56,8 @@ pub struct CellFailure {
     /// The anomaly id, or the name of the check that did not pass.
     pub cause: String,
     /// The seriousness of the anomaly.
-    #[serde(default)]
     pub category: Category,
     /// The number of runs that had this anomaly.
-    #[serde(default)]
     pub runs: usize,
     /// The 1-based number of the first run within its cell.
     pub after_seeds: u32,
@@ -70,7 +68,6 @@ pub struct CellFailure {
     /// A short description of the anomaly in the first run.
     pub summary: String,
     /// The faults that were enabled in all of these runs, but not in all runs of the cell.
-    #[serde(default)]
     pub common_faults: Vec<String>,
 }
 
@@ -116,7 +113,6 @@ pub struct AnomalyCount {
     /// The number of runs that had this anomaly.
     pub runs: usize,
     /// The faults that were enabled in all of these runs, but not in all other runs.
-    #[serde(default)]
     pub common_faults: Vec<String>,
     /// One run that had it.
     pub example: ExampleRun,

@@ -27,7 +27,6 @@ pub struct CampaignDocument {
     /// A hash of the ids, verdicts and journals of all completed runs.
     pub results_hash: String,
     /// Each kind of anomaly that was found, with safety violations first.
-    #[serde(default)]
     pub anomalies: Vec<AnomalyCount>,
     /// The result for each combination of program and options, excluding self-checks.
     pub cells: Vec<CellResult>,

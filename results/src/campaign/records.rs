@@ -35,9 +35,8 @@ pub struct Manifest {
 
 /// The time and the version of the code at which a campaign started. Orders by time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(default)]
 pub struct Origin {
-    /// The time in UTC, as `2026-01-31T23:59:59.999Z`. Empty in results of older versions.
+    /// The time in UTC, as `2026-01-31T23:59:59.999Z`.
     pub date: String,
     /// The git commit of the directory that contains the campaign file, if there is one.
     pub commit: Option<String>,

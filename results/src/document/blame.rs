@@ -19,7 +19,6 @@ pub struct BlameDocument {
     /// The time at which continuations were stopped, unless they ran to the end.
     pub deadline_ns: Option<u64>,
     /// If set, a failure counts only if it occurs at most this long before or after the violation.
-    #[serde(default)]
     pub tolerance_ns: Option<u64>,
     /// The points before and after the rise of the failure rate, if there is one.
     pub rise: Option<BlameRise>,

@@ -83,7 +83,6 @@ pub struct AnomalyView {
     pub steps: Vec<String>,
     /// For each step, the ordering of two operations that it states, or null. Operations are
     /// identified by their `line`.
-    #[serde(default)]
     pub edges: Vec<Option<Edge>>,
     /// The operations that form the counterexample, in order of invocation.
     pub ops: Vec<WitnessOp>,
@@ -101,7 +100,6 @@ pub struct WitnessOp {
     /// The process that invoked the operation.
     pub process: String,
     /// The function name, such as `write` (Jepsen's `:f`).
-    #[serde(default)]
     pub f: String,
     /// The function and its value, such as `write 3` or `read 4`.
     pub op: String,
@@ -125,10 +123,8 @@ pub struct UndecidedObject {
     /// The last line of the file that concerns this object.
     pub last_line: u32,
     /// The number of events, counted from the first, that the search explored exhaustively.
-    #[serde(default)]
     pub explored_events: u64,
     /// The total number of events for this object.
-    #[serde(default)]
     pub events: u64,
     /// Properties that were verified for the object's whole history, one sentence each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -159,7 +155,6 @@ pub struct StalenessStats {
     pub reads: u64,
     /// The number of reads that returned the latest acknowledged write or a concurrent one, as
     /// overlapping read and write quorums guarantee.
-    #[serde(default)]
     pub quorum_visible_reads: u64,
     /// The number of reads that returned a value that had definitely been overwritten.
     pub stale_reads: u64,

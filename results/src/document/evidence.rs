@@ -8,10 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Evidence {
     /// The operations, in order of invocation.
-    #[serde(default)]
     pub ops: Vec<EvidenceOp>,
     /// The messages, sorted by id.
-    #[serde(default)]
     pub messages: Vec<EvidenceMessage>,
     /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]

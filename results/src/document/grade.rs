@@ -17,10 +17,8 @@ pub struct GradeDocument {
     /// The name of the suite.
     pub suite: String,
     /// The title of the suite.
-    #[serde(default)]
     pub title: String,
     /// The program that was graded, and its arguments.
-    #[serde(default)]
     pub bin: Vec<String>,
     /// The points earned.
     pub points: u32,
@@ -29,7 +27,6 @@ pub struct GradeDocument {
     /// The combined verdict of all items.
     pub verdict: Verdict,
     /// The command that repeats this grading.
-    #[serde(default)]
     pub replay: String,
     /// The sandbox that the programs ran in.
     #[serde(flatten)]
@@ -119,7 +116,6 @@ pub struct ItemResult {
     /// The item id.
     pub id: String,
     /// A short description of the item.
-    #[serde(default)]
     pub title: String,
     /// The verdict for this item.
     pub verdict: Verdict,
@@ -130,10 +126,8 @@ pub struct ItemResult {
     /// Whether the item checks so little that passing it is weak evidence of correctness.
     pub weak: bool,
     /// The time taken, in seconds.
-    #[serde(default)]
     pub time_s: f64,
     /// The reason for a failure, or a warning about an item that passed.
-    #[serde(default)]
     pub note: String,
     /// A short label for the cause of the failure. Items that failed for the same reason have the
     /// same label.
@@ -274,7 +268,6 @@ pub struct Mismatch {
     /// The closest line of the actual output, if any.
     pub actual: Option<String>,
     /// A description of the difference.
-    #[serde(default)]
     pub what: String,
 }
 

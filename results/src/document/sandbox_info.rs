@@ -5,9 +5,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The sandbox that the programs ran in. Documents from earlier versions omit these fields.
+/// The sandbox that the programs ran in.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
 pub struct SandboxInfo {
     /// The degree of isolation that the sandbox provided.
     pub sandbox: SandboxLevel,

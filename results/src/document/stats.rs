@@ -14,13 +14,11 @@ pub struct Stats {
     /// The operation counts for each function.
     pub by_f: BTreeMap<String, OpCounts>,
     /// The number of operations that overlapped a fault.
-    #[serde(default)]
     pub during_faults: u64,
     /// The counts of network messages.
     pub messages: MessageCounts,
     /// The traffic on the links of a cluster. Null for nodes that communicate over stdin and
     /// stdout.
-    #[serde(default)]
     pub links: Option<LinkCounts>,
     /// The number of syncs, such as `fsync`, in the main phase. Present only if the run can lose
     /// power.

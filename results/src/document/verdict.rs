@@ -17,7 +17,6 @@ pub struct VerdictDocument {
     /// The combined verdict of all checks.
     pub verdict: Verdict,
     /// A short summary of the result.
-    #[serde(default)]
     pub summary: String,
     /// The name of the workload or scenario.
     pub workload: String,
@@ -28,7 +27,6 @@ pub struct VerdictDocument {
     /// The clock that the run used.
     pub time_mode: TimeMode,
     /// The determinism of the run.
-    #[serde(default)]
     pub level: DeterminismLevel,
     /// The reasons why the run is not fully deterministic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -216,7 +214,6 @@ pub struct NodeReport {
     /// the run.
     pub exit: Option<NodeExit>,
     /// The number of times that the node's process was started.
-    #[serde(default)]
     pub starts: u32,
     /// The path of the node's stderr log, relative to the run directory.
     pub stderr: String,

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::exit::Exit;
+use crate::quote::escape_and_truncate_end;
 
 /// An error from creating, writing or reading a run directory.
 #[derive(Debug, thiserror::Error)]
@@ -79,6 +80,20 @@ pub enum RunDirError {
         /// The directory.
         path: PathBuf,
     },
+    /// Another version of Splitbrain wrote the directory.
+    #[error(
+        "{} was recorded in an unsupported format: expected {}, found {}. Run the test again, or \
+         use the version of Splitbrain that recorded it",
+        path.display(),
+        super::FORMAT,
+        format.as_deref().map_or("none".into(), |it| escape_and_truncate_end(it, 40))
+    )]
+    UnsupportedFormat {
+        /// The directory.
+        path: PathBuf,
+        /// The format that its plan names.
+        format: Option<String>,
+    },
     /// The directory has no `plan.json`.
     #[error(
         "{} is not a run directory: it has no plan.json. Use `splitbrain list runs` to see the \
@@ -103,7 +118,9 @@ impl RunDirError {
                 Exit::BadData
             }
             Self::Read { .. } => Exit::Io,
-            Self::Parse { .. } | Self::HashMismatch { .. } => Exit::BadData,
+            Self::Parse { .. } | Self::HashMismatch { .. } | Self::UnsupportedFormat { .. } => {
+                Exit::BadData
+            }
             Self::NotARunDir { .. } | Self::NoResult { .. } => Exit::NoInput,
         }
     }

@@ -24,7 +24,7 @@ mod usage;
 
 use std::path::{Path, PathBuf};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
@@ -44,6 +44,9 @@ pub use tail::read_tail;
 pub use usage::{disk_usage, exceeds_size, trim_to_size};
 
 use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
+
+/// The format of all files in a run directory. It is the `schema` field of the plan.
+pub const FORMAT: &str = "splitbrain/run/1";
 
 /// File name of the plan, which holds everything that is decided before the run starts.
 pub const PLAN_FILE: &str = "plan.json";
@@ -123,17 +126,19 @@ impl RunDir {
     ///
     /// # Errors
     ///
-    /// Fails if the directory has no `plan.json`.
+    /// Fails if the directory has no readable `plan.json`, or is not in the current [`FORMAT`].
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
-        if path.join(PLAN_FILE).is_file() {
-            Ok(Self {
-                path: path.to_owned(),
-                _lock: None,
-            })
-        } else {
-            Err(RunDirError::NotARunDir {
-                path: path.to_owned(),
-            })
+        #[derive(Deserialize)]
+        struct PlanHeader {
+            schema: Option<String>,
+        }
+        let path = path.to_owned();
+        if !path.join(PLAN_FILE).is_file() {
+            return Err(RunDirError::NotARunDir { path });
+        }
+        match read_json::<PlanHeader>(&path.join(PLAN_FILE))?.schema {
+            Some(format) if format == FORMAT => Ok(Self { path, _lock: None }),
+            format => Err(RunDirError::UnsupportedFormat { path, format }),
         }
     }
 
@@ -192,13 +197,9 @@ impl RunDir {
         write_json(&self.path.join(ENVIRONMENT_FILE), environment)
     }
 
-    /// Reads the environment of the run. Returns `None` for runs from older versions, which did not
-    /// record it.
-    pub fn read_environment(&self) -> Result<Option<EnvironmentDocument>, RunDirError> {
-        if !self.path.join(ENVIRONMENT_FILE).is_file() {
-            return Ok(None);
-        }
-        read_json(&self.path.join(ENVIRONMENT_FILE)).map(Some)
+    /// Reads the environment of the run.
+    pub fn read_environment(&self) -> Result<EnvironmentDocument, RunDirError> {
+        read_json(&self.path.join(ENVIRONMENT_FILE))
     }
 
     /// Reads the custom workload file. Returns `None` if the run used a built-in workload.

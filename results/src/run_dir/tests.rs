@@ -75,7 +75,7 @@ fn replaces_previous_run() {
 fn verdict_is_written_atomically() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = RunDir::create_at(root.path()).expect("create directory");
-    dir.write_plan(&serde_json::json!({}))
+    dir.write_plan(&serde_json::json!({"schema": FORMAT}))
         .expect("write succeeds");
     dir.write_verdict(&fixtures::valid_verdict())
         .expect("write succeeds");
@@ -106,6 +106,22 @@ fn open_rejects_directory_without_run() {
     let root = tempfile::tempdir().expect("create directory");
     let error = RunDir::open(root.path()).expect_err("no run");
     assert_eq!(error.exit_code(), crate::Exit::NoInput);
+}
+
+#[test]
+fn open_rejects_other_formats() {
+    let root = tempfile::tempdir().expect("create directory");
+    let dir = RunDir::create_at(root.path()).expect("create directory");
+    for found in [Some("splitbrain/run/0"), None] {
+        dir.write_plan(&serde_json::json!({"schema": found}))
+            .expect("write succeeds");
+        let error = RunDir::open(root.path()).expect_err("another format");
+        assert_eq!(error.exit_code(), crate::Exit::BadData);
+        let RunDirError::UnsupportedFormat { format, .. } = error else {
+            panic!("unexpected error: {error}");
+        };
+        assert_eq!(format.as_deref(), found);
+    }
 }
 
 fn line(n: u64, time_ns: u64) -> Vec<u8> {

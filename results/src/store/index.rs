@@ -15,7 +15,6 @@ use serde::Deserialize;
 use super::scan::{IndexedBatch, IndexedRun, Scan, Source};
 
 const INDEX_FILE: &str = "index.sqlite";
-/// Creating `runs_by_time` fails for an index from an older version, which is then rebuilt.
 const SCHEMA: &str = "
     PRAGMA synchronous = OFF;
     CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, stamp INTEGER) WITHOUT ROWID;

@@ -90,9 +90,9 @@ fn replay_context(
     replayed: &RunDir,
     verdict: &VerdictDocument,
 ) -> ReplayContext {
-    let now = replayed.read_environment().ok().flatten();
+    let now = replayed.read_environment().ok();
     let changes = |(then, now): (&EnvironmentDocument, &EnvironmentDocument)| then.diff(now);
-    let both = recorded.environment.as_ref().zip(now.as_ref());
+    let both = now.as_ref().map(|now| (&recorded.environment, now));
     let is_changed = both.is_some_and(|(then, now)| then.has_program_changed(now));
     ReplayContext {
         retest: is_changed
@@ -109,7 +109,7 @@ fn replay_context(
 }
 
 /// Summarizes a verdict by its checks and anomaly types, excluding those about other runs.
-/// Explanations are omitted, so that old runs still replay after the wording changes.
+/// Explanations are omitted, so that a run still replays after their wording changes.
 fn summarize_verdict(verdict: &VerdictDocument) -> String {
     let checks = verdict.checks.iter().filter(|c| !depends_on_other_runs(c));
     let merged = Verdict::merge(checks.clone().map(|check| check.verdict));

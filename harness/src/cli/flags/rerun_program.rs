@@ -52,16 +52,14 @@ impl RerunProgram {
             .transpose()?;
         let workload = resolve_workload(&recorded.plan.options).map_err(CliError::usage)?;
         let mut given = self.bin.as_ref().map(|bin| Program::new(bin, &self.args));
-        match &recorded.environment {
-            Some(environment) if recorded.is_recorded_by_current_user() => {
-                // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
-                if let Some(program) = given.as_mut().filter(|it| it.is_bare_name()) {
-                    *program = program.to_absolute(&std::env::current_dir()?);
-                }
-                restore_environment(&environment.variables);
+        if recorded.is_recorded_by_current_user() {
+            // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
+            if let Some(program) = given.as_mut().filter(|it| it.is_bare_name()) {
+                *program = program.to_absolute(&std::env::current_dir()?);
             }
-            _ if self.trust || given.is_some() && workload.scenario.is_none() => {}
-            _ => confirm(recorded, workload.scenario.is_some(), command, run)?,
+            restore_environment(&recorded.environment.variables);
+        } else if !self.trust && (given.is_none() || workload.scenario.is_some()) {
+            confirm(recorded, workload.scenario.is_some(), command, run)?;
         }
         let program = recorded.program();
         let dir = self.dir.clone().or_else(|| program.cluster_dir.clone());

@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::sync::LazyLock;
 
 use clap::builder::PossibleValue;
-use clap::error::{ContextKind, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use serde::Deserialize;
 
@@ -38,13 +38,6 @@ struct HelpPage {
 
 const GLOBAL_HEADING: &str = "Global options";
 
-/// Flags that no longer exist, each with its closest replacement.
-const REMOVED_FLAGS: [(&str, &str); 3] = [
-    ("--ctrf", "--junit"),
-    ("--tap", "--junit"),
-    ("--shiviz", "--html"),
-];
-
 /// The level of detail of the help output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Layout {
@@ -65,19 +58,11 @@ pub(crate) fn get_matches(root: fn() -> Command) -> ArgMatches {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                 Layout::Brief
             }
-            _ => removed_flag_error(&error).unwrap_or(error).exit(),
+            _ => error.exit(),
         };
         let help = build_command(root(), layout).try_get_matches().err();
         help.unwrap_or(error).exit()
     })
-}
-
-/// Returns an error that names the replacement, if `error` was caused by a removed flag.
-fn removed_flag_error(error: &clap::Error) -> Option<clap::Error> {
-    let arg = error.get(ContextKind::InvalidArg)?.to_string();
-    let (flag, replacement) = REMOVED_FLAGS.iter().find(|(flag, _)| *flag == arg)?;
-    let message = format!("{flag} was removed: use {replacement} instead\n");
-    Some(clap::Error::raw(ErrorKind::UnknownArgument, message))
 }
 
 /// Writes the man page of `root`, followed by a page for each subcommand.
@@ -239,21 +224,6 @@ mod tests {
     use super::*;
     use crate::cli::args::Cli;
     use clap::{CommandFactory, Parser};
-
-    #[test]
-    fn removed_flags_name_their_replacement() {
-        let parse = |flag: &str| {
-            let parsed = Cli::command().try_get_matches_from(["splitbrain", "report", flag, "out"]);
-            removed_flag_error(&parsed.unwrap_err())
-        };
-        for (flag, replacement) in REMOVED_FLAGS {
-            let error = parse(flag).unwrap();
-            assert_eq!(error.exit_code(), 2);
-            assert!(error.to_string().contains(replacement), "{error}");
-        }
-        assert!(parse("--tap=out").is_some());
-        assert!(parse("--no-such-flag").is_none());
-    }
 
     #[test]
     fn every_layout_is_a_valid_command() {

@@ -12,7 +12,7 @@ use crate::run::{Comparison, Divergence};
 pub struct ReplayContext {
     /// The outcome of retesting, or `None` if the program has not changed since the run.
     pub retest: Option<RetestOutcome>,
-    /// Changes to the environment since the run, or `None` if the run has no `environment.json`.
+    /// Changes to the environment since the run, or `None` if that of the replay cannot be read.
     pub changes: Option<Vec<String>>,
     /// Warnings from the runs that may explain a divergence.
     pub warnings: Vec<String>,
@@ -118,7 +118,7 @@ fn format_possible_causes(context: &ReplayContext) -> String {
     let mut text = String::new();
     match &context.changes {
         None => text.push_str(
-            "\nThe run has no environment.json, so changes to the environment cannot be \
+            "\nThe environment.json of the replay cannot be read, so changes cannot be \
              detected.\n",
         ),
         Some(changes) if changes.is_empty() => text.push_str(

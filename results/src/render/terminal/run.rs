@@ -178,8 +178,7 @@ pub(super) fn sandbox_warning(confinement: &SandboxInfo, verdict: Verdict, style
     }
 }
 
-/// Describes the sandbox. Returns an empty string if `sandbox_open` is empty, as it is in documents
-/// from older versions.
+/// Describes the sandbox. Returns an empty string if no resource was left accessible.
 pub(super) fn render_sandbox(confinement: &SandboxInfo, style: Style) -> String {
     match confinement.sandbox_open.is_empty() {
         true => String::new(),
