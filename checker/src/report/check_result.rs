@@ -60,7 +60,7 @@ pub struct CheckResult {
     /// The anomalies found, most informative first. Only the first few are kept.
     pub anomalies: Vec<Anomaly>,
     /// Measurements that do not affect the verdict.
-    pub figures: CheckStats,
+    pub stats: CheckStats,
 }
 
 impl CheckResult {
@@ -77,7 +77,7 @@ impl CheckResult {
             verdict: Verdict::Valid,
             summary: summary.into(),
             anomalies: Vec::new(),
-            figures: CheckStats::new(),
+            stats: CheckStats::new(),
         }
     }
 
@@ -138,7 +138,7 @@ impl CheckResult {
     /// Adds a named statistic, replacing any with the same name.
     #[must_use]
     pub fn with_stat(mut self, name: &str, value: impl Into<Value>) -> Self {
-        self.figures.insert(name.to_owned(), value.into());
+        self.stats.insert(name.to_owned(), value.into());
         self
     }
 }

@@ -180,7 +180,7 @@ impl Report {
         };
         let stats = self.stats.into_iter();
         result
-            .figures
+            .stats
             .extend(stats.map(|(name, value)| (name.to_owned(), value)));
         result
     }

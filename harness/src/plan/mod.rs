@@ -60,7 +60,7 @@ pub struct Plan {
     pub faults: Vec<PlannedFault>,
     /// Operations that clients do not issue.
     #[serde(default, skip_serializing_if = "OmittedOps::is_empty")]
-    pub left_out: OmittedOps,
+    pub omitted_ops: OmittedOps,
     /// The point at which the run switches to another seed, in a continuation of `blame`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fork: Option<Fork>,
@@ -145,7 +145,7 @@ impl Plan {
             processes: Vec::new(),
             clients: Vec::new(),
             faults: Vec::new(),
-            left_out: OmittedOps::default(),
+            omitted_ops: OmittedOps::default(),
             fork: None,
         };
         if let Some(scenario) = scenario {

@@ -149,11 +149,11 @@ mod tests {
 
     #[test]
     fn serializes_as_ranges() {
-        let left_out = OmittedOps::all_except(&[(0, 18), (0, 20), (0, 21), (1, 0)], 3);
-        let text = serde_json::to_string(&left_out).expect("JSON");
+        let omitted_ops = OmittedOps::all_except(&[(0, 18), (0, 20), (0, 21), (1, 0)], 3);
+        let text = serde_json::to_string(&omitted_ops).expect("JSON");
         assert_eq!(text, r#"{"c1":"0-17,19,22-","c2":"1-","c3":"0-"}"#);
         let read: OmittedOps = serde_json::from_str(&text).expect("valid JSON");
-        assert_eq!(read, left_out);
+        assert_eq!(read, omitted_ops);
         assert!(!read.is_empty());
         assert!(OmittedOps::default().is_empty());
     }
@@ -171,22 +171,22 @@ mod tests {
         fn omits_exactly_the_complement_of_kept_ops(
             kept in prop::collection::vec((0..3usize, 0..20u64), 0..15),
         ) {
-            let left_out = OmittedOps::all_except(&kept, 3);
+            let omitted_ops = OmittedOps::all_except(&kept, 3);
             for client in 0..3 {
                 for number in (0..25).chain([u64::MAX]) {
                     let is_kept = kept.contains(&(client, number));
-                    prop_assert_eq!(left_out.contains(client, number), !is_kept);
+                    prop_assert_eq!(omitted_ops.contains(client, number), !is_kept);
                 }
                 let of_client = kept.iter().filter(|k| k.0 == client);
                 let mut numbers: Vec<u64> = of_client.map(|k| k.1).collect();
                 numbers.sort_unstable();
                 numbers.dedup();
                 for (n, number) in numbers.iter().enumerate() {
-                    prop_assert_eq!(left_out.nth_issued(client, n as u64), *number);
+                    prop_assert_eq!(omitted_ops.nth_issued(client, n as u64), *number);
                 }
             }
-            let text = serde_json::to_string(&left_out).expect("JSON");
-            prop_assert_eq!(serde_json::from_str::<OmittedOps>(&text).expect("valid JSON"), left_out);
+            let text = serde_json::to_string(&omitted_ops).expect("JSON");
+            prop_assert_eq!(serde_json::from_str::<OmittedOps>(&text).expect("valid JSON"), omitted_ops);
         }
     }
 }

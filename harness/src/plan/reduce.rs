@@ -26,7 +26,7 @@ impl Plan {
     #[must_use]
     pub fn with_operations(&self, kept: &[(usize, u64)]) -> Self {
         Self {
-            left_out: OmittedOps::all_except(kept, self.options.client_count()),
+            omitted_ops: OmittedOps::all_except(kept, self.options.client_count()),
             ..self.clone()
         }
     }

@@ -64,8 +64,8 @@ pub(super) fn write_verdict(
         seed: plan.seed.to_string(),
         time_mode: run.reproducibility.mode,
         level: run.reproducibility.level,
-        level_why: run.reproducibility.level_reasons,
-        remarks: run.reproducibility.warnings,
+        level_reasons: run.reproducibility.level_reasons,
+        warnings: run.reproducibility.warnings,
         confinement: crate::supervisor::sandbox_policy::current_sandbox_info(has_network),
         replayable,
         replay: if replayable {

@@ -253,7 +253,7 @@ pub(crate) async fn run_with_milestones(
     // The verdict is already written, so failing to move the nodes' files is only a warning.
     if let Err(error) = host.close() {
         let warning = format!("some node files could not be moved to the run directory: {error}");
-        verdict.remarks.push(warning);
+        verdict.warnings.push(warning);
         document::save_verdict(&mut verdict, &directory);
     }
     Ok((verdict, milestones))
@@ -274,7 +274,8 @@ fn capture_environment(
         document.program = environment::describe_programs(&files);
     }
     if workload.scenario.is_some() {
-        document.seal = auth_tag::program_mac(program, &document.variables, Some(workload.text));
+        document.auth_tag =
+            auth_tag::program_mac(program, &document.variables, Some(workload.text));
     }
     document
 }

@@ -153,10 +153,12 @@ impl RecordedRun {
         let scenario = self.plan.options.workload_text.as_deref();
         let scenario = scenario.filter(|text| workloads::loader::is_scenario_file(text));
         let EnvironmentDocument {
-            seal, variables, ..
+            auth_tag,
+            variables,
+            ..
         } = &self.environment;
-        seal.is_some()
-            && *seal == super::auth_tag::program_mac(&self.program(), variables, scenario)
+        auth_tag.is_some()
+            && *auth_tag == super::auth_tag::program_mac(&self.program(), variables, scenario)
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.

@@ -66,7 +66,9 @@ pub(super) async fn verify_determinism(
     let mut verdict = with_check(verdict, replay_check(&comparison, &second));
     if !is_same {
         verdict.level = verdict.level.min(DeterminismLevel::Virtual);
-        verdict.level_why.push("a second run diverged".to_owned());
+        verdict
+            .level_reasons
+            .push("a second run diverged".to_owned());
         verdict.replayable = false;
         verdict.replay = test_command(program, plan.seed, &plan.options, first.path());
     }

@@ -81,7 +81,7 @@ fn starter_passes_replays_and_rechecks() {
     };
     let verdict = starter.run("");
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
-    assert!(check(&verdict, "coverage")["figures"]["faults"].as_u64() >= Some(2));
+    assert!(check(&verdict, "coverage")["stats"]["faults"].as_u64() >= Some(2));
     assert!(
         starter
             .0
@@ -283,7 +283,7 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
         .edit("scenario.toml", "node_count = 1", "node_count = 3")
         .run("--rate 60");
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
-    assert_eq!(check(&verdict, "coverage")["figures"]["leader_changes"], 1);
+    assert_eq!(check(&verdict, "coverage")["stats"]["leader_changes"], 1);
     let journal = read_journal(&json!({"run_dir": starter.0.file_path("run")}));
     let faults = journal.iter().filter(|line| line["state"] == "start");
     let faults: Vec<_> = faults.collect();

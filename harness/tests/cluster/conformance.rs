@@ -49,7 +49,7 @@ fn assert_conforms(case: &Case) {
         let verdict = cluster.run();
         assert_eq!(verdict["verdict"], "valid", "{clock}: {verdict:#}");
         assert_eq!(cluster.read("client/result.txt"), *expected, "{clock}");
-        let is_weaker = verdict["remarks"]
+        let is_weaker = verdict["warnings"]
             .to_string()
             .contains("isolation is weaker");
         assert_eq!(is_weaker, verdict["time_mode"] == "real", "{verdict:#}");

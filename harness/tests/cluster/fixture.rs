@@ -196,7 +196,7 @@ pub(crate) fn check_summaries(verdict: &Value) -> Vec<String> {
     let summaries = checks.map(|check| {
         let (name, outcome) = (&check["name"], &check["verdict"]);
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let points = match &check["figures"] {
+        let points = match &check["stats"] {
             figures if figures["points"].is_null() => String::new(),
             figures => format!(" {}/{}", figures["points"], figures["max_points"]),
         };

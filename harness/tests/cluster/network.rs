@@ -76,10 +76,10 @@ fn udp_is_reported_with_the_call_and_the_program() {
         "import socket\nsocket.socket(type=socket.SOCK_DGRAM).sendto(b'x', ('10.0.0.2', 9))";
     let verdict = single_process(program, "", "exit = 0").run();
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
-    let remarks = verdict["remarks"].to_string();
+    let warnings = verdict["warnings"].to_string();
     assert!(
-        remarks.contains("python") && remarks.contains("sendto() for UDP"),
-        "{remarks}"
+        warnings.contains("python") && warnings.contains("sendto() for UDP"),
+        "{warnings}"
     );
 }
 

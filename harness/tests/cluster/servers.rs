@@ -32,7 +32,7 @@ fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> 
         steps.is_some_and(|it| it.contains(explanation)),
         "{verdict:#}"
     );
-    assert_eq!(verdict["replayable"], true, "{}", verdict["level_why"]);
+    assert_eq!(verdict["replayable"], true, "{}", verdict["level_reasons"]);
     let replays = ["a", "b"].map(|out| {
         let line = format!("splitbrain test {scenario} --format json --seed 1 --out {out}");
         env.command(&line)

@@ -88,8 +88,8 @@ fn reference_is_linearizable_and_check_agrees() {
         "{verdict:#}"
     );
     let consistency = find_check(&verdict, "consistency");
-    assert_eq!(consistency["figures"]["levels"]["linearizable"], true);
-    assert_eq!(consistency["figures"]["levels"], check_levels(&verdict));
+    assert_eq!(consistency["stats"]["levels"]["linearizable"], true);
+    assert_eq!(consistency["stats"]["levels"], check_levels(&verdict));
     let ops = &verdict["stats"]["ops"];
     assert!(ops["ok"].as_u64() > Some(20), "{ops}");
     assert_eq!(ops["ok"], ops["invoked"]);
@@ -130,8 +130,8 @@ fn stale_read_is_linked_to_journal_messages() {
     );
     let consistency = find_check(&verdict, "consistency");
     assert_eq!(consistency["verdict"], "invalid", "{verdict:#}");
-    assert_eq!(consistency["figures"]["levels"], check_levels(&verdict));
-    assert!(consistency["figures"]["stale_reads"].as_u64() > Some(5));
+    assert_eq!(consistency["stats"]["levels"], check_levels(&verdict));
+    assert!(consistency["stats"]["stale_reads"].as_u64() > Some(5));
     let anomaly = &consistency["anomalies"][0];
     assert_eq!(anomaly["type"], "stale-read");
     let summary = anomaly["summary"].as_str().expect("a summary");

@@ -118,7 +118,7 @@ fn unusual_protocols_are_not_flagged_as_side_channels() {
             let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --timeout 100 --nemesis isolate,kill,pause,duplicate,reorder --bin {FIXTURES_DIR}/honest.py -- {workload} {style}"));
             let check = side_channel_check(&run);
             assert!(
-                check["verdict"] == "valid" && check["figures"]["values"] != 0,
+                check["verdict"] == "valid" && check["stats"]["values"] != 0,
                 "{style}: {check}"
             );
             assert_eq!(

@@ -82,7 +82,7 @@ fn endless_ping_pong_is_a_warning_not_a_storm() {
     let outcome = run.output();
     if host::require_virtual_time() {
         outcome.assert_valid();
-        let warning_count = &outcome.check("protocol")["figures"]["needless-messages"];
+        let warning_count = &outcome.check("protocol")["stats"]["needless-messages"];
         assert_eq!(warning_count, 1, "{outcome}");
     }
 }

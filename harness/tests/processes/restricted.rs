@@ -72,7 +72,7 @@ fn unprivileged_user_gets_same_journal_as_root() {
     assert_eq!(
         nobody.document["level"], "exact",
         "{}",
-        nobody.document["level_why"]
+        nobody.document["level_reasons"]
     );
     let root = run_wrapped(&program, &[], "7");
     root.assert_valid();
@@ -143,7 +143,7 @@ fn doctor_suggests_docker_flags_for_each_restriction() {
 fn doctor_and_verdict_report_unsupported_features() {
     let node = Program::reference("echo");
     let run = RunBuilder::echo(&node).output();
-    let reason = run.assert_valid().document["level_why"].to_string();
+    let reason = run.assert_valid().document["level_reasons"].to_string();
     assert_eq!(
         reason.contains("this build for"),
         !vtime::IS_SUPPORTED,
@@ -196,7 +196,7 @@ fn container_run_reports_reduced_determinism() {
     first.assert_valid();
     assert_eq!(first.document["time_mode"], "virtual");
     assert_eq!(first.document["level"], "virtual");
-    let reason = first.document["level_why"].to_string();
+    let reason = first.document["level_reasons"].to_string();
     assert!(reason.contains("memory addresses vary"), "{reason}");
     // The node's output does not depend on addresses, so the journal is still reproducible.
     assert_eq!(

@@ -199,7 +199,7 @@ impl RunOutput {
 
     /// Returns how often the `protocol` check counted the problem `name`.
     pub(crate) fn problem_count(&self, name: &str) -> u64 {
-        self.check("protocol")["figures"][name]
+        self.check("protocol")["stats"][name]
             .as_u64()
             .unwrap_or_default()
     }

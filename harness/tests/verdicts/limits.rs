@@ -99,7 +99,11 @@ fn grace_period_is_bounded_and_does_not_affect_verdict() {
                 "{shutdown_code}: {}",
                 run["summary"]
             );
-            assert_eq!(run["level"], level, "{shutdown_code}: {}", run["level_why"]);
+            assert_eq!(
+                run["level"], level,
+                "{shutdown_code}: {}",
+                run["level_reasons"]
+            );
             assert!(run["nodes"][0]["exit"].is_null(), "{shutdown_code}: {run}");
         }
     }

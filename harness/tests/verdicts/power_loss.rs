@@ -39,7 +39,7 @@ fn sweep_passes_only_if_there_are_syncs() {
     for (omitted, verdict, points) in [("", "valid", 5), ("file directory", "unknown", 0)] {
         let run = test_ids(&env, "--crash-points=5", omitted);
         assert_eq!(run["verdict"], verdict, "{run:#}");
-        assert_eq!(last_check(&run)["figures"]["crash_points"], points);
+        assert_eq!(last_check(&run)["stats"]["crash_points"], points);
     }
 }
 

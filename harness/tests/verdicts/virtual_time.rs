@@ -33,7 +33,7 @@ fn busy_thread_does_not_starve_lock_waiter() {
         return;
     };
     let run = assert_valid(&env, ECHO_ARGS, "pool.py --wall-limit 30 -- forkserver");
-    assert_eq!(run["level"], "exact", "{}", run["level_why"]);
+    assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
 }
 
 #[test]
@@ -61,5 +61,5 @@ fn node_may_compute_until_init_timeout() {
         return;
     };
     let run = assert_valid(&env, ECHO_ARGS, "slow_start.py --timeout 500");
-    assert_eq!(run["level"], "exact", "{}", run["level_why"]);
+    assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
 }

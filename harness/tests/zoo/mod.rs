@@ -142,7 +142,7 @@ fn check_stats(node: &str, check: &str) -> impl Fn(&str) -> f64 {
     let report = run_trial(node, None, 1, trial_options(node, 3, &[]));
     let mut checks = report.checks.into_iter();
     let check_result = checks.find(|result| result.name == check).expect(check);
-    move |name| check_result.figures[name].as_f64().expect("a number")
+    move |name| check_result.stats[name].as_f64().expect("a number")
 }
 
 #[test]

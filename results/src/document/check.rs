@@ -142,7 +142,7 @@ pub struct LevelVerdict {
     /// Whether the level holds: `valid`, `invalid` or `unknown`.
     pub verdict: Verdict,
     /// The reason why the level is violated or undecided.
-    pub why: String,
+    pub reason: String,
     /// A step-by-step explanation of the violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<String>,

@@ -36,7 +36,7 @@ pub struct EnvironmentDocument {
     /// A keyed hash of the command and its environment variables. `replay` uses it to recognize
     /// runs that the current user recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seal: Option<String>,
+    pub auth_tag: Option<String>,
 }
 
 /// A build of Splitbrain.

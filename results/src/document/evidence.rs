@@ -120,5 +120,5 @@ pub struct EvidenceEvent {
     pub event: String,
     /// The reason for a drop, or a note on how the message was affected in transit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub why: Option<String>,
+    pub note: Option<String>,
 }

@@ -36,8 +36,8 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         time_mode: TimeMode::Real,
         level: DeterminismLevel::Real,
         confinement: Default::default(),
-        level_why: vec!["requested with --time real".to_owned()],
-        remarks: Vec::new(),
+        level_reasons: vec!["requested with --time real".to_owned()],
+        warnings: Vec::new(),
         replayable: false,
         journal_hash: format!("blake3:{}", "0123456789abcdef".repeat(4)),
         replay: "splitbrain test -w g-counter --bin ./node.py --seed 0x2a".to_owned(),
@@ -106,7 +106,7 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         summary: VerdictDocument::summarize(&checks),
         workload: "static-files".to_owned(),
         bin: vec!["work".to_owned()],
-        level_why: vec!["clusters do not support virtual time".to_owned()],
+        level_reasons: vec!["clusters do not support virtual time".to_owned()],
         replay: "splitbrain test runs/static-files/20261121T031745-0x2a/scenario.toml --dir \
                  work --seed 0x2a"
             .to_owned(),
@@ -253,7 +253,7 @@ fn message(id: u64, src: &str, dest: &str, body: &str) -> EvidenceMessage {
     let step = |time, event: &str| EvidenceEvent {
         time,
         event: event.to_owned(),
-        why: None,
+        note: None,
     };
     EvidenceMessage {
         id,
@@ -279,7 +279,7 @@ pub(crate) fn grade() -> GradeDocument {
         mismatches: vec![Mismatch {
             expected: r#"{"src": "n1", "dest": "c1", "body": {"type": "error", "code": 20, "text": "Key not found", "in_reply_to": 2}}"#.to_owned(),
             actual: Some(r#"{"src": "n1", "dest": "c1", "body": {"type": "kv_read_ok", "value": null, "in_reply_to": 2}}"#.to_owned()),
-            what: "type is \"kv_read_ok\", expected \"error\"".to_owned(),
+            difference: "type is \"kv_read_ok\", expected \"error\"".to_owned(),
         }],
         details: vec![
             "            expected line 2        line 2 of stdout".to_owned(),
@@ -320,7 +320,7 @@ pub(crate) fn environment() -> EnvironmentDocument {
     };
     let owned = |words: &[&str]| words.iter().map(|&w| w.to_owned()).collect();
     EnvironmentDocument {
-        seal: None,
+        auth_tag: None,
         schema: EnvironmentDocument::SCHEMA.to_owned(),
         harness: BuildInfo {
             version: "0.1.0".to_owned(),

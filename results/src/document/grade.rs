@@ -268,7 +268,7 @@ pub struct Mismatch {
     /// The closest line of the actual output, if any.
     pub actual: Option<String>,
     /// A description of the difference.
-    pub what: String,
+    pub difference: String,
 }
 
 #[cfg(test)]

@@ -30,10 +30,10 @@ pub struct VerdictDocument {
     pub level: DeterminismLevel,
     /// The reasons why the run is not fully deterministic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub level_why: Vec<String>,
+    pub level_reasons: Vec<String>,
     /// Other diagnostics about how the programs ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub remarks: Vec<String>,
+    pub warnings: Vec<String>,
     /// The sandbox that the programs ran in.
     #[serde(flatten)]
     pub confinement: super::SandboxInfo,

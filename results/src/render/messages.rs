@@ -163,13 +163,13 @@ fn describe_strongest_levels(check: &CheckDocument) -> String {
 pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelVerdict, String)> {
     let above = std::iter::once(None).chain(check.levels.iter().map(Some));
     check.levels.iter().zip(above).map(|(row, above)| {
-        let is_same = above.is_some_and(|above| above.why == row.why);
+        let is_same = above.is_some_and(|above| above.reason == row.reason);
         let details = match row.verdict {
             Verdict::Valid => Level::from_name(&row.level)
                 .map_or("", Level::description)
                 .to_owned(),
             _ if is_same => "same as above".to_owned(),
-            _ => escape_and_truncate_message(&row.why),
+            _ => escape_and_truncate_message(&row.reason),
         };
         (row, details)
     })

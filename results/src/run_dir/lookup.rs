@@ -220,6 +220,6 @@ fn add_message_event(messages: &mut BTreeMap<u64, EvidenceMessage>, event: &Mess
     message.steps.push(EvidenceEvent {
         time: event.time_ns,
         event: event.kind.to_string(),
-        why: event.describe_note(),
+        note: event.describe_note(),
     });
 }

@@ -222,7 +222,7 @@ impl Monitor for GuaranteeMonitor {
             let history = self.history.history();
             let reason = maelstrom::history_pass_reason(*guarantee, settings, history);
             let stat = reason.map(|reason| (maelstrom::PASS_REASON_KEY.to_owned(), reason.into()));
-            result.figures.extend(stat);
+            result.stats.extend(stat);
         }
         for anomaly in &mut result.anomalies {
             // A custom model has no step-by-step explanation, so show its whole counterexample.

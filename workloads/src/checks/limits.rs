@@ -90,7 +90,7 @@ fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -
 fn latency(stats: &Stats, checks: &[CheckResult]) -> (&'static str, Option<f64>, Option<f64>) {
     let stable = checks
         .iter()
-        .find_map(|check| check.figures.get(STABLE_LATENCY_MS));
+        .find_map(|check| check.stats.get(STABLE_LATENCY_MS));
     if let Some(stable) = stable {
         let at = |quantile: &str| stable.get(quantile).and_then(Value::as_f64);
         return ("latency until all nodes have a value", at("p50"), at("max"));

@@ -121,8 +121,8 @@ impl StaleResponses {
 /// Returns the acknowledged sum minus the node's final read, or `None` if this is not a counter
 /// check.
 fn counter_gap(check: &CheckResult, node: &str) -> Option<i128> {
-    let actual = json_integer(check.figures.get("final_values")?.get(node)?)?;
-    json_integer(check.figures.get("acknowledged_sum")?)?.checked_sub(actual)
+    let actual = json_integer(check.stats.get("final_values")?.get(node)?)?;
+    json_integer(check.stats.get("acknowledged_sum")?)?.checked_sub(actual)
 }
 
 /// Returns the value that the key held at the time of a response, if the response is stale.

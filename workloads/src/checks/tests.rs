@@ -240,7 +240,7 @@ fn problems_are_grouped_by_kind_and_node() {
         @"n1 did something. Do it otherwise. (41 more like this)"
     );
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
-    assert_eq!(protocol.figures["late-reply"], 1);
+    assert_eq!(protocol.stats["late-reply"], 1);
     let crash = find_check(&report, "crash");
     assert_eq!(crash.anomalies[0].kind, AnomalyKind::Exited);
     assert_eq!(find_check(&report, "echo").verdict, Verdict::Valid);
@@ -298,7 +298,7 @@ fn availability_is_checked_when_requested() {
     let total = check_with(&demand(1.0), &run);
     let total = find_check(&total, "availability");
     assert_eq!(total.verdict, Verdict::Invalid);
-    assert_eq!(total.figures["ok_share"], 0.5);
+    assert_eq!(total.stats["ok_share"], 0.5);
     assert_eq!(total.anomalies[0].ops, [2]);
 }
 

@@ -112,7 +112,7 @@ fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
     Mismatch {
         expected: missing.expected.clone(),
         actual: missing.nearest.as_ref().map(|near| near.text.clone()),
-        what: differences.join("; "),
+        difference: differences.join("; "),
     }
 }
 
@@ -188,7 +188,7 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
 /// that warns about a result which Maelstrom would accept.
 fn valid_run_note(run: &VerdictDocument) -> String {
     let checks = run.checks.iter().filter(|check| {
-        check.name == "limits" || check.figures.contains_key(workloads::MAELSTROM_PASSES)
+        check.name == "limits" || check.stats.contains_key(workloads::MAELSTROM_PASSES)
     });
     let summaries: Vec<&str> = checks.map(|check| &*check.summary).collect();
     summaries.join(" ")

@@ -20,8 +20,8 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         time_mode: TimeMode::Real,
         level: DeterminismLevel::Real,
         confinement: Default::default(),
-        level_why: vec!["real time was asked for".to_owned()],
-        remarks: Vec::new(),
+        level_reasons: vec!["real time was asked for".to_owned()],
+        warnings: Vec::new(),
         replayable: false,
         journal_hash: String::new(),
         replay: String::new(),
@@ -247,7 +247,7 @@ fn grades_suite_with_points_per_item() {
     let wrong = &document.items[2];
     insta::assert_snapshot!(wrong.note, @r#"expected line 1 of 1, echo: expected "ho", got "hi""#);
     assert_eq!(
-        wrong.mismatches[0].what,
+        wrong.mismatches[0].difference,
         "echo: expected \"ho\", got \"hi\""
     );
     assert!(wrong.details[0].contains("expected line 1"));

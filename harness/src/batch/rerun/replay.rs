@@ -132,7 +132,7 @@ fn summarize_verdict(verdict: &VerdictDocument) -> String {
 fn collect_warnings(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for verdict in recorded.into_iter().chain([replayed]) {
-        for warning in verdict.level_why.iter().chain(&verdict.remarks) {
+        for warning in verdict.level_reasons.iter().chain(&verdict.warnings) {
             if !warnings.contains(warning) {
                 warnings.push(warning.clone());
             }

@@ -152,7 +152,7 @@ impl Engine<'_> {
     fn try_issue(&mut self, slot: usize) -> bool {
         let number = self.clients[slot].generated_ops;
         self.clients[slot].generated_ops += 1;
-        !self.plan.left_out.contains(slot, number)
+        !self.plan.omitted_ops.contains(slot, number)
     }
 
     fn client_context(&self, slot: usize) -> ClientContext {

@@ -41,7 +41,7 @@ fn skipping_ops_preserves_timing_of_others() {
         .iter()
         .map(|&i| (all[i].0, sequence_number(i)))
         .collect();
-    plan.left_out = OmittedOps::all_except(&numbers, 2);
+    plan.omitted_ops = OmittedOps::all_except(&numbers, 2);
     let expected: Vec<_> = kept.iter().map(|&i| all[i].clone()).collect();
     assert!(expected.len() > 3, "{all:?}");
     // Each line costs a node one microsecond, so times shift slightly. Round to milliseconds.

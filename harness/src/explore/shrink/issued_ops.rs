@@ -34,7 +34,10 @@ impl<'a> OperationCollector<'a> {
         // A client's process id only ever increases by the number of clients, so the remainder
         // identifies the client.
         let client = (op.process % self.counts.len() as u64) as usize;
-        let number = self.plan.left_out.nth_issued(client, self.counts[client]);
+        let number = self
+            .plan
+            .omitted_ops
+            .nth_issued(client, self.counts[client]);
         self.counts[client] += 1;
         self.operations.push((client, number));
     }

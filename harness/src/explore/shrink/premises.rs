@@ -42,7 +42,7 @@ impl Premises {
             let mut premises = original.faults.iter().filter(|fault| is_premise(fault));
             premises.all(|fault| candidate.faults.contains(fault))
         };
-        let keeps_load = candidate.left_out == original.left_out
+        let keeps_load = candidate.omitted_ops == original.omitted_ops
             && candidate.options.time_limit >= original.options.time_limit;
         match self {
             Self::None => true,

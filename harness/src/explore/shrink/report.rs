@@ -80,7 +80,7 @@ pub fn to_json(shrinker: &Shrinker, verdict: &VerdictDocument) -> Value {
             "time_limit_s": s.time_limit_s,
         })
     };
-    let row = |r: StepSummary| json!({"what": r.step, "from": r.from, "to": r.to, "runs": r.runs});
+    let row = |r: StepSummary| json!({"step": r.step, "from": r.from, "to": r.to, "runs": r.runs});
     let (from, to) = shrinker.sizes();
     json!({
         "schema": "splitbrain/shrink/1",

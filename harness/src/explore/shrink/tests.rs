@@ -32,7 +32,7 @@ fn issued_operations(plan: &Plan) -> Vec<OperationId> {
             .map(move |n| (client, n))
             .take_while(move |op| issue_time_ms(*op) < limit_ms)
     });
-    all.filter(|&(client, number)| !plan.left_out.contains(client, number))
+    all.filter(|&(client, number)| !plan.omitted_ops.contains(client, number))
         .collect()
 }
 

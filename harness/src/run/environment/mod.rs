@@ -78,7 +78,7 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         rights: machine::privileges(),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::program_files(&program.to_absolute(nodes.directory)),
-        seal: crate::run::auth_tag::program_mac(program, nodes.variables, None),
+        auth_tag: crate::run::auth_tag::program_mac(program, nodes.variables, None),
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir

@@ -96,7 +96,7 @@ pub(super) fn encode_trace(trace: &Trace) -> String {
     out.write_deltas("time", steps().map(|step| step.time_ns / 1000));
     out.write_plain("event", steps().map(|step| step.event as u8));
     out.write_deltas("about", steps().map(|step| step.subject as u64));
-    out.write_dictionary("why", steps().map(|step| &step.description));
+    out.write_dictionary("description", steps().map(|step| &step.description));
     out.write_deltas("line", ops().map(|op| op.line));
     out.write_deltas(
         "endLine",

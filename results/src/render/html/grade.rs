@@ -137,7 +137,7 @@ fn cause_section(
                         @if let Some(line) = &mismatch.actual { code { (escape_control(line)) } }
                         @else { "no matching line" }
                     }
-                    @if !mismatch.what.is_empty() { dt { "Difference" } dd { (mismatch.what) } }
+                    @if !mismatch.difference.is_empty() { dt { "Difference" } dd { (mismatch.difference) } }
                 }
             }
             (log_block(stderr_title(item), &item.stderr_tail))

@@ -252,7 +252,7 @@ fn message_row(message: &EvidenceMessage) -> Option<Row> {
     let body = format_body(&message.body);
     let (text, tone) = match (steps("deliver").count(), steps("drop").next()) {
         (0, Some(drop)) => {
-            let reason = drop.why.as_deref().unwrap_or("lost");
+            let reason = drop.note.as_deref().unwrap_or("lost");
             (format!("{body} DROPPED: {reason}"), Tone::Warning)
         }
         (2.., _) => (format!("{body} DUPLICATED"), Tone::Warning),

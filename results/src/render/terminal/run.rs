@@ -150,13 +150,13 @@ fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
         (_, Some(_)) => format!(
             "Virtual time, not fully deterministic (took {:.1} s): {}",
             run.stats.wall_s,
-            run.level_why.join("; ")
+            run.level_reasons.join("; ")
         ),
-        (_, None) if run.level_why.is_empty() => "Real time".to_owned(),
-        (_, None) => format!("Real time: {}", run.level_why.join("; ")),
+        (_, None) if run.level_reasons.is_empty() => "Real time".to_owned(),
+        (_, None) => format!("Real time: {}", run.level_reasons.join("; ")),
     };
     // A cluster's warnings concern its network, such as a socket type that is not simulated.
-    let warnings = run.remarks.iter().filter(|_| run.stats.links.is_some());
+    let warnings = run.warnings.iter().filter(|_| run.stats.links.is_some());
     let notes = warnings
         .take(MAX_NOTES)
         .map(|warning| format!("Note: {warning}"));

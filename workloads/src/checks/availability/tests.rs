@@ -177,7 +177,7 @@ fn lenient_mode_requires_half_of_requests_to_complete() {
         let result =
             TestRun::from_name("g-counter").check("add", |n| (n % 4 < every).then_some(11));
         assert_eq!(result.verdict, Verdict::Invalid);
-        result.figures.contains_key(maelstrom::PASS_REASON_KEY)
+        result.stats.contains_key(maelstrom::PASS_REASON_KEY)
     };
     assert!(is_warning(1));
     assert!(!is_warning(3));

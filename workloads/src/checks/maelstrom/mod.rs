@@ -87,7 +87,7 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
         "convergence" if has_only(&[AnomalyKind::LostWrite, AnomalyKind::Diverged]) => {
             "it makes no final reads of transactional stores"
         }
-        _ => check.figures.get(PASS_REASON_KEY)?.as_str()?,
+        _ => check.stats.get(PASS_REASON_KEY)?.as_str()?,
     };
     Some(reason.to_owned())
 }
@@ -119,7 +119,7 @@ pub(crate) fn apply_rules(
     let failed: Vec<_> = failed
         .map(|check| (pass_reason(check, workload, stats), check))
         .collect();
-    let passes_all = failed.iter().all(|(why, _)| why.is_some());
+    let passes_all = failed.iter().all(|(reason, _)| reason.is_some());
     for (reason, check) in failed {
         let Some(reason) = reason else { continue };
         if is_lenient {
@@ -136,7 +136,7 @@ pub(crate) fn apply_rules(
             );
         }
         check
-            .figures
+            .stats
             .insert(PASS_REASON_KEY.to_owned(), reason.into());
     }
 }

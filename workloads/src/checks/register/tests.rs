@@ -256,8 +256,8 @@ fn reports_strongest_level() {
           latest write."
     );
     assert_eq!(points("", &steps), 10);
-    assert_eq!(consistency.figures["quorum_visible_reads"], 1);
-    assert_eq!(consistency.figures["levels"]["regular"], true);
+    assert_eq!(consistency.stats["quorum_visible_reads"], 1);
+    assert_eq!(consistency.stats["levels"]["regular"], true);
 }
 
 #[test]

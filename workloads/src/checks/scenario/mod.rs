@@ -99,15 +99,13 @@ fn with_points(result: CheckResult, points: u32, has_passed: bool) -> CheckResul
 #[must_use]
 pub fn cluster_score(checks: &[CheckResult]) -> (u32, u32) {
     let sum = |name: &str| {
-        let values = checks
-            .iter()
-            .filter_map(|it| it.figures.get(name)?.as_u64());
+        let values = checks.iter().filter_map(|it| it.stats.get(name)?.as_u64());
         u32::try_from(values.sum::<u64>()).unwrap_or(u32::MAX)
     };
     let is_void = checks.iter().any(|check| {
-        let is_required = check.figures.contains_key(REQUIRED_KEY);
+        let is_required = check.stats.contains_key(REQUIRED_KEY);
         // A `[[check]]` may have the same name, but it has points.
-        let is_faults = check.name == FAULTS_CHECK && !check.figures.contains_key("points");
+        let is_faults = check.name == FAULTS_CHECK && !check.stats.contains_key("points");
         is_faults || (is_required && check.verdict != Verdict::Valid)
     });
     (if is_void { 0 } else { sum("points") }, sum("max_points"))

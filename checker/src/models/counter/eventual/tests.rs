@@ -44,9 +44,9 @@ fn check_with_final_reads(mut history: TestHistory, values: &[i64]) -> CheckResu
 fn sum_of_all_adds_is_valid() {
     let result = check_with_final_reads(three_adds(), &[12, 12]);
     assert_eq!(result.verdict, Verdict::Valid);
-    assert_eq!(result.figures["acknowledged_sum"], 12);
-    assert_eq!(result.figures["reads"], 2);
-    assert_eq!(result.figures["final_values"]["n1"], 12);
+    assert_eq!(result.stats["acknowledged_sum"], 12);
+    assert_eq!(result.stats["reads"], 2);
+    assert_eq!(result.stats["final_values"]["n1"], 12);
 }
 
 #[test]
@@ -116,8 +116,8 @@ fn read_may_miss_remote_adds_but_not_local_ones() {
     history.ok("n0", "read", (), 5);
     let result = check_with_final_reads(history, &[12, 12]);
     assert_eq!(result.verdict, Verdict::Valid);
-    assert_eq!(result.figures["stale_reads"], 1);
-    assert_eq!(result.figures["stale_worst"], 7);
+    assert_eq!(result.stats["stale_reads"], 1);
+    assert_eq!(result.stats["stale_worst"], 7);
 
     let mut history = three_adds();
     history.ok("n1", "read", (), 6);

@@ -44,7 +44,7 @@ fn check_with_final_reads(mut history: TestHistory, reads: &[&[i64]]) -> CheckRe
 fn fully_replicated_set_is_valid() {
     let result = check_with_final_reads(two_adds(), &[&[1, 2], &[2, 1]]);
     assert_eq!(result.verdict, Verdict::Valid, "{result:?}");
-    assert_eq!(result.figures["acknowledged"], 2);
+    assert_eq!(result.stats["acknowledged"], 2);
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn stable_latency_spans_ack_to_last_stale_read() {
     history.ok("n1", "read", (), Vec::new()); // Missing at 4 ms.
     let result = check_with_final_reads(history, &[&[1], &[1]]);
     assert_eq!(
-        result.figures["stable_latency_ms"]["max"].as_f64(),
+        result.stats["stable_latency_ms"]["max"].as_f64(),
         Some(3.000_001)
     );
 }
@@ -207,7 +207,7 @@ fn phantom_anomalies_are_capped() {
     let phantoms: Vec<i64> = (0..30_000).collect();
     let result = check_with_final_reads(history, &[&phantoms]);
     assert_eq!(result.verdict, Verdict::Invalid);
-    assert_eq!(result.figures["elements"], 1);
+    assert_eq!(result.stats["elements"], 1);
     assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
 }
 
@@ -264,7 +264,7 @@ fn latency_quantiles_cover_all_stable_elements() {
     history.ok("n1", "read", (), (2..=100).collect::<Vec<_>>());
     let all: Vec<i64> = (1..=100).collect();
     let result = check_with_final_reads(history, &[&all]);
-    let latency = &result.figures["stable_latency_ms"];
+    let latency = &result.stats["stable_latency_ms"];
     let quantiles = ["p50", "p95", "p99", "max"].map(|name| latency[name].as_f64());
     // Element n is acknowledged at 2n - 1 ms. For example, 2 is known at 3 ms and missing at 200
     // ms.
@@ -444,7 +444,7 @@ proptest! {
         // Without an acknowledged element the verdict is unknown, so only `Invalid` is compared.
         prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
         let greatest = brute_force_max_latency_ms(&ops);
-        let reported = result.figures.get("stable_latency_ms").and_then(|l| l["max"].as_f64());
+        let reported = result.stats.get("stable_latency_ms").and_then(|l| l["max"].as_f64());
         prop_assert_eq!(reported, greatest);
     }
 

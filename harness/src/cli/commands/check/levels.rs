@@ -31,7 +31,7 @@ fn level_row(level: &LevelResult) -> LevelVerdict {
             Some(false) => Verdict::Invalid,
             None => Verdict::Unknown,
         },
-        why: summary
+        reason: summary
             .or_else(|| Some(format!("undecided: {}", level.unknown_reason.as_ref()?)))
             .unwrap_or_default(),
         steps: steps.map(|step| step.text.clone()).collect(),

@@ -12,7 +12,7 @@ async function unpack(base64) {
     const column = run[name];
     for (let at = 1; at < column.length; at++) column[at] += column[at - 1];
   }
-  for (const name of ["kind", "why", "process", "key", "state"]) {
+  for (const name of ["kind", "description", "process", "key", "state"]) {
     const [texts, numbers] = run[name];
     run[name] = Object.assign((at) => texts[numbers[at]], { texts });
   }
@@ -79,7 +79,7 @@ function gist(run, message) {
 /** Describes the delivery or drop of a message at a step. */
 function fate(run, step) {
   const message = run.about[step];
-  if (run.event[step] === DROP) return `dropped: ${run.why(step)}`;
+  if (run.event[step] === DROP) return `dropped: ${run.description(step)}`;
   const after = duration(run.time[step] - run.time[run.sent[message]]);
   return `${step === run.again[message] ? "delivered again" : "delivered"} after ${after}`;
 }
@@ -87,7 +87,7 @@ function fate(run, step) {
 /** Returns a one-line description of a step. */
 function described(run, step) {
   const message = messageAt(run, step);
-  if (message < 0) return (run.event[step] === NODE ? `${run.names[run.about[step]]}: ` : "") + run.why(step);
+  if (message < 0) return (run.event[step] === NODE ? `${run.names[run.about[step]]}: ` : "") + run.description(step);
   const route = `${run.names[run.src[message]]} to ${run.names[run.dest[message]]}`;
   const what = `${[opNameOf(run, message), route].filter(Boolean).join(", ")}: ${gist(run, message)}`;
   return run.event[step] === SEND ? what : `${what}, ${fate(run, step)}`;

@@ -161,7 +161,7 @@ fn page(ops: Vec<WitnessOp>, text: &str) -> String {
     let level = check::LevelVerdict {
         level: "causal".to_owned(),
         verdict: Verdict::Invalid,
-        why: text.to_owned(),
+        reason: text.to_owned(),
         steps: Vec::new(),
     };
     history_page(
