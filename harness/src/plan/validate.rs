@@ -81,7 +81,7 @@ impl PlannedFault {
         };
         let is_valid = is_valid
             && !matches!(self.trigger, Trigger::Message(it) if it.reaction_ns > MAX_DURATION_NS);
-        (!is_valid).then(|| format!("({}) has a value that is out of range", self.fault))
+        (!is_valid).then(|| "has a value that is out of range".to_owned())
     }
 }
 

@@ -69,7 +69,7 @@ fn reports_last_writer_wins_bugs() {
         lww_case(
             "lww-kv/wrong_ts_string.py",
             "protocol/malformed-reply",
-            "`ts` with a number",
+            "a number in `ts`",
         ),
         lww_case(
             "lww-kv/wrong_merge_restamps.py",

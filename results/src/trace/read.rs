@@ -164,7 +164,7 @@ impl Trace {
     }
 
     /// Appends an event of the journal, truncating a message body to `max_body_bytes`. Returns
-    /// `None` if the event is skipped, for example because it refers to an unknown message or fault.
+    /// `None` if the event is skipped because it refers to an unknown message or fault.
     pub(super) fn push_event(&mut self, event: &Event, max_body_bytes: usize) -> Option<()> {
         let (kind, subject, description) = match event {
             Event::Message(message) => (

@@ -10,8 +10,8 @@ use protocol::RawValue;
 
 use super::*;
 use crate::event::{
-    FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem,
-    ProblemEvent, Symptom,
+    Excerpt, FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind,
+    Problem, ProblemEvent, Symptom,
 };
 use crate::loader::registry::workload_by_name;
 use crate::options::{Availability, Fault};
@@ -38,7 +38,7 @@ fn problem(node: &str, problem: Problem, message: u64) -> Event {
         node: node.into(),
         kind: NodeEventKind::Problem(Box::new(ProblemEvent {
             problem,
-            symptom: Symptom::NotReading,
+            symptom: Symptom::PartialLine(Excerpt::new(b"x")),
             message: Some(message),
             op: None,
         })),
@@ -228,8 +228,8 @@ fn untested_run_is_unknown_when_progress_is_skipped() {
 #[test]
 fn problems_are_grouped_by_kind_and_node() {
     let mut run = events(echo_history());
-    run.extend((0..42).map(|n| problem("n1", Problem::NotJson, n)));
-    run.push(problem("n2", Problem::NotJson, 50));
+    run.extend((0..42).map(|n| problem("n1", Problem::PartialLine, n)));
+    run.push(problem("n2", Problem::PartialLine, 50));
     run.push(problem("n2", Problem::Exited, 51));
     run.push(problem("n2", Problem::LateReply, 52));
     let report = check_events(&run);
@@ -237,7 +237,8 @@ fn problems_are_grouped_by_kind_and_node() {
     assert_eq!(protocol.anomalies.len(), 2);
     insta::assert_snapshot!(
         protocol.anomalies[0].summary,
-        @"n1 did something. Do it otherwise. (41 more like this)"
+        @"n1 exited in the middle of a line: `x`. Write each message and its newline in a single \
+          call, and flush before exiting. (41 more like this)"
     );
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
     assert_eq!(protocol.stats["late-reply"], 1);

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 
 use super::StartError;
@@ -163,14 +162,40 @@ impl fmt::Display for ExitStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Code(code) => write!(f, "exit code {code}"),
-            Self::Signal(number) => match Signal::try_from(*number) {
-                Ok(signal) => write!(f, "signal {number} ({signal})"),
-                Err(_) => write!(f, "signal {number}"),
+            Self::Signal(number) => match signal_name(*number) {
+                Some(signal) => write!(f, "signal {number} ({signal})"),
+                None => write!(f, "signal {number}"),
             },
             Self::Unknown => write!(f, "an unknown exit status"),
             Self::LimitExceeded(limit) => limit.fmt(f),
         }
     }
+}
+
+/// Returns the name of a signal that commonly terminates programs.
+fn signal_name(number: i32) -> Option<&'static str> {
+    let is_linux = cfg!(target_os = "linux");
+    Some(match (number, is_linux) {
+        (1, _) => "SIGHUP",
+        (2, _) => "SIGINT",
+        (3, _) => "SIGQUIT",
+        (4, _) => "SIGILL",
+        (5, _) => "SIGTRAP",
+        (6, _) => "SIGABRT",
+        (7, true) | (10, false) => "SIGBUS",
+        (8, _) => "SIGFPE",
+        (9, _) => "SIGKILL",
+        (10, true) | (30, false) => "SIGUSR1",
+        (11, _) => "SIGSEGV",
+        (12, true) | (31, false) => "SIGUSR2",
+        (13, _) => "SIGPIPE",
+        (14, _) => "SIGALRM",
+        (15, _) => "SIGTERM",
+        (24, _) => "SIGXCPU",
+        (25, _) => "SIGXFSZ",
+        (31, true) | (12, false) => "SIGSYS",
+        _ => return None,
+    })
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ const KNOWN_ERRORS: &[(&str, &str)] = &[
     ("panic: ", "the program panicked"),
 ];
 
-/// The last lines that a program wrote. They are displayed as sentences, with a hint if one applies.
+/// The last lines that a program wrote. They are displayed with a hint if one applies.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputTail {
     lines: Vec<String>,

@@ -62,7 +62,7 @@ fn parse_value(text: &str) -> Value {
 fn op_error(code: Option<i64>) -> OpError {
     OpError {
         code,
-        ..OpOutcome::malformed_error("")
+        ..OpOutcome::malformed_error()
     }
 }
 

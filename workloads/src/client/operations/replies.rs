@@ -76,7 +76,7 @@ impl OpDef {
         })
     }
 
-    /// Returns the requirement that failed, given the patterns that share the actual response's type.
+    /// Returns the requirement that failed, given the patterns that share the response's type.
     fn describe_expected(
         &self,
         candidates: &[&Pattern],

@@ -82,12 +82,12 @@ fn exceeding_line_rate_ends_virtual_run() {
     assert_eq!(reports.len(), 1);
     insta::assert_snapshot!(
         reports[0],
-        @"n0: A storm of messages: between 2 s and 3 s of the run the nodes wrote more than 50000 \
-          lines, 50001 of them n0, before the first operation of a client. Of the last 1001, 100% \
-          were of type `gossip`, most often from n0 to n1, such as \
+        @"n0: Message storm: the nodes wrote more than 50000 lines between 2 s and 3 s (before \
+          the first operation), and n0 wrote 50001 of them. Of the last 1001, 100% had type \
+          `gossip`, most often from n0 to n1, such as \
           `{\"src\":\"n0\",\"dest\":\"n1\",\"body\":{\"type\":\"gossip\",\"all\":[7]}}`. The run \
-          was ended. With `--latency 0` an answer takes no time, so what answers every answer at \
-          once is a storm as well: leave it out, or send on only what is new."
+          was stopped. With `--latency 0`, replying to every reply is enough to cause a storm. \
+          Remove the flag or forward only new data."
     );
 }
 
@@ -101,7 +101,7 @@ fn line_rate_is_measured_per_second() {
 fn real_time_storm_is_reported_once_and_run_continues() {
     let (reports, done) = feed_lines(gossip(200_000, 2), None);
     assert_eq!((reports.len(), done), (1, false));
-    assert!(!reports[0].contains("ended"), "{}", reports[0]);
+    assert!(!reports[0].contains("stopped"), "{}", reports[0]);
 }
 
 #[test]
@@ -114,31 +114,30 @@ fn non_peer_storms_get_specific_hints() {
     let junk = report_for(b"x");
     insta::assert_snapshot!(
         junk,
-        @"n1: A storm of messages: between 0 s and 1 s of the run the nodes wrote more than 50000 \
-          lines, 50001 of them n1, before the first operation of a client. Of the last 1001, 100% \
-          were no messages, such as `x`. The run was ended. Look for a loop that prints without \
-          end."
+        @"n1: Message storm: the nodes wrote more than 50000 lines between 0 s and 1 s (before \
+          the first operation), and n1 wrote 50001 of them. Of the last 1001, 100% were not valid \
+          messages, such as `x`. The run was stopped. Look for a print statement in an infinite \
+          loop."
     );
     let responses =
         report_for(br#"{"src":"n1","dest":"c1","body":{"type":"echo_ok","in_reply_to":1}}"#);
     insta::assert_snapshot!(
         responses,
-        @"n1: A storm of messages: between 0 s and 1 s of the run the nodes wrote more than 50000 \
-          lines, 50001 of them n1, before the first operation of a client. Of the last 1001, 100% \
-          were of type `echo_ok`, most often from n1 to c1, such as \
+        @"n1: Message storm: the nodes wrote more than 50000 lines between 0 s and 1 s (before \
+          the first operation), and n1 wrote 50001 of them. Of the last 1001, 100% had type \
+          `echo_ok`, most often from n1 to c1, such as \
           `{\"src\":\"n1\",\"dest\":\"c1\",\"body\":{\"type\":\"echo_ok\",\"in_reply_to\":1}}`. \
-          The run was ended. Answer each request once; look for a loop that sends answers without \
-          end."
+          The run was stopped. Respond to each request once. Look for an infinite loop that sends \
+          responses."
     );
     let self_sends = report_for(br#"{"src":"n1","dest":"n1","body":{"type":"tick"}}"#);
     insta::assert_snapshot!(
         self_sends,
-        @"n1: A storm of messages: between 0 s and 1 s of the run the nodes wrote more than 50000 \
-          lines, 50001 of them n1, before the first operation of a client. Of the last 1001, 100% \
-          were of type `tick`, most often from n1 to n1, such as \
-          `{\"src\":\"n1\",\"dest\":\"n1\",\"body\":{\"type\":\"tick\"}}`. The run was ended. The \
-          node sends messages to itself without end. Use a timer of the language instead, and let \
-          some time pass between two of them."
+        @"n1: Message storm: the nodes wrote more than 50000 lines between 0 s and 1 s (before \
+          the first operation), and n1 wrote 50001 of them. Of the last 1001, 100% had type \
+          `tick`, most often from n1 to n1, such as \
+          `{\"src\":\"n1\",\"dest\":\"n1\",\"body\":{\"type\":\"tick\"}}`. The run was stopped. \
+          The node keeps sending messages to itself. Use a timer with a delay instead."
     );
 }
 
@@ -194,12 +193,12 @@ fn sustained_traffic_is_detected_quickly() {
     let (report, at_ns) = run_gossip(20, 1).expect("a storm");
     insta::assert_snapshot!(
         report,
-        @"n0: A storm of messages: they never come to an end. After 0.2 s of the run at least 21 \
-          were on their way between nodes at every moment, before the first operation of a client. \
-          Of the last 39, 100% were of type `gossip`, most often from n0 to n1, such as \
-          `{\"type\":\"gossip\",\"all\":[7]}`. The run was ended. The usual cause: what comes in \
-          is sent on to everybody, also what was seen already. Remember what you have seen, send \
-          on only what is new, and do not answer an answer."
+        @"n0: Message storm: the traffic never dies down. After 0.2 s (before the first \
+          operation), the number of messages in flight between nodes had stayed at or above 21. \
+          Of the last 39, 100% had type `gossip`, most often from n0 to n1, such as \
+          `{\"type\":\"gossip\",\"all\":[7]}`. The run was stopped. The usual cause is forwarding \
+          every message to every peer, including duplicates. Forward only new values, and do not \
+          reply to replies."
     );
     assert!(at_ns <= 3 * WINDOW_NS, "{at_ns}");
 }
@@ -207,7 +206,7 @@ fn sustained_traffic_is_detected_quickly() {
 #[test]
 fn amplification_is_detected_quickly() {
     let (report, at_ns) = run_gossip(1, 2).expect("a storm");
-    assert!(report.contains("they multiply"), "{report}");
+    assert!(report.contains("messages are multiplying"), "{report}");
     assert!(at_ns <= 2 * WINDOW_NS, "{at_ns}");
 }
 
