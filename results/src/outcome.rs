@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
-use crate::run_dir::{RunDirError, VERDICT_FILE, read_json};
+use crate::run_dir::{PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, read_json};
 
 /// The name of the file that holds a suite's grade.
 pub const GRADE_FILE: &str = "grade.json";
@@ -72,6 +72,10 @@ impl CommandOutcome {
             .filter(|_| path.is_file())
             .unwrap_or(path)
             .to_owned();
+        if dir.join(PLAN_FILE).is_file() {
+            // Report a run in another format as such, and not as a corrupt verdict.
+            RunDir::open(&dir)?;
+        }
         let mut names = [VERDICT_FILE, GRADE_FILE, CLASS_FILE, MANIFEST_FILE].into_iter();
         let document = match names.find(|name| dir.join(name).is_file()) {
             Some(VERDICT_FILE) => ResultDocument::Run(read_json(&dir.join(VERDICT_FILE))?),

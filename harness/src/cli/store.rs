@@ -6,7 +6,7 @@ use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
-use results::run_dir::{DirLock, PLAN_FILE, SCENARIO_FILE, disk_usage, remove_tree};
+use results::run_dir::{DirLock, PLAN_FILE, disk_usage, remove_tree};
 use results::store::{self, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, render};
 use serde_json::json;
@@ -47,7 +47,7 @@ pub(crate) fn run_or_latest(
         return Ok(run.to_owned());
     }
     let dir = latest_result(command)?;
-    if !dir.join(PLAN_FILE).exists() && !dir.join(SCENARIO_FILE).exists() {
+    if !dir.join(PLAN_FILE).exists() {
         let kind = match dir.join(MANIFEST_FILE).exists() {
             true => "a campaign, not a single run",
             false => "not a single run",

@@ -271,4 +271,6 @@ fn shrink_and_replay_reject_invalid_input() {
     plan["schema"] = Value::from("splitbrain/run/0");
     let expected_error = "expected splitbrain/run/1, found splitbrain/run/0";
     assert_corruption_rejected("plan.json", plan.to_string().as_bytes(), expected_error);
+    let report = splitbrain(dir.path(), &["report", "run"]);
+    assert!(report.stderr.contains(expected_error), "{report}");
 }

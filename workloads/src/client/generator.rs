@@ -182,7 +182,7 @@ pub trait Generator: Send {
     ///
     /// # Errors
     ///
-    /// If the response is malformed, returns a phrase that completes "expected ...".
+    /// If the response is malformed, returns the requirement that it does not meet.
     fn extract_result(
         &mut self,
         process: ClientContext,

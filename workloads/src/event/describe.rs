@@ -13,6 +13,7 @@ const NO_LEADER_HINT: &str =
 impl ProblemEvent {
     /// Describes the problem in one or two sentences, given the node and the time of its event.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "a table with one arm per symptom")]
     pub fn describe(&self, node: &str, time_ns: u64) -> String {
         match &self.symptom {
             Symptom::ByteOrderMark(line) => {

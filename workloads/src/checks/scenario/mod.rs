@@ -36,7 +36,7 @@ impl ScenarioResults {
         match &event.kind {
             NodeEventKind::Checked(outcome) => self.outcomes.push((**outcome).clone()),
             NodeEventKind::FaultsNotStarted { .. } => {
-                self.unstarted_faults = Some(event.describe())
+                self.unstarted_faults = Some(event.describe());
             }
             _ => {}
         }
