@@ -10,12 +10,12 @@ use crate::run::recorded_run::OpenRunError;
 
 /// An error that ends a command, with the message to print and the exit code.
 #[derive(Debug)]
-pub(crate) struct CommandError {
+pub(crate) struct FatalError {
     pub(crate) exit: Exit,
     pub(crate) message: String,
 }
 
-impl CommandError {
+impl FatalError {
     pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
         Self {
             exit,
@@ -40,26 +40,26 @@ impl CommandError {
     }
 }
 
-impl From<SerializeError> for CommandError {
+impl From<SerializeError> for FatalError {
     fn from(error: SerializeError) -> Self {
         Self::new(Exit::Internal, error.to_string())
     }
 }
 
 /// Treats a JSON serialization failure as an internal error.
-impl From<serde_json::Error> for CommandError {
+impl From<serde_json::Error> for FatalError {
     fn from(error: serde_json::Error) -> Self {
         Self::new(Exit::Internal, error.to_string())
     }
 }
 
-impl From<std::io::Error> for CommandError {
+impl From<std::io::Error> for FatalError {
     fn from(error: std::io::Error) -> Self {
         Self::new(Exit::Io, error.to_string())
     }
 }
 
-impl From<RunError> for CommandError {
+impl From<RunError> for FatalError {
     fn from(error: RunError) -> Self {
         let exit = match &error {
             RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
@@ -76,13 +76,13 @@ impl From<RunError> for CommandError {
     }
 }
 
-impl From<OpenRunError> for CommandError {
+impl From<OpenRunError> for FatalError {
     fn from(error: OpenRunError) -> Self {
         Self::new(error.exit_code(), error.to_string())
     }
 }
 
-impl From<RunDirError> for CommandError {
+impl From<RunDirError> for FatalError {
     fn from(error: RunDirError) -> Self {
         Self::new(error.exit_code(), error.to_string())
     }
@@ -90,11 +90,11 @@ impl From<RunDirError> for CommandError {
 
 /// Runs a command, and turns a panic into an internal error.
 pub(crate) fn catch_internal(
-    command: impl FnOnce() -> Result<Exit, CommandError>,
-) -> Result<Exit, CommandError> {
+    command: impl FnOnce() -> Result<Exit, FatalError>,
+) -> Result<Exit, FatalError> {
     workloads::checks::catch_panic(command).unwrap_or_else(|message| {
         let message = format!("internal error: {message}. This is a bug in Splitbrain.");
-        Err(CommandError::new(Exit::Internal, message))
+        Err(FatalError::new(Exit::Internal, message))
     })
 }
 

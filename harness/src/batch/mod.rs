@@ -18,5 +18,4 @@ pub(crate) mod rerun;
 pub(crate) mod store;
 
 /// A function that records a machine-readable event, given its kind and a JSON object.
-pub(crate) type EventLog<'a> =
-    &'a dyn Fn(&str, serde_json::Value) -> Result<(), error::CommandError>;
+pub(crate) type EventLog<'a> = &'a dyn Fn(&str, serde_json::Value) -> Result<(), error::FatalError>;

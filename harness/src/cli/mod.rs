@@ -28,7 +28,7 @@ use std::process::ExitCode;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
-use crate::batch::error::{CommandError as CliError, catch_internal};
+use crate::batch::error::{FatalError as CliError, catch_internal};
 use args::{Cli, Command};
 
 /// Parses the command line, runs the subcommand and returns its exit code.

@@ -10,7 +10,7 @@ use results::outcome::{CommandOutcome, ResultDocument};
 use results::run_dir::{DirLock, NODES_DIR, remove_tree};
 use workloads::random::Seed;
 
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::Reporter;
 use crate::batch::store::{result_dir, stored_results};
 
@@ -28,7 +28,7 @@ pub(crate) fn merge(
     shards: &[PathBuf],
     paths: CampaignPaths,
     reporter: &dyn Reporter,
-) -> Result<(CommandOutcome, DirLock), CommandError> {
+) -> Result<(CommandOutcome, DirLock), FatalError> {
     let manifest = Manifest {
         shard: Shard::WHOLE,
         ..CampaignDir(&shards[0]).read_manifest()?
@@ -76,13 +76,13 @@ pub(super) fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
     })
 }
 
-fn plan_mismatch_error(dir: &Path, other: &str) -> CommandError {
+fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
     let error = format!(
         "{} has a different plan from {other}: the campaign file, a program, the seed, a limit or \
          the Splitbrain version differs. No files were changed.",
         dir.display()
     );
-    CommandError::new(Exit::BadData, error)
+    FatalError::new(Exit::BadData, error)
 }
 
 /// Replaces the directory `to` with hard links to the files and node logs of the run directory
@@ -111,9 +111,9 @@ fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
 pub(super) fn load_existing_records(
     dir: CampaignDir<'_>,
     manifest: &Manifest,
-) -> Result<Records, CommandError> {
+) -> Result<Records, FatalError> {
     let reject = |reason: String| {
-        Err(CommandError::new(
+        Err(FatalError::new(
             Exit::CannotCreate,
             format!("{} {reason}. Choose another --out.", dir.0.display()),
         ))
@@ -154,7 +154,7 @@ pub(super) fn choose_previous(
     dir: CampaignDir<'_>,
     manifest: &Manifest,
     given: Option<&Path>,
-) -> Result<Option<PathBuf>, CommandError> {
+) -> Result<Option<PathBuf>, FatalError> {
     if let Some(given) = given {
         CampaignDir(given).read_manifest()?;
         return Ok(Some(given.to_owned()));
@@ -168,7 +168,7 @@ pub(super) fn finish(
     records: Records,
     previous: Option<&Path>,
     reporter: &dyn Reporter,
-) -> Result<CommandOutcome, CommandError> {
+) -> Result<CommandOutcome, FatalError> {
     let document = dir.write(&records)?;
     if let Some(Err(error)) = previous.map(|previous| dir.write_changes(&document, previous)) {
         reporter.info(&format!(

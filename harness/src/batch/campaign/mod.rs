@@ -26,7 +26,7 @@ use serde_json::json;
 use workloads::campaign::{CampaignScheduler, Timing};
 
 use super::EventLog;
-use super::error::CommandError;
+use super::error::FatalError;
 use super::executor::{Batch, Executor, ProgressLine, TaskResult, WorkerError};
 use super::store::result_dir;
 use crate::supervisor::Program;
@@ -53,7 +53,7 @@ pub(crate) fn run(
     mut request: CampaignRequest<'_>,
     paths: CampaignPaths,
     executor: &mut Executor,
-) -> Result<(CommandOutcome, DirLock), CommandError> {
+) -> Result<(CommandOutcome, DirLock), FatalError> {
     let (manifest, campaign) = (&request.manifest, &request.plan.campaign);
     let path = paths.out.or_else(|| directory::find_unfinished(manifest));
     let path = result_dir(path, &format!("campaign-{}", manifest.name), campaign.seed)?;
@@ -119,7 +119,7 @@ fn calibrate(
     request: &mut CampaignRequest<'_>,
     dir: &Path,
     executor: &mut Executor,
-) -> Result<(), CommandError> {
+) -> Result<(), FatalError> {
     let campaign = &mut request.plan.campaign;
     let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (index, cell) in campaign.cells.iter().enumerate() {
@@ -136,8 +136,8 @@ fn calibrate(
     let results = executor.run_all(dir, tasks.collect())?;
     for (((name, _), cells), result) in groups.into_iter().zip(results.into_iter().flatten()) {
         // With the default timing, the campaign could test a slow program too weakly and pass.
-        let timing = result
-            .map_err(|error| CommandError::new(Exit::Internal, format!("{name}: {error}")))?;
+        let timing =
+            result.map_err(|error| FatalError::new(Exit::Internal, format!("{name}: {error}")))?;
         executor.reporter.info(&match timing {
             Some(timing) => format!("{name}: {timing}."),
             None => format!(
@@ -169,7 +169,7 @@ impl Batch for RunBatch<'_> {
     /// The record without an outcome, and the time at which the run started.
     type Tag = (RunRecord, Duration);
 
-    fn next_task(&mut self, _: bool) -> Result<Option<(Self::Tag, RunTask)>, CommandError> {
+    fn next_task(&mut self, _: bool) -> Result<Option<(Self::Tag, RunTask)>, FatalError> {
         let (plan, elapsed) = (&self.request.plan, self.progress.elapsed());
         let is_past_deadline = self.time_limit.is_some_and(|limit| elapsed >= limit)
             || self.request.fail_fast && self.has_found_failure;
@@ -206,7 +206,7 @@ impl Batch for RunBatch<'_> {
         &mut self,
         (planned, started_at): Self::Tag,
         result: TaskResult<RunTask>,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), FatalError> {
         let cell = &self.request.manifest.cells[planned.cell];
         let has_failed = matches!(&result, Ok(run) if run.verdict == Verdict::Invalid);
         let elapsed = self.progress.elapsed().saturating_sub(started_at);

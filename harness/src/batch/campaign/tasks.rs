@@ -16,7 +16,7 @@ use workloads::RunOptions;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
 
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::{Executor, Task};
 use crate::batch::rerun::SearchLimits;
 use crate::batch::rerun::shrink::shrink;
@@ -43,11 +43,11 @@ impl Task for CalibrationTask {
     const KIND: &'static str = "calibration";
     type Output = Option<Timing>;
 
-    fn execute(self, _: &Path, executor: &mut Executor) -> Result<Option<Timing>, CommandError> {
+    fn execute(self, _: &Path, executor: &mut Executor) -> Result<Option<Timing>, FatalError> {
         let timing = executor.block_on(async |stop| {
             run::calibrate(&self.program, &self.options, self.clock, stop).await
         });
-        timing.map_err(|error| CommandError::new(Exit::Internal, error.to_string()))
+        timing.map_err(|error| FatalError::new(Exit::Internal, error.to_string()))
     }
 }
 
@@ -71,7 +71,7 @@ impl Task for RunTask {
     type Output = RunRecord;
 
     /// Executes the run. An unexpected failure is rerun once to detect flakiness.
-    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, CommandError> {
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, FatalError> {
         let dir = dir.join(&self.record.id);
         let mut run = self.run_or_reuse(&dir, executor)?;
         let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
@@ -128,7 +128,7 @@ impl RunTask {
         &self,
         dir: &Path,
         executor: &mut Executor,
-    ) -> Result<VerdictDocument, CommandError> {
+    ) -> Result<VerdictDocument, FatalError> {
         if let Ok(earlier) = read_json::<VerdictDocument>(&dir.join(VERDICT_FILE))
             && !earlier.interrupted
             && earlier.error.is_none()
@@ -150,7 +150,7 @@ impl RunTask {
 
 /// Writes the verdict of a passing run, and deletes every other file that its rerun command does
 /// not name.
-fn keep_only_verdict(dir: &Path, run: &VerdictDocument) -> Result<(), CommandError> {
+fn keep_only_verdict(dir: &Path, run: &VerdictDocument) -> Result<(), FatalError> {
     write_json(&dir.join(VERDICT_FILE), run)?;
     let kept = [VERDICT_FILE, WORKLOAD_FILE, SCENARIO_FILE];
     for file in dir.read_dir()?.flatten() {

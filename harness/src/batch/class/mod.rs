@@ -20,7 +20,7 @@ use results::run_dir::{DirLock, read_json, remove_tree, write_json};
 use serde_json::json;
 
 use super::EventLog;
-use super::error::CommandError;
+use super::error::FatalError;
 use super::executor::{Batch, Executor, ProgressLine, Reporter, TaskResult};
 use super::grade::{SuiteSource, placeholder_grade};
 use super::store::{result_dir, stored_results};
@@ -55,7 +55,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
     pub(crate) fn open(
         request: &'a ClassRequest<S>,
         reporter: &dyn Reporter,
-    ) -> Result<Self, CommandError> {
+    ) -> Result<Self, FatalError> {
         let (layout, settings) = request.validate()?;
         let (location, suite) = (request.location()?, &request.suite.name);
         let settings_hash = hash(&format!("{location:?} {settings}"));
@@ -91,7 +91,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         &mut self,
         settings: &str,
         reporter: &dyn Reporter,
-    ) -> Result<VecDeque<usize>, CommandError> {
+    ) -> Result<VecDeque<usize>, FatalError> {
         let suite = &self.request.suite;
         let mut pending = VecDeque::new();
         for (index, entry) in self.roster.iter().enumerate() {
@@ -134,7 +134,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         &mut self,
         log: EventLog<'_>,
         executor: &mut Executor,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), FatalError> {
         let mut progress = executor.reporter.progress("submissions");
         progress.set_total(self.pending.len(), None);
         let dir = self.dir.join(SUBMISSIONS_DIR);
@@ -154,14 +154,14 @@ fn hash(text: &str) -> String {
 }
 
 /// Refuses to write into anything but the results of `grade --all`.
-fn check_results_dir(dir: &Path) -> Result<(), CommandError> {
+fn check_results_dir(dir: &Path) -> Result<(), FatalError> {
     let mut entries = dir.join(SUBMISSIONS_DIR).read_dir().into_iter().flatten();
     if entries.next().is_some() && !dir.join(CLASS_FILE).exists() {
         let error = format!(
             "{} already contains an unrelated `{SUBMISSIONS_DIR}` directory. Choose another --out.",
             dir.display()
         );
-        return Err(CommandError::new(Exit::CannotCreate, error));
+        return Err(FatalError::new(Exit::CannotCreate, error));
     }
     Ok(())
 }
@@ -181,7 +181,7 @@ impl<S: SuiteSource> Batch for SubmissionBatch<'_, '_, S> {
     /// The index of the submission.
     type Tag = usize;
 
-    fn next_task(&mut self, is_idle: bool) -> Result<Option<(usize, GradeTask<S>)>, CommandError> {
+    fn next_task(&mut self, is_idle: bool) -> Result<Option<(usize, GradeTask<S>)>, FatalError> {
         let (request, grader) = (self.grader.request, &mut *self.grader);
         self.is_retrying |= grader.pending.is_empty() && is_idle;
         let next = match self.is_retrying && is_idle {
@@ -207,7 +207,7 @@ impl<S: SuiteSource> Batch for SubmissionBatch<'_, '_, S> {
         &mut self,
         index: usize,
         result: TaskResult<GradeTask<S>>,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), FatalError> {
         let grader = &mut *self.grader;
         let submission = &mut grader.class.submissions[index];
         let dir = submission_dir(&grader.dir, submission);

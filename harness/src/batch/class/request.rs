@@ -9,7 +9,7 @@ use workloads::suite::{ItemKind, Suite};
 use super::dry_run::{SubmissionPlan, plan_all};
 use super::roster::{self, RosterEntry};
 use super::submission::Layout;
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::LimitFlags;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::store::DEFAULT_STORE_DIR;
@@ -42,7 +42,7 @@ pub(crate) struct ClassRequest<S> {
 
 impl<S: SuiteSource> ClassRequest<S> {
     /// Returns what would run for each submission, without building or running anything.
-    pub(crate) fn dry_run(&self) -> Result<Vec<SubmissionPlan>, CommandError> {
+    pub(crate) fn dry_run(&self) -> Result<Vec<SubmissionPlan>, FatalError> {
         let ((layout, _), temp) = (self.validate()?, tempfile::tempdir()?);
         self.location()?;
         Ok(plan_all(
@@ -54,7 +54,7 @@ impl<S: SuiteSource> ClassRequest<S> {
 
     /// Validates the suite once, so that its errors are not repeated for every submission. Returns
     /// the expected layout of a submission, and a description of the settings for hashing.
-    pub(super) fn validate(&self) -> Result<(Layout, String), CommandError> {
+    pub(super) fn validate(&self) -> Result<(Layout, String), FatalError> {
         let target = GradeTarget {
             program: Some(Program::new("", &[])),
             dir: Some(".".into()),
@@ -66,20 +66,20 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Returns the canonical path of the submissions.
-    pub(super) fn location(&self) -> Result<PathBuf, CommandError> {
+    pub(super) fn location(&self) -> Result<PathBuf, FatalError> {
         self.submissions.canonicalize().map_err(|error| {
             let message = format!("--all {}: {error}", self.submissions.display());
-            CommandError::new(Exit::NoInput, message)
+            FatalError::new(Exit::NoInput, message)
         })
     }
 
     /// Lists the submissions. If they are in an archive, first unpacks it below `dir`.
-    pub(super) fn load_roster(&self, dir: &Path) -> Result<Vec<RosterEntry>, CommandError> {
+    pub(super) fn load_roster(&self, dir: &Path) -> Result<Vec<RosterEntry>, FatalError> {
         let (source, mut excluded) = (&self.submissions, self.report_files.clone());
         excluded.extend(self.overrides.clone());
         let unpacked = match source.is_file() && is_archive(source) {
             true => Workspace::unpack_class(source, &dir.join(EXPORT_DIR)).map_err(|error| {
-                CommandError::new(
+                FatalError::new(
                     Exit::BadData,
                     format!("cannot unpack {}: {error}", source.display()),
                 )

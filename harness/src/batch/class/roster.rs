@@ -8,7 +8,7 @@ use results::Exit;
 use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
 
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::supervisor::prepare::{BuildOptions, Upload, decode_name};
 
 /// Entries that learning management systems and operating systems add to an export.
@@ -55,10 +55,10 @@ pub(super) fn list(
     dir: &Path,
     excluded: &[PathBuf],
     options: &BuildOptions,
-) -> Result<Vec<RosterEntry>, CommandError> {
+) -> Result<Vec<RosterEntry>, FatalError> {
     let entries = dir.read_dir().map_err(|error| {
         let message = format!("cannot read the --all directory {}: {error}", dir.display());
-        CommandError::new(Exit::NoInput, message)
+        FatalError::new(Exit::NoInput, message)
     })?;
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| !excluded.iter().any(|other| contains(path, other)));
@@ -101,7 +101,7 @@ pub(super) fn list(
     roster.sort_by(|a, b| a.name.cmp(&b.name));
     if roster.is_empty() {
         let message = format!("no submissions found in {}", dir.display());
-        return Err(CommandError::new(Exit::NothingToRun, message));
+        return Err(FatalError::new(Exit::NothingToRun, message));
     }
     Ok(roster)
 }
@@ -117,13 +117,12 @@ fn contains(entry: &Path, path: &Path) -> bool {
 }
 
 /// Sets the options of the submissions that the TOML file `file` names.
-pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result<(), CommandError> {
-    let text = std::fs::read_to_string(file).map_err(|error| {
-        CommandError::new(Exit::NoInput, format!("{}: {error}", file.display()))
-    })?;
+pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result<(), FatalError> {
+    let text = std::fs::read_to_string(file)
+        .map_err(|error| FatalError::new(Exit::NoInput, format!("{}: {error}", file.display())))?;
     let invalid = |reason: String| {
         let message = format!("invalid overrides file {}: {reason}", file.display());
-        CommandError::new(Exit::Config, message)
+        FatalError::new(Exit::Config, message)
     };
     let overrides: BTreeMap<String, Override> =
         toml::from_str(&text).map_err(|error| invalid(error.to_string()))?;

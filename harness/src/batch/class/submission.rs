@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
 
 use super::roster::RosterEntry;
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::{Executor, Task};
 use crate::batch::grade::{
     GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, placeholder_grade,
@@ -99,7 +99,7 @@ impl<S: SuiteSource> Task for GradeTask<S> {
         self.hidden.iter().map(PathBuf::from).collect()
     }
 
-    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<GradeDocument, CommandError> {
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
         let dir = dir.join(&self.dir_name);
         remove_tree(&dir).and_then(|()| std::fs::create_dir(&dir))?;
         executor.block_on(async |stop| self.grade(&dir, stop).await)
@@ -113,12 +113,12 @@ impl<S: SuiteSource> GradeTask<S> {
         &self,
         dir: &Path,
         cancellation: &mut Cancellation,
-    ) -> Result<GradeDocument, CommandError> {
+    ) -> Result<GradeDocument, FatalError> {
         let suite = self.suite.load()?;
         let prepared = tokio::select! {
             prepared = self.prepare(dir, &suite.name) => prepared,
             cause = cancellation.cancelled() =>
-                return Err(CommandError::new(Exit::Terminated, cause.to_string())),
+                return Err(FatalError::new(Exit::Terminated, cause.to_string())),
         };
         let mut document = match prepared {
             Err(error) => unprepared_grade(&suite, &error),

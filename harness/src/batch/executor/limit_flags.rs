@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::driver::cancellation::RunLimits;
 use crate::supervisor::sandbox_policy::SandboxFlags;
 
@@ -28,11 +28,11 @@ pub(crate) struct LimitFlags {
 impl LimitFlags {
     /// Configures the sandbox for all programs started after this call, and raises the open file
     /// limit. The sandbox hides the `hidden` directories from the programs.
-    pub(crate) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), CommandError> {
+    pub(crate) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), FatalError> {
         crate::supervisor::os::raise_open_file_limit();
         self.sandbox
             .apply(hidden)
-            .map_err(|message| CommandError::new(results::Exit::Config, message))
+            .map_err(|message| FatalError::new(results::Exit::Config, message))
     }
 
     /// Returns the wall-clock and CPU time limits.

@@ -21,7 +21,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Runtime;
 
-use super::error::CommandError;
+use super::error::FatalError;
 use crate::driver::cancellation::Cancellation;
 use crate::supervisor::sandbox_policy;
 use interrupt::InterruptListener;
@@ -48,7 +48,7 @@ pub(crate) trait Task: Serialize + DeserializeOwned {
     }
 
     /// Does the work in this process. `dir` is the directory of the batch.
-    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Self::Output, CommandError>;
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Self::Output, FatalError>;
 }
 
 /// The result of a task, or the reason why its worker returned none.
@@ -63,15 +63,14 @@ pub(crate) trait Batch {
 
     /// Takes the next task to start, if there is one now. `is_idle` is whether no task is running,
     /// in which case `None` ends the batch.
-    fn next_task(&mut self, is_idle: bool)
-    -> Result<Option<(Self::Tag, Self::Task)>, CommandError>;
+    fn next_task(&mut self, is_idle: bool) -> Result<Option<(Self::Tag, Self::Task)>, FatalError>;
 
     /// Records a result. Is not called for a task that a signal stopped.
     fn on_finish(
         &mut self,
         tag: Self::Tag,
         result: TaskResult<Self::Task>,
-    ) -> Result<(), CommandError>;
+    ) -> Result<(), FatalError>;
 }
 
 /// The input of a worker process: a task, and the settings of the parent.
@@ -129,8 +128,8 @@ impl Executor {
     }
 
     /// Fails with the signal's exit code if one has arrived.
-    pub(crate) fn check_signal(&self) -> Result<(), CommandError> {
-        let stopped = |exit| Err(CommandError::new(exit, "stopped by a signal"));
+    pub(crate) fn check_signal(&self) -> Result<(), FatalError> {
+        let stopped = |exit| Err(FatalError::new(exit, "stopped by a signal"));
         self.signal_exit().map_or(Ok(()), stopped)
     }
 
@@ -146,7 +145,7 @@ impl Executor {
         &mut self,
         dir: &Path,
         batch: &mut B,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), FatalError> {
         let mut pool = WorkerPool::new(dir)?;
         loop {
             while pool.len() < self.max_workers
@@ -185,7 +184,7 @@ impl Executor {
         &mut self,
         dir: &Path,
         tasks: Vec<T>,
-    ) -> Result<Option<Vec<TaskResult<T>>>, CommandError> {
+    ) -> Result<Option<Vec<TaskResult<T>>>, FatalError> {
         let mut batch = TaskList {
             waiting: tasks.into_iter().enumerate(),
             results: BTreeMap::new(),
@@ -206,11 +205,11 @@ impl<T: Task> Batch for TaskList<T> {
     type Task = T;
     type Tag = usize;
 
-    fn next_task(&mut self, _: bool) -> Result<Option<(usize, T)>, CommandError> {
+    fn next_task(&mut self, _: bool) -> Result<Option<(usize, T)>, FatalError> {
         Ok(self.waiting.next())
     }
 
-    fn on_finish(&mut self, index: usize, result: TaskResult<T>) -> Result<(), CommandError> {
+    fn on_finish(&mut self, index: usize, result: TaskResult<T>) -> Result<(), FatalError> {
         self.results.insert(index, result);
         Ok(())
     }
@@ -222,7 +221,7 @@ pub(crate) fn serve_task<T: Task>(
     parent_pid: i32,
     dir: &Path,
     reporter: impl Reporter + 'static,
-) -> Result<String, CommandError> {
+) -> Result<String, FatalError> {
     let _lock = pool::init_worker(parent_pid, dir)?;
     let job: Job<T> = serde_json::from_reader(io::stdin().lock())?;
     if let Some(text) = &job.given_seed {

@@ -8,7 +8,7 @@ use workloads::random::Seed;
 use workloads::suite::Suite;
 
 use super::GradeRequest;
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::run::ClockMode;
 use crate::supervisor::Program;
 
@@ -31,9 +31,9 @@ pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
     fn name(&self) -> &str;
 
     /// Loads the suite.
-    fn load(&self) -> Result<Suite, CommandError>;
+    fn load(&self) -> Result<Suite, FatalError>;
 
     /// Builds the request for grading `target` against the loaded `suite`. The caller must set its
     /// `dir`. Fails if the target lacks a program or directory that an item needs.
-    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, CommandError>;
+    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, FatalError>;
 }

@@ -8,7 +8,7 @@ use workloads::{Bug, Variant};
 
 use super::reference::{ACK_ONLY_NODE, is_reference_bug, reference_program};
 use super::{Baseline, Mutant, MutationTarget, derive_mutant};
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::grade::{GradeObserver, GradeRequest, check_start};
 use crate::driver::cancellation::Cancellation;
 
@@ -33,7 +33,7 @@ impl SuiteCheck<'_> {
         &self,
         progress: &mut dyn GradeObserver,
         cancellation: &mut Cancellation,
-    ) -> Result<Option<SuiteCheckDocument>, CommandError> {
+    ) -> Result<Option<SuiteCheckDocument>, FatalError> {
         let broken = self.broken.iter().map(|(name, request)| (*name, request));
         for (name, request) in [("the correct program", &self.correct)]
             .into_iter()
@@ -46,7 +46,7 @@ impl SuiteCheck<'_> {
                     "cannot check the suite, because {name} failed at startup: {}",
                     start.summary
                 );
-                return Err(CommandError::usage(message));
+                return Err(FatalError::usage(message));
             }
         }
         let mut baselines = Vec::new();
@@ -73,7 +73,7 @@ impl SuiteCheck<'_> {
         Ok(Some(SuiteCheckDocument::new(suite, items, variants)))
     }
 
-    fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, CommandError> {
+    fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, FatalError> {
         let mut mutants = Vec::new();
         for variant in &self.variants {
             mutants.extend(derive_mutant(*variant, baselines)?);
@@ -87,7 +87,7 @@ impl SuiteCheck<'_> {
             mutants.extend(bug_mutants(&MutationTarget::split_request(&self.correct))?);
         }
         if mutants.is_empty() {
-            return Err(CommandError::usage(
+            return Err(FatalError::usage(
                 "missing --broken DIR: specify a directory of broken programs, laid out like --dir",
             ));
         }
@@ -97,7 +97,7 @@ impl SuiteCheck<'_> {
 
 /// Returns a mutant for each bug listed in the workload files. If there are none, falls back to
 /// `ACK_ONLY_NODE`, a node that only acknowledges requests.
-fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, CommandError> {
+fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, FatalError> {
     let target_bugs = |target: &MutationTarget| -> &'static [Bug] {
         target.workload.map_or(&[], |workload| &workload.bugs)
     };

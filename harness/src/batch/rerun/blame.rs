@@ -13,7 +13,7 @@ use results::run_dir::RunDirError;
 use results::{Exit, VerdictDocument};
 
 use super::{Rerun, SearchLimits};
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::explore::blame::report::{Samples, to_document};
 use crate::explore::blame::{Baseline, NarrowingSearch, Outcome, Trial, TurningPointSearch};
@@ -31,7 +31,7 @@ pub(crate) fn blame(
     horizon: Option<Duration>,
     limits: SearchLimits,
     executor: &mut Executor,
-) -> Result<BlameDocument, CommandError> {
+) -> Result<BlameDocument, FatalError> {
     let baseline = replay(recorded, program, horizon, executor)?;
     executor.reporter.info(&format!(
         "Searching for the point at which it becomes likely that {}.",
@@ -60,7 +60,7 @@ pub(crate) fn save(
 }
 
 /// Returns the verdict of a run that failed in virtual time, and an error for any other run.
-pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument, CommandError> {
+pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument, FatalError> {
     let reason = match &recorded.verdict {
         Some(verdict) if verdict.verdict != Verdict::Invalid => format!(
             "its result is {}, and only a failed run has a turning point",
@@ -75,7 +75,7 @@ pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument,
     };
     let run = recorded.directory.path().display();
     let message = format!("cannot blame {run}: {reason}.");
-    Err(CommandError::new(Exit::BadData, message))
+    Err(FatalError::new(Exit::BadData, message))
 }
 
 /// Executes `plans` in workers and returns their results in the same order. Returns none after a
@@ -84,11 +84,11 @@ fn run_plans(
     plans: Vec<Plan>,
     program: &Program,
     executor: &mut Executor,
-) -> Result<Vec<Trial>, CommandError> {
+) -> Result<Vec<Trial>, FatalError> {
     let tasks = plans.into_iter().map(|plan| Rerun::new(plan, program));
     let results = executor.run_all(tempfile::tempdir()?.path(), tasks.collect())?;
     let trials: Result<_, _> = results.into_iter().flatten().collect();
-    trials.map_err(|error| CommandError::new(Exit::Internal, error.to_string()))
+    trials.map_err(|error| FatalError::new(Exit::Internal, error.to_string()))
 }
 
 /// Verifies that the run replays exactly, and replays it up to its first violation.
@@ -97,7 +97,7 @@ fn replay(
     program: &Program,
     horizon: Option<Duration>,
     executor: &mut Executor,
-) -> Result<Baseline, CommandError> {
+) -> Result<Baseline, FatalError> {
     let verdict = failed_verdict(recorded)?;
     let mut plan = recorded.plan.clone();
     plan.options.stop_on_violation = true;
@@ -115,7 +115,7 @@ fn replay(
             "cannot blame {run}: a rerun did not reproduce it exactly. Run `splitbrain replay \
              {run}` to see where it diverges and what has changed."
         );
-        CommandError::new(Exit::BadData, message)
+        FatalError::new(Exit::BadData, message)
     })
 }
 
@@ -126,7 +126,7 @@ fn sample(
     can_narrow: bool,
     limits: SearchLimits,
     executor: &mut Executor,
-) -> Result<Samples, CommandError> {
+) -> Result<Samples, FatalError> {
     let search = TurningPointSearch::new(baseline.violation_point(), baseline.end());
     let mut samples = Samples {
         narrowing: NarrowingSearch::new(search, can_narrow.then_some(baseline.horizon_ns)),

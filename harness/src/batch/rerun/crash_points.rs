@@ -10,7 +10,7 @@ use results::quote::escape_and_truncate_end;
 use results::{RunDir, VerdictDocument};
 
 use super::Rerun;
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::{Batch, Executor, ProgressLine, TaskResult};
 use crate::explore::crash_points::CrashPointSweep;
 use crate::run::{self, RunRequest};
@@ -22,7 +22,7 @@ pub(crate) fn sweep(
     baseline: VerdictDocument,
     max_points: u64,
     executor: &mut Executor,
-) -> Result<VerdictDocument, CommandError> {
+) -> Result<VerdictDocument, FatalError> {
     if baseline.verdict != Verdict::Valid {
         return Ok(baseline);
     }
@@ -65,7 +65,7 @@ impl Batch for SweepBatch<'_> {
     /// The number of the sync.
     type Tag = u64;
 
-    fn next_task(&mut self, _: bool) -> Result<Option<(u64, Rerun)>, CommandError> {
+    fn next_task(&mut self, _: bool) -> Result<Option<(u64, Rerun)>, FatalError> {
         let Some(sync) = self.sweep.start_next() else {
             return Ok(None);
         };
@@ -73,7 +73,7 @@ impl Batch for SweepBatch<'_> {
         Ok(Some((sync, Rerun::new(plan, &self.request.program))))
     }
 
-    fn on_finish(&mut self, sync: u64, result: TaskResult<Rerun>) -> Result<(), CommandError> {
+    fn on_finish(&mut self, sync: u64, result: TaskResult<Rerun>) -> Result<(), FatalError> {
         let (verdict, summary) = match result {
             Ok(trial) => (trial.verdict, escape_and_truncate_end(&trial.summary, 400)),
             Err(error) => (Verdict::Unknown, error.to_string()),

@@ -16,7 +16,7 @@ use results::run_dir::remove_tree;
 use serde::{Deserialize, Serialize};
 use workloads::Event;
 
-use super::error::CommandError;
+use super::error::FatalError;
 use super::executor::{Executor, Task};
 use crate::explore::blame::Trial;
 use crate::plan::Plan;
@@ -55,7 +55,7 @@ impl Rerun {
         label: &str,
         on_event: EventCallback<'_>,
         executor: &mut Executor,
-    ) -> Result<VerdictDocument, CommandError> {
+    ) -> Result<VerdictDocument, FatalError> {
         let Self { plan, program } = &mut self;
         // Record the program that actually runs. If it is unchanged, keep the original command
         // line.
@@ -87,7 +87,7 @@ impl Task for Rerun {
     const KIND: &'static str = "rerun";
     type Output = Trial;
 
-    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, CommandError> {
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, FatalError> {
         let (mut send_times_ns, mut end_ns) = (Vec::new(), 0);
         let mut on_event = |event: &Event| {
             end_ns = event.time_ns();

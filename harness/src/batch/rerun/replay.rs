@@ -10,7 +10,7 @@ use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
 use super::Rerun;
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::batch::store::now;
 use crate::explore::replay::{ReplayContext, RetestOutcome, is_reproduced};
@@ -34,7 +34,7 @@ pub(crate) fn replay(
     clock: ClockMode,
     out: Option<PathBuf>,
     executor: &mut Executor,
-) -> Result<Replay, CommandError> {
+) -> Result<Replay, FatalError> {
     recorded.verify_journal()?;
     let is_temporary = out.is_none();
     let dir = out.unwrap_or_else(|| recorded.create_sibling_dir(&now()));

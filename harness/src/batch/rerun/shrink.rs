@@ -10,7 +10,7 @@ use results::{Exit, RunDir, VerdictDocument};
 
 use super::replay::compare_journals;
 use super::{Rerun, SearchLimits};
-use crate::batch::error::CommandError;
+use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::explore::shrink::report::to_json;
 use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
@@ -39,7 +39,7 @@ pub(crate) fn shrink(
     out: Option<PathBuf>,
     limits: SearchLimits,
     executor: &mut Executor,
-) -> Result<ShrunkRun, CommandError> {
+) -> Result<ShrunkRun, FatalError> {
     let target = shrink_target(recorded)?;
     (executor.reporter).info(&format!("Searching for a smaller run in which {target}."));
     let out = out.unwrap_or_else(|| with_suffix(recorded.directory.path(), "-shrunk"));
@@ -73,18 +73,18 @@ pub(crate) fn shrink(
 }
 
 /// Returns the failure that a shrunk run must reproduce.
-pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, CommandError> {
+pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, FatalError> {
     let stopped = || "the run was stopped before it reached a verdict".to_owned();
     let verdict = recorded.verdict.as_ref().ok_or_else(stopped);
     verdict
         .and_then(FailureSignature::from_verdict)
         .map_err(|reason| {
             let run = recorded.directory.path().display();
-            CommandError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
+            FatalError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
         })
 }
 
-fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> CommandError {
+fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> FatalError {
     let run = recorded.directory.path().display();
     let text = if recorded.is_real_time() {
         format!(
@@ -98,7 +98,7 @@ fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> Co
              `splitbrain replay {run}` to see where it diverges and what has changed."
         )
     };
-    CommandError::new(Exit::Unknown, text)
+    FatalError::new(Exit::Unknown, text)
 }
 
 fn with_suffix(dir: &Path, suffix: &str) -> PathBuf {
@@ -120,13 +120,13 @@ impl CandidateRunner<'_> {
         plan: &Plan,
         label: &str,
         on_event: EventCallback<'_>,
-    ) -> Result<VerdictDocument, CommandError> {
+    ) -> Result<VerdictDocument, FatalError> {
         let (rerun, dir) = (Rerun::new(plan.clone(), self.program), &self.dirs.candidate);
         rerun.record(dir, ClockMode::Auto, label, on_event, self.executor)
     }
 
     /// Runs a candidate. If it reproduces the target failure, it replaces the best run.
-    fn try_candidate(&mut self, plan: &Plan, label: &str) -> Result<TrialOutcome, CommandError> {
+    fn try_candidate(&mut self, plan: &Plan, label: &str) -> Result<TrialOutcome, FatalError> {
         let mut issued = OperationCollector::new(plan);
         let verdict = self.run(plan, label, &mut |event| issued.on_event(event))?;
         if verdict.interrupted || !self.target.matches(&verdict.checks) {
@@ -143,7 +143,7 @@ impl CandidateRunner<'_> {
         &mut self,
         shrinker: &mut Shrinker,
         limits: SearchLimits,
-    ) -> Result<bool, CommandError> {
+    ) -> Result<bool, FatalError> {
         let started_at = Instant::now();
         let mut failure = Ok(());
         let is_complete = shrinker.shrink(|candidate, state| {
@@ -171,7 +171,7 @@ struct OutputDirs {
 
 impl OutputDirs {
     /// Creates the directory `best`. Candidates use the same path with `~` appended.
-    fn new(best: PathBuf) -> Result<Self, CommandError> {
+    fn new(best: PathBuf) -> Result<Self, FatalError> {
         // Fail before the search starts if the directory cannot be created.
         RunDir::create_at(&best)?;
         let candidate = with_suffix(&best, "~");
@@ -186,7 +186,7 @@ impl OutputDirs {
 
     /// Points the verdict of the best run at its final directory, writes `shrink.json` there, and
     /// returns the updated verdict.
-    fn finalize(&self, shrinker: &Shrinker) -> Result<VerdictDocument, CommandError> {
+    fn finalize(&self, shrinker: &Shrinker) -> Result<VerdictDocument, FatalError> {
         let directory = RunDir::open(&self.best)?;
         let mut verdict = directory.read_verdict()?;
         verdict.run_dir = self.best.to_string_lossy().into_owned();
