@@ -34,7 +34,7 @@ pub mod suite;
 pub mod syntax;
 mod workload;
 
-pub use checks::custom_model::{ModelLauncher, launch_model, set_model_launcher};
+pub use checks::custom_model::{ModelLauncher, refuse_model};
 pub use checks::maelstrom::PASS_REASON_KEY as MAELSTROM_PASSES;
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};

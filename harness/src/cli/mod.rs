@@ -39,7 +39,6 @@ pub fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     record_seed_notation(&matches);
     cli.color.apply();
-    workloads::set_model_launcher(crate::run::custom_model::launch);
     // `node` and `variant` run as programs under test. The harness records their stderr, so do not
     // write the debug log to it.
     if !matches!(cli.command, Command::Node { .. } | Command::Variant(_)) {

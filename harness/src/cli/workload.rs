@@ -9,7 +9,7 @@ use workloads::loader::find_model_path;
 
 use super::output::Output;
 use super::{CliError, names};
-use crate::run::custom_model;
+use crate::supervisor::custom_model;
 use crate::supervisor::prepare::{Upload, hash_uploads};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.

@@ -10,7 +10,7 @@ use workloads::suite::transcript::Case;
 use crate::engine::{Engine, HostLimits, Setup};
 use crate::plan::Plan;
 use crate::supervisor::sandbox_policy::is_within;
-use crate::supervisor::{ExitStatus, NodeLimits, Program, StderrLog};
+use crate::supervisor::{ExitStatus, NodeLimits, Program, StderrLog, custom_model};
 
 /// Maximum size of a file that a scenario checks.
 const MAX_CHECKED_FILE_BYTES: u64 = 256 << 20;
@@ -70,7 +70,8 @@ impl<'a> RunSpec<'a> {
             max_lines_per_second,
         };
         let setup = self.cluster.as_ref().map(|(_, setup)| setup.clone());
-        let engine = Engine::new(self.plan, self.workload, limits);
+        let engine =
+            Engine::with_model_launcher(self.plan, self.workload, limits, custom_model::launch);
         engine
             .with_script(self.script)
             .with_setup(setup.unwrap_or_default())

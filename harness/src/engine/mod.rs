@@ -239,9 +239,20 @@ pub struct Engine<'a> {
 }
 
 impl<'a> Engine<'a> {
-    /// Creates the engine for a plan. Call `start` to start the run.
+    /// Creates the engine for a plan that needs no custom model. Call `start` to start the run.
     #[must_use]
     pub fn new(plan: &'a Plan, workload: &'static Workload, limits: HostLimits) -> Self {
+        Self::with_model_launcher(plan, workload, limits, workloads::refuse_model)
+    }
+
+    /// Creates an engine whose checks start custom models with `launcher`.
+    #[must_use]
+    pub fn with_model_launcher(
+        plan: &'a Plan,
+        workload: &'static Workload,
+        limits: HostLimits,
+        launcher: workloads::ModelLauncher,
+    ) -> Self {
         let setup = RunSetup {
             options: &plan.options,
             node_ids: &plan.node_ids,
@@ -250,7 +261,7 @@ impl<'a> Engine<'a> {
         Self {
             plan,
             limits,
-            checks: RunChecks::new(workload, &setup),
+            checks: RunChecks::with_model_launcher(workload, &setup, launcher),
             milestones: Milestones::default(),
             nodes: (0..)
                 .zip(&plan.node_ids)

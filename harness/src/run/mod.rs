@@ -19,7 +19,6 @@ mod calibrate;
 mod clock;
 mod cluster;
 mod command;
-pub(crate) mod custom_model;
 pub(crate) mod describe;
 pub(crate) mod diff_summary;
 mod document;

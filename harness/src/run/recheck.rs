@@ -8,6 +8,7 @@ use workloads::{RunSetup, resolve_workload};
 
 use super::{RunError, depends_on_other_runs};
 use crate::run::recorded_run::RecordedRun;
+use crate::supervisor::custom_model;
 
 /// Runs the workload's checks on the events of a recorded run. The result equals the recorded
 /// verdict unless the checks or the files have changed.
@@ -27,7 +28,7 @@ pub fn recheck(
         options: &plan.options,
         node_ids: &plan.node_ids,
     };
-    let mut checks = RunChecks::new(workload, &setup);
+    let mut checks = RunChecks::with_model_launcher(workload, &setup, custom_model::launch);
     for event in EventReader::open(directory)? {
         checks.on_event(&event?);
     }

@@ -14,6 +14,7 @@
 
 mod build;
 mod child;
+pub(crate) mod custom_model;
 mod diagnose;
 mod disk;
 mod event;

@@ -7,7 +7,7 @@ use checker::history::{HistoryBuilder, Invocation, Operation};
 use checker::report::{CheckResult, Report};
 use checker::{Budget, Guarantee, Level, Settings, Verdict};
 
-use crate::checks::custom_model::launch_model;
+use crate::checks::custom_model::ModelLauncher;
 use crate::checks::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
@@ -46,8 +46,8 @@ enum Subject {
         settings: Settings,
         is_maelstrom_workload: bool,
     },
-    /// The path of a custom model.
-    Custom(&'static str),
+    /// The path of a custom model, and the function that starts it.
+    Custom(&'static str, ModelLauncher),
 }
 
 impl GuaranteeMonitor {
@@ -79,8 +79,14 @@ impl GuaranteeMonitor {
         name: &'static str,
         spec: &CustomModelSpec,
         options: &RunOptions,
+        launcher: ModelLauncher,
     ) -> Self {
-        Self::with_subject(name, Subject::Custom(spec.path), &spec.functions, options)
+        Self::with_subject(
+            name,
+            Subject::Custom(spec.path, launcher),
+            &spec.functions,
+            options,
+        )
     }
 
     fn with_subject(
@@ -123,8 +129,8 @@ impl GuaranteeMonitor {
             Err(error) => CheckResult::unknown(self.name, error),
         };
         match &self.subject {
-            Subject::Custom(path) => {
-                run(&|budget| Ok(launch_model(path)?.check(history, budget, false)))
+            Subject::Custom(path, launch) => {
+                run(&|budget| Ok(launch(path)?.check(history, budget, false)))
             }
             Subject::BuiltIn {
                 guarantee,
@@ -205,7 +211,7 @@ impl Monitor for GuaranteeMonitor {
                 settings,
                 ..
             } => guarantee.has_converged(settings, self.history.history()),
-            Subject::Custom(_) => true,
+            Subject::Custom(..) => true,
         }
     }
 
@@ -226,7 +232,7 @@ impl Monitor for GuaranteeMonitor {
         }
         for anomaly in &mut result.anomalies {
             // A custom model has no step-by-step explanation, so show its whole counterexample.
-            if matches!(self.subject, Subject::Custom(_)) && !anomaly.witness.is_empty() {
+            if matches!(self.subject, Subject::Custom(..)) && !anomaly.witness.is_empty() {
                 anomaly.ops.clone_from(&anomaly.witness);
             }
             for op in &anomaly.ops {

@@ -82,6 +82,16 @@ impl RunChecks {
     /// Creates the checks for a run of `workload`.
     #[must_use]
     pub fn new(workload: &Workload, setup: &RunSetup<'_>) -> Self {
+        Self::with_model_launcher(workload, setup, custom_model::refuse_model)
+    }
+
+    /// Like [`Self::new`], but starts custom models with `launcher`.
+    #[must_use]
+    pub fn with_model_launcher(
+        workload: &Workload,
+        setup: &RunSetup<'_>,
+        launcher: custom_model::ModelLauncher,
+    ) -> Self {
         let options = setup.options;
         // Clients only talk to the servers of a cluster, but all its processes exchange messages.
         let all_ids = setup.node_ids;
@@ -102,7 +112,7 @@ impl RunChecks {
                 workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
                 workload::CheckKind::CustomModel(spec) => {
                     checks.push(Box::new(GuaranteeMonitor::for_custom_model(
-                        check.name, spec, options,
+                        check.name, spec, options, launcher,
                     )));
                 }
                 workload::CheckKind::Guarantee(guarantee) => {

@@ -11,9 +11,10 @@ use checker::{Budget, History, ModelKind, ProgramModel, Report, Settings, Verdic
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{HISTORY_FILE, open_regular_file};
 use results::trace::Trace;
-use workloads::{launch_model, resolve_workload};
+use workloads::resolve_workload;
 
 use crate::run::recorded_run::RecordedRun;
+use crate::supervisor::custom_model;
 
 /// Maximum number of keys to linearize. This limit and the following ones keep report generation
 /// fast.
@@ -79,7 +80,7 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     let (history, model, functions) = match workload.custom_model() {
         Some(spec) => (
             read()?,
-            Linearizer::Custom(Box::new(launch_model(spec.path).ok()?)),
+            Linearizer::Custom(Box::new(custom_model::launch(spec.path).ok()?)),
             &spec.functions,
         ),
         None => {
