@@ -54,6 +54,9 @@ pub(crate) trait Task: Serialize + DeserializeOwned {
 /// The result of a task, or the reason why its worker returned none.
 pub(crate) type TaskResult<T> = Result<<T as Task>::Output, WorkerError>;
 
+/// A task of the batch `B`, with its tag.
+type TaggedTask<B> = (<B as Batch>::Tag, <B as Batch>::Task);
+
 /// A source of tasks, which may depend on the results so far.
 pub(crate) trait Batch {
     /// The type of all tasks.
@@ -63,7 +66,7 @@ pub(crate) trait Batch {
 
     /// Takes the next task to start, if there is one now. `is_idle` is whether no task is running,
     /// in which case `None` ends the batch.
-    fn next_task(&mut self, is_idle: bool) -> Result<Option<(Self::Tag, Self::Task)>, FatalError>;
+    fn next_task(&mut self, is_idle: bool) -> Result<Option<TaggedTask<Self>>, FatalError>;
 
     /// Records a result. Is not called for a task that a signal stopped.
     fn on_finish(
@@ -161,21 +164,33 @@ impl Executor {
                 let _context = self.runtime.enter();
                 pool.spawn(tag, B::Task::KIND, serde_json::to_vec(&job)?);
             }
-            let finished = self.runtime.block_on(async {
-                tokio::select! {
-                    biased;
-                    _ = self.interrupts.cancellation.cancelled() => None,
-                    finished = pool.join_next() => Some(finished),
-                }
-            });
-            match (finished, self.signal_exit()) {
-                (None, Some(_)) => pool.terminate(),
-                // The deadline of an earlier run in this process does not apply to the workers.
-                (None, None) | (Some(Some((_, Err(_)))), Some(_)) => {}
-                (Some(Some((tag, result))), _) => batch.on_finish(tag, result)?,
-                (Some(None), _) => return Ok(()),
+            let Some((tag, result)) = self.wait_for_worker(&mut pool) else {
+                return Ok(());
+            };
+            if result.is_ok() || self.signal_exit().is_none() {
+                batch.on_finish(tag, result)?;
             }
         }
+    }
+
+    /// Waits for the next job in `pool` to finish, and terminates all workers if a signal arrives
+    /// in the meantime. Returns `None` if no job is running.
+    fn wait_for_worker<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
+        &mut self,
+        pool: &mut WorkerPool<T, R>,
+    ) -> Option<(T, Result<R, WorkerError>)> {
+        self.runtime.block_on(async {
+            loop {
+                tokio::select! {
+                    biased;
+                    // The deadline of an earlier run in this process does not apply to the workers.
+                    reason = self.interrupts.cancellation.cancelled() => if reason.is_interrupt() {
+                        pool.terminate();
+                    },
+                    finished = pool.join_next() => return finished,
+                }
+            }
+        })
     }
 
     /// Runs independent tasks like [`Self::run_batch`], and returns their results in the same
