@@ -7,7 +7,12 @@ use workloads::Bug;
 use crate::support::trial::{detects_bug, workload_bugs};
 
 /// A seed that detects each bug that seed 0 misses, as `(node, bug, seed)`.
-const DETECTING_SEEDS: &[(&str, &str, u64)] = &[];
+const DETECTING_SEEDS: &[(&str, &str, u64)] = &[
+    ("lin-kv", "executes-twice", 1),
+    ("raft", "vote-ignores-log", 1),
+    ("raft", "read-without-barrier", 1),
+    ("raft", "skip-prev-log-term", 2),
+];
 
 /// The number of seeds to search if a change to the plans has made a stored seed obsolete. The
 /// rarest bugs appear in one run in five.
