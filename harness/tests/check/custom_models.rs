@@ -75,7 +75,9 @@ fn starter_model_checks_a_counter() {
 
 #[test]
 fn guide_holds_true() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     env.check_doc_page("how-to/write-a-model.md");
     // The guide leaves a workload, a model and a node that is correct only on its own.
     let run = env.run_json("test -w ./auction.toml --bin ./node.py --node-count 2 --seed 1");

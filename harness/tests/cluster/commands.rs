@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::support::host::require_exact_replay;
 use crate::support::is_nightly;
 use crate::support::test_env::TestEnv;
 
@@ -58,7 +59,7 @@ fn assert_replays(env: &TestEnv, run: &str) {
 
 #[test]
 fn stale_counter_is_found_replayed_rechecked_and_shrunk() {
-    let Some(env) = TestEnv::new() else {
+    let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
     let test = set_up_counter(&env, "");
@@ -89,7 +90,7 @@ fn rules_apply_to_http_messages() {
 
 #[test]
 fn every_nemesis_fault_is_deterministic() {
-    let Some(env) = TestEnv::new() else {
+    let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
     // The reference replica keeps its data in memory, so it cannot pass with `kill`.
@@ -123,7 +124,7 @@ fn campaign_runs_a_scenario() {
 
 #[test]
 fn go_run_layout_fails_replays_and_shrinks() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
+    let Some(env) = TestEnv::with_tools(&["go"]).filter(|_| require_exact_replay()) else {
         return;
     };
     // The client reports a wrong value.
@@ -159,7 +160,7 @@ fn edited_scenario_is_replayed_only_with_trust() {
 /// Runs 100 times if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 fn repeats_of_one_seed_have_one_journal_hash() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
+    let Some(env) = TestEnv::with_tools(&["go"]).filter(|_| require_exact_replay()) else {
         return;
     };
     let count = if is_nightly() { 100 } else { 5 };

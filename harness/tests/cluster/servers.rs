@@ -6,7 +6,7 @@ use std::process::Stdio;
 use serde_json::Value;
 
 use crate::support::test_env::TestEnv;
-use crate::support::{Output, skip};
+use crate::support::{Output, is_nightly, skip};
 
 /// Runs a scenario. Returns `None` and reports a skipped test if its packages are missing.
 fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
@@ -20,9 +20,10 @@ fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
     Some(output.json())
 }
 
-/// Asserts that `scenario` finds `anomaly`, and that two concurrent replays reproduce the run.
+/// Asserts that `scenario` finds `anomaly`, and that a second run reproduces the first. At night,
+/// two concurrent runs must do so.
 fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> {
-    let env = TestEnv::new()?;
+    let env = TestEnv::with_exact_replay()?;
     let verdict = run(&env, scenario, "--out run")?;
     let checks = verdict["checks"].as_array().expect("checks").iter();
     let mut anomalies = checks.flat_map(|it| it["anomalies"].as_array().into_iter().flatten());
@@ -33,14 +34,14 @@ fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> 
         "{verdict:#}"
     );
     assert_eq!(verdict["replayable"], true, "{}", verdict["level_reasons"]);
-    let replays = ["a", "b"].map(|out| {
-        let line = format!("splitbrain test {scenario} --format json --seed 1 --out {out}");
+    let replays = (0..if is_nightly() { 2 } else { 1 }).map(|out| {
+        let line = format!("splitbrain test {scenario} --format json --seed 1 --out again-{out}");
         env.command(&line)
             .stdout(Stdio::piped())
             .spawn()
             .expect("failed to start")
     });
-    for replay in replays {
+    for replay in Vec::from_iter(replays) {
         assert_eq!(
             Output::wait_for(replay).json()["journal_hash"],
             verdict["journal_hash"]

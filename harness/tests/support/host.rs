@@ -1,5 +1,7 @@
 //! Skips tests that need an optional feature of the host. `make restricted` runs the tests without
 //! each of these features.
+//!
+//! The conformance tests of virtual time include this file with `#[path]`.
 
 use vtime::HostCapabilities;
 
@@ -7,22 +9,25 @@ use super::skip;
 
 /// Returns whether virtual time is available. If it is not, reports the test as skipped.
 pub(crate) fn require_virtual_time() -> bool {
-    probe().is_some()
+    require(|_| true, "")
 }
 
 /// Returns whether runs are fully deterministic, which a container may prevent. If they are not,
 /// reports the test as skipped.
 pub(crate) fn require_exact_replay() -> bool {
-    probe().is_some_and(|host| {
-        let is_exact = host.can_disable_aslr && host.can_trap_tsc;
-        if !is_exact {
-            skip::report("runs are not fully deterministic on this machine");
-        }
-        is_exact
-    })
+    require(
+        |host| host.can_disable_aslr && host.can_trap_tsc,
+        "runs are not fully deterministic on this machine",
+    )
 }
 
-fn probe() -> Option<HostCapabilities> {
-    let report = |error: &vtime::Error| skip::report(&error.to_string().replace('\n', " "));
-    vtime::probe().inspect_err(report).ok()
+/// Returns whether virtual time is available and the host has a feature. If not, reports the test
+/// as skipped, with `reason` if only the feature is missing.
+pub(crate) fn require(has_feature: fn(HostCapabilities) -> bool, reason: &str) -> bool {
+    match vtime::probe() {
+        Ok(host) if has_feature(host) => return true,
+        Ok(_) => skip::report(reason),
+        Err(error) => skip::report(&error.to_string()),
+    }
+    false
 }

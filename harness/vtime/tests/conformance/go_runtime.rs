@@ -2,6 +2,7 @@
 
 use vtime::{EventKind, Settings};
 
+use crate::host;
 use crate::run::{NS_PER_MS, Program, collect_output, run_until, start_world};
 
 /// Upper bound for a few checks by the monitor thread. An extended sleep takes 10 ms.
@@ -57,6 +58,9 @@ fn messages_cause_few_traps() {
 
 #[test]
 fn goroutines_run_promptly_and_deterministically() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let Some(program) = Program::compile_go("goroutines") else {
         return;
     };

@@ -10,6 +10,8 @@ mod disks;
 mod faults;
 mod files;
 mod go_runtime;
+#[path = "../../../tests/support/host.rs"]
+mod host;
 mod lifecycle;
 mod randomness;
 mod relay;

@@ -4,10 +4,14 @@ use std::collections::BTreeSet;
 
 use vtime::{SchedulingPolicy, Settings};
 
+use crate::host;
 use crate::run::{Program, run_in_all_modes, run_twice};
 
 #[test]
 fn seed_determines_all_randomness() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let Some(output) = run_in_all_modes("chance", &[]) else {
         return;
     };

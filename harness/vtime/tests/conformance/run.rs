@@ -8,7 +8,7 @@ use std::process;
 use tempfile::TempDir;
 use vtime::{Command, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, World};
 
-use crate::skip;
+use crate::{host, skip};
 
 /// Virtual time limit for a test program: two hours.
 pub(crate) const MAX_DURATION_NS: u64 = 7_200_000_000_000;
@@ -50,8 +50,7 @@ impl Program {
     }
 
     fn build(compiler: &str, add_args: impl FnOnce(&mut process::Command, &Path)) -> Option<Self> {
-        if let Err(error) = vtime::probe() {
-            skip::report(&error.to_string());
+        if !host::require_virtual_time() {
             return None;
         }
         let directory = tempfile::tempdir().expect("a directory");

@@ -8,6 +8,7 @@ use std::path::Path;
 use sandbox::{Access, Layers, Policy, Sandbox, View};
 use vtime::{EventKind, ExitStatus, SchedulingPolicy, Settings, SocketEvent, World};
 
+use crate::host;
 use crate::relay::Relay;
 use crate::run::{MAX_DURATION_NS, NS_PER_MS, Program, RunOutput, collect_output, expected_stdout};
 
@@ -184,6 +185,9 @@ fn nodes_on_one_host_share_its_ports() {
 
 #[test]
 fn go_http_client_reaches_go_server() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let Some(program) = Program::compile_go("http") else {
         return;
     };

@@ -2,12 +2,16 @@
 
 use vtime::{EventKind, Settings};
 
+use crate::host;
 use crate::run::{
     MAX_DURATION_NS, Program, assert_conforms, expected_stdout, run_twice, run_until, start_world,
 };
 
 #[test]
 fn clocks_are_consistent_and_monotonic() {
+    if !host::require_exact_replay() {
+        return;
+    }
     assert_conforms("clocks");
 }
 
@@ -26,8 +30,16 @@ fn patched_call_sites_are_transparent() {
     assert_conforms("places");
 }
 
+/// Without `pidfd_getfd`, every write stops the program, which costs virtual time.
+fn require_buffered_writes() -> bool {
+    host::require(|host| host.has_pidfd_getfd, "pidfd_getfd is blocked")
+}
+
 #[test]
 fn bytewise_writes_cause_few_traps() {
+    if !require_buffered_writes() {
+        return;
+    }
     let Some(program) = Program::compile("letters") else {
         return;
     };
@@ -65,6 +77,9 @@ fn large_write_blocks_on_full_pipe() {
 
 #[test]
 fn small_writes_block_on_full_pipe() {
+    if !require_buffered_writes() {
+        return;
+    }
     let Some(program) = Program::compile("rooms") else {
         return;
     };

@@ -125,9 +125,11 @@ mod tests {
     #[test]
     fn tracer_threads_can_still_execute_trapped_instructions() {
         let vendor = || std::arch::x86_64::__cpuid(0).ebx;
+        let can_trap_tsc = crate::probe().is_ok_and(|host| host.can_trap_tsc);
         let (expected, guard) = (vendor(), TrapGuard::new());
         enable();
-        assert!(is_faulting_enabled() && host_time_ns() > 0);
+        assert!(is_faulting_enabled() || !can_trap_tsc);
+        assert!(host_time_ns() > 0);
         enable();
         assert_eq!(vendor(), expected);
         enable();
