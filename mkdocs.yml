@@ -45,7 +45,6 @@ nav:
       - how-to/ci.md
       - how-to/browse-results.md
       - how-to/test-a-server.md
-      - how-to/test-a-cluster.md
       - how-to/power-loss.md
       - how-to/maelstrom.md
       - how-to/labrpc.md
@@ -68,7 +67,8 @@ nav:
       - reference/formats.md
       - reference/workload-files.md
       - reference/raft-table.md
-      - reference/server-scenarios.md
+      - reference/scenarios.md
+      - reference/cluster-exercises.md
       - reference/patterns.md
       - reference/suites.md
       - reference/suite-mutation.md

@@ -9,7 +9,7 @@ use harness::engine::{Engine, HostLimits, Input, Output};
 use harness::plan::Plan;
 use workloads::options::LatencyDist;
 use workloads::random::Seed;
-use workloads::{RunOptions, workload_by_name};
+use workloads::{RunOptions, scenario_by_name};
 
 fn main() {
     divan::main();
@@ -34,7 +34,7 @@ fn plan(latency: f64, loss: f64) -> Plan {
 
 /// Returns an engine whose nodes have all responded to `init`.
 fn initialized_engine(plan: &Plan) -> Engine<'_> {
-    let workload = workload_by_name("echo").expect("echo exists");
+    let workload = scenario_by_name("echo").expect("echo exists");
     let limits = HostLimits {
         max_concurrent_starts: NODE_COUNT,
         language: None,

@@ -12,7 +12,7 @@ use harness::run::{simulate, simulate_plan};
 use workloads::campaign::{Calibrator, Campaign, MatrixCell};
 use workloads::options::{Concurrency, Fault, Liveness, NemesisTarget};
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, workload_by_name};
+use workloads::{Event, RunOptions, scenario_by_name};
 
 const BUGS: &str = include_str!("../../nodes/raft-benchmark.txt");
 const CAMPAIGN: &str = "campaign = { name = 'c', minutes = 1 }
@@ -92,7 +92,7 @@ const VARIANTS: &[(&str, Change)] = &[
 ];
 
 fn default_cell() -> MatrixCell {
-    let campaign = Campaign::parse(CAMPAIGN, Seed(1), &workload_by_name);
+    let campaign = Campaign::parse(CAMPAIGN, Seed(1), &scenario_by_name);
     campaign.expect("a campaign").cells.remove(0)
 }
 

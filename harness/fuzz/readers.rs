@@ -15,7 +15,6 @@ use results::render::TestReport;
 use workloads::campaign::Campaign;
 use workloads::random::Seed;
 use workloads::suite::Suite;
-use workloads::scenario::Scenario;
 use workloads::suite::transcript::Case;
 use workloads::{load_workload, workload_by_name};
 
@@ -42,7 +41,7 @@ fn fuzz_input(input: &[u8]) -> Option<()> {
                 .rpcs(),
         ),
         ["suite"] => drop(Suite::parse(text, find).err()?.to_string()),
-        ["scenario"] => drop(Scenario::parse(text).err()?.to_string()),
+        ["scenario"] => drop(workloads::load_scenario("s.toml", text).err()?.to_string()),
         ["campaign"] => drop(Campaign::parse(text, Seed(1), find).err()?.to_string()),
         ["history"] => drop(checker::read(bytes)),
         ["stderr"] => drop(CrashInfo::from_stderr(

@@ -12,11 +12,11 @@
 //! - `client`: the [`Generator`] of operations, and the [`OpRecorder`] for their outcomes.
 //! - `monitor`: [`Monitor`], which checks events outside the history, such as messages and faults.
 //! - `rules`: invariants over messages, declared in workload files.
-//! - `workload`: [`Workload`], the [`scenario`] of a cluster, and the [`Variant`] catalog for
+//! - `workload`: [`Workload`], the [`Scenario`] of a run, and the [`Variant`] catalog for
 //!   mutation testing of suites.
 //! - [`checks`]: runs all checks and computes the statistics of a run.
 //! - [`builtin`]: generators and monitors that a workload file cannot express.
-//! - [`loader`]: parses workload files, and finds workloads by name.
+//! - [`loader`]: parses workload files, and finds workloads and scenarios by name.
 //! - [`suite`]: grading suites, with their transcripts.
 //! - [`campaign`]: campaign files, which describe many runs.
 
@@ -44,11 +44,16 @@ pub use client::recorder::OpRecorder;
 pub use event::Event;
 pub use loader::registry::{
     built_in_bug_names, built_in_workloads, canonical_workload_name, load_workload,
-    resolve_workload, workload_by_name, workload_names,
+    workload_by_name, workload_names,
+};
+pub use loader::scenarios::{
+    extend_scenario, load_scenario, load_scenario_with, resolve_scenario, resolve_workload,
+    scenario_by_name, scenario_of,
 };
 pub use monitor::Monitor;
 pub use options::RunOptions;
 pub use workload::scenario;
+pub use workload::scenario::Scenario;
 pub use workload::variant::{UnknownVariantError, Variant, VariantTable, VariantTables};
 pub use workload::{
     AvailabilityRule, Bug, CheckDef, CustomModelSpec, GuaranteeSpec, Requirement, Workload,

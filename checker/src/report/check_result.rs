@@ -59,8 +59,42 @@ pub struct CheckResult {
     pub summary: String,
     /// The anomalies found, most informative first. Only the first few are kept.
     pub anomalies: Vec<Anomaly>,
+    /// The check's share of the run's points, if the scenario gives it one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub score: Option<Score>,
     /// Measurements that do not affect the verdict.
     pub stats: CheckStats,
+}
+
+/// The points that a check earns if it passes.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Score {
+    /// The number of points.
+    pub max_points: u32,
+    /// Whether the run earns no points at all unless the check passes.
+    #[serde(rename = "required")]
+    pub is_required: bool,
+}
+
+impl Score {
+    /// Returns the points that a run with these checks has earned, and the maximum.
+    ///
+    /// A check without a score, such as `crash`, is required. A run therefore earns the maximum
+    /// only if every check passes.
+    #[must_use]
+    pub fn total(checks: &[CheckResult]) -> (u32, u32) {
+        let (mut points, mut max_points, mut is_void) = (0u32, 0u32, false);
+        for check in checks {
+            let own = check.score.map_or(0, |score| score.max_points);
+            max_points = max_points.saturating_add(own);
+            match check.verdict {
+                Verdict::Valid => points = points.saturating_add(own),
+                _ => is_void |= check.score.is_none_or(|score| score.is_required),
+            }
+        }
+        (if is_void { 0 } else { points }, max_points)
+    }
 }
 
 impl CheckResult {
@@ -77,6 +111,7 @@ impl CheckResult {
             verdict: Verdict::Valid,
             summary: summary.into(),
             anomalies: Vec::new(),
+            score: None,
             stats: CheckStats::new(),
         }
     }

@@ -22,7 +22,7 @@ mod verdict;
 pub use anomaly::{Anomaly, Edge, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
 pub(crate) use check_result::not_tested_summary;
-pub use check_result::{CheckCategory, CheckResult};
+pub use check_result::{CheckCategory, CheckResult, Score};
 pub use coverage::Coverage;
 pub use dot::to_dot;
 pub use kind::{AnomalyCategory, AnomalyKind};

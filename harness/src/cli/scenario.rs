@@ -1,117 +1,96 @@
-//! Finds scenarios by name or path. A loaded scenario is a workload whose nodes communicate over
-//! TCP.
+//! Finds scenarios by name or path, and selects their programs.
 
 use std::path::{Path, PathBuf};
 
 use results::Exit;
-use workloads::loader::{find_scenario_workload, is_scenario_file, is_workload_file};
-use workloads::scenario::deployment::Deployment;
-use workloads::scenario::{BUILT_IN, Scenario, built_in};
-use workloads::{Workload, load_workload};
+use workloads::loader::is_scenario_file;
+use workloads::scenario::{BUILT_IN, built_in};
+use workloads::{Scenario, load_scenario_with, scenario_by_name, scenario_of, workload_names};
 
 use super::{CliError, names, workload};
 use crate::run::{RunError, check_packages};
 use crate::supervisor::Program;
 
-/// Loads a built-in scenario by name, or a scenario file relative to `base`. `extra_toml` is
-/// appended to the text before parsing.
-///
-/// If the file is a workload file, returns a scenario that runs that workload against three
-/// replicas.
-pub(crate) fn load(
-    base: &Path,
-    name: &str,
-    extra_toml: &str,
-) -> Result<&'static Workload, CliError> {
+/// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
+/// `base`.
+pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, CliError> {
     let path = base.join(name);
     let is_path = name.ends_with(".toml") || name.contains('/');
-    let text = match built_in(name).filter(|_| !is_path) {
-        Some(scenario) => scenario.self_contained_text(),
-        None if !is_path && !path.is_file() => {
-            let known = BUILT_IN.iter().map(|scenario| scenario.name);
-            return Err(names::not_found_error(name, "scenario", known));
-        }
-        None => std::fs::read_to_string(&path)
-            .map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?,
-    };
-    let mut text = match (built_in("quorum-kv-http"), path.file_name()) {
-        (Some(replicas), Some(file)) if is_workload_file(&text) && !is_scenario_file(&text) => {
-            workload::find(base, name)?;
-            let file = serde_json::to_string(&file.to_string_lossy())?;
-            replicas.text.replace("\"quorum-kv\"", &file)
-        }
-        _ => text,
-    };
-    if !extra_toml.is_empty() {
-        text = format!("{text}\n{extra_toml}");
+    if !is_path && let Ok(scenario) = scenario_by_name(name) {
+        return Ok(scenario);
+    } else if !is_path && !path.is_file() {
+        let known = BUILT_IN.iter().map(|it| it.name).chain(workload_names());
+        return Err(names::not_found_error(name, "scenario", known));
     }
-    let invalid_file = |errors| CliError::invalid_file("scenario", name, &errors);
-    let find =
-        |name: &str| workload::find(&path.with_file_name(""), name).map_err(|error| error.message);
-    match find_scenario_workload(&text) {
-        (_, Some(_)) => {}
-        (file, None) => {
-            Scenario::parse_with(&text, &find).map_err(invalid_file)?;
-            // The run directory stores one file, which must be enough for a replay.
-            if let Some(Ok(workload)) = file.as_deref().map(find) {
-                text += &format!(
-                    "\n[embedded]\nworkload = {}\n",
-                    serde_json::Value::from(workload.text)
-                );
-            }
-        }
+    let text = std::fs::read_to_string(&path)
+        .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
+    if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
+        return workload::find(base, name).map(scenario_of);
     }
-    load_workload(name, &text).map_err(invalid_file)
+    let find = |name: &str| workload::find(&path.with_file_name(""), name).map_err(|it| it.message);
+    load_scenario_with(name, &text, &find)
+        .map_err(|it| CliError::invalid_file("scenario", name, &it))
 }
 
-/// Loads a workload or a scenario. An HTTP workload becomes a scenario with three replicas.
-pub(crate) fn load_runnable(base: &Path, name: &str) -> Result<&'static Workload, CliError> {
-    let text = name
-        .ends_with(".toml")
-        .then(|| std::fs::read_to_string(base.join(name)));
-    if built_in(name).is_some() || matches!(text, Some(Ok(text)) if is_scenario_file(&text)) {
-        return load(base, name, "");
-    }
-    let workload = workload::find(base, name)?;
-    if workload.is_http() {
-        load(base, name, "")
-    } else {
-        Ok(workload)
+/// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.
+pub(crate) fn load_workload(base: &Path, name: &str) -> Result<&'static Scenario, CliError> {
+    match workloads::workload_by_name(name) {
+        Ok(workload) => Ok(scenario_of(workload)),
+        Err(_) if built_in(name).is_some() || name.ends_with(".toml") => load(base, name),
+        Err(error) => {
+            Err(names::wrong_kind_error(name, "workload").unwrap_or(CliError::usage(error)))
+        }
     }
 }
 
-/// Returns the programs of a scenario, given `--bin` and `--dir`. The directory defaults to the
-/// current one, unless `program` replaces all processes.
+/// Returns the programs of a scenario, given `--bin` and `--dir`, and checks that its packages are
+/// installed. The project directory defaults to that of the scenario's file, or else to `base`.
 pub(crate) fn select_programs(
     scenario: &Scenario,
+    base: &Path,
     program: Option<Program>,
     dir: Option<PathBuf>,
 ) -> Result<Program, CliError> {
-    let needs_dir = program.is_none() || scenario.has_foreground();
-    let dir = dir.or_else(|| needs_dir.then(|| PathBuf::from(".")));
+    let name = &scenario.options.workload;
+    if program.is_some() {
+        validate_bin(scenario)?;
+    } else if scenario.needs_bin() {
+        let hint =
+            format!("Run `splitbrain explain {name}` to see the requests that it must handle.");
+        let error = super::program::missing_bin_error();
+        return Err(if scenario.text.is_none() {
+            error.with_hint(&hint)
+        } else {
+            error
+        });
+    }
+    if dir.is_some() && scenario.commands(false).next().is_none() {
+        let error = format!("--dir does not apply, because {name} has no commands of its own");
+        return Err(CliError::usage(error).with_hint("Use --bin PATH to specify the node program."));
+    }
+    check_packages(scenario).map_err(RunError::from)?;
+    let own = || {
+        Path::new(".")
+            .join(base)
+            .join(name)
+            .with_file_name("")
+            .components()
+            .collect()
+    };
+    let dir = dir.or_else(|| scenario.needs_project(program.is_some()).then(own));
     dir.as_deref().map(validate_dir).transpose()?;
     Ok(program.unwrap_or_default().with_cluster_dir(dir))
 }
 
-/// Returns the programs of the server scenario `file`, and checks that its packages are installed.
-/// The directory defaults to that of the file.
-pub(crate) fn select_servers(
-    deployment: &Deployment,
-    file: &Path,
-    program: Option<&Program>,
-    dir: Option<PathBuf>,
-) -> Result<Program, CliError> {
-    if program.is_some() {
-        let error = "a server scenario names its own programs, so --bin does not apply";
-        return Err(CliError::usage(error).with_hint("Edit `command` in [[process]] or [adapter]."));
+/// Returns an error unless `--bin` can replace the background processes of a scenario.
+pub(crate) fn validate_bin(scenario: &Scenario) -> Result<(), CliError> {
+    if scenario.accepts_bin() {
+        return Ok(());
     }
-    check_packages(deployment).map_err(RunError::from)?;
-    let own = file
-        .parent()
-        .filter(|_| deployment.embedded_files.is_empty());
-    let dir = dir.or_else(|| own.map(|dir| Path::new(".").join(dir).components().collect()));
-    dir.as_deref().map(validate_dir).transpose()?;
-    Ok(Program::default().with_cluster_dir(dir))
+    let name = &scenario.name;
+    let error =
+        format!("--bin does not apply, because {name} does not run one program on all nodes");
+    Err(CliError::usage(error).with_hint("Use --dir, or edit `command` in [[process]]."))
 }
 
 /// Returns an error if the `--dir` argument is not a directory.

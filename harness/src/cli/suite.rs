@@ -7,7 +7,7 @@ use results::Exit;
 use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
-use workloads::{Workload, loader, workload_by_name, workload_names};
+use workloads::{loader, workload_by_name, workload_names};
 
 use super::flags::strictness::Strictness;
 use super::{CliError, scenario, workload};
@@ -46,7 +46,7 @@ pub(crate) fn load(name: &str) -> Result<Suite, CliError> {
         return Ok(Suite::from_workload(workload::find(Path::new(""), name)?));
     }
     let base = path.parent().unwrap_or(Path::new(""));
-    let find = |name: &str| workload::find(base, name).map_err(|failure| failure.message);
+    let find = |name: &str| scenario::load(base, name).map_err(|failure| failure.message);
     let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
     for item in &mut suite.items {
         resolve_paths(&mut item.kind, base)?;
@@ -67,7 +67,6 @@ fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), CliError> {
     };
     match kind {
         ItemKind::Suite(name) => resolve(name),
-        ItemKind::Cluster(cluster) => resolve(&mut cluster.scenario),
         ItemKind::Run(_) => {}
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
@@ -168,42 +167,38 @@ impl GradeTarget {
             );
             return Err(CliError::new(Exit::Config, error));
         }
-        let has_stdio_items = suite
-            .items
-            .iter()
-            .any(|item| !item.is_sub_suite() && !is_cluster(item));
-        if has_stdio_items && self.program.is_none() {
+        let own_items = || suite.items.iter().filter(|item| !item.is_sub_suite());
+        let scenarios = Vec::from_iter(own_items().filter_map(Item::network_scenario));
+        let has_stdio_items = scenarios.len() < own_items().count();
+        if self.program.is_none() && (has_stdio_items || scenarios.iter().any(|it| it.needs_bin()))
+        {
             return Err(super::program::missing_bin_error());
         }
         // A node that uses stdin and stdout cannot also serve as a member of a TCP cluster.
-        let replacement = self.program.as_ref().filter(|_| !has_stdio_items);
-        let (mut scenarios, mut parts) = (BTreeMap::new(), BTreeMap::new());
-        for item in &suite.items {
-            if item.is_sub_suite() {
-                parts.insert(
-                    item.id.clone(),
-                    self.build_sub_suite_request(&suite, item, depth)?,
-                );
-            } else if let ItemKind::Cluster(cluster) = &item.kind {
-                let scenario = scenario::load(Path::new(""), &cluster.scenario, &cluster.more)?;
-                scenarios.insert(item.id.clone(), scenario);
-            }
+        let is_replacement = self.program.is_some() && !has_stdio_items;
+        if is_replacement {
+            scenarios
+                .iter()
+                .try_for_each(|it| scenario::validate_bin(it))?;
         }
-        let needs_dir = |it: &&Workload| {
-            replacement.is_none() || it.scenario.is_some_and(|it| it.has_foreground())
-        };
-        if self.dir.is_none() && scenarios.values().any(needs_dir) {
-            return Err(missing_dir_error(&suite, replacement.is_some()));
+        if self.dir.is_none() && scenarios.iter().any(|it| it.needs_project(is_replacement)) {
+            return Err(missing_dir_error(&suite, is_replacement));
+        }
+        let mut parts = BTreeMap::new();
+        for item in suite.items.iter().filter(|item| item.is_sub_suite()) {
+            parts.insert(
+                item.id.clone(),
+                self.build_sub_suite_request(&suite, item, depth)?,
+            );
         }
         Ok(GradeRequest {
             suite,
             program: self.program.clone(),
-            replaces_cluster_programs: replacement.is_some(),
+            replaces_cluster_programs: is_replacement,
             programs_dir: self
                 .dir
                 .clone()
                 .filter(|_| !scenarios.is_empty() || !parts.is_empty()),
-            scenarios,
             sub_suites: parts,
             seed: self.seed,
             clock: self.clock,
@@ -233,10 +228,9 @@ impl GradeTarget {
         let mut target = self.clone();
         if let Some(program) = &item.program {
             let path = self.dir.as_deref().unwrap_or(Path::new(".")).join(program);
-            let wants_dir = inner
-                .items
-                .iter()
-                .all(|item| is_cluster(item) || item.program.is_some());
+            let wants_dir = inner.items.iter().all(|item| {
+                item.network_scenario().is_some_and(|it| !it.needs_bin()) || item.program.is_some()
+            });
             // Treat a symlink that leaves the directory as a missing program.
             let is_inside = self
                 .dir
@@ -273,10 +267,6 @@ fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Resu
         pending.extend(request.sub_suites.values_mut());
     }
     strictness.apply_all(runs)
-}
-
-fn is_cluster(item: &Item) -> bool {
-    matches!(item.kind, ItemKind::Cluster(_))
 }
 
 fn missing_dir_error(suite: &Suite, has_bin: bool) -> CliError {

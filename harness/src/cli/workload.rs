@@ -118,14 +118,9 @@ pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
 
 /// Prints the specification of a workload, and the command that tests a program against it.
 pub(crate) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, CliError> {
-    let command = if workload.is_http() {
-        "test"
-    } else {
-        "test -w"
-    };
     let (spec, name) = (format_spec(workload, output), &workload.options.workload);
     output.print(&format!(
-        "{spec}\nTo test a program:\n\n  splitbrain {command} {name} --bin PROGRAM\n"
+        "{spec}\nTo test a program:\n\n  splitbrain test -w {name} --bin PROGRAM\n"
     ))?;
     Ok(Exit::Valid)
 }

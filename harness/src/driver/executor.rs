@@ -5,7 +5,7 @@ use vtime::{LostChange, SocketCommand};
 use workloads::Event;
 use workloads::event::OutputTail;
 
-use super::spec::ClusterFiles;
+use super::spec::RunFiles;
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::ClockSkew;
 use crate::supervisor::{ExitStatus, summarize_exit};
@@ -52,7 +52,7 @@ pub(super) struct Driver<'a, H> {
     pub(super) now_ns: TimeNs,
     pub(super) is_done: bool,
     engine: Engine<'a>,
-    files: Option<ClusterFiles>,
+    files: RunFiles,
     sink: &'a mut dyn FnMut(&Event),
     out: Vec<Output>,
 }
@@ -62,7 +62,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     pub(super) fn start(
         engine: Engine<'a>,
         backend: H,
-        files: Option<ClusterFiles>,
+        files: RunFiles,
         sink: &'a mut dyn FnMut(&Event),
     ) -> Self {
         let mut driver = Self {
@@ -94,13 +94,10 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.ends_gracefully()
     }
 
-    /// Appends to the stdout log of a cluster's process. Returns false for a node or an adapter,
+    /// Appends to the stdout log of a server or a task. Returns false for a node or an adapter,
     /// whose output is meant for the engine.
     pub(super) fn log_stdout(&mut self, node: usize, bytes: &[u8]) -> bool {
-        let log = self
-            .files
-            .as_mut()
-            .and_then(|files| files.stdout[node].as_mut());
+        let log = self.files.stdout.get_mut(node).and_then(Option::as_mut);
         log.map(|log| log.append(bytes)).is_some()
     }
 
@@ -114,7 +111,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, stderr_tail: Vec<String>) {
         debug!(time_ns = self.now_ns, node, ?status, "node exited");
         let summary = summarize_exit(status, &stderr_tail);
-        let stdout = self.files.as_ref().and_then(|it| it.stdout[node].as_ref());
+        let stdout = self.files.stdout.get(node).and_then(Option::as_ref);
         let output = OutputTail::new(&match stdout {
             Some(log) if stderr_tail.is_empty() => log.tail(),
             _ => stderr_tail,
@@ -144,7 +141,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 }
                 Output::CloseStdin(node) => self.backend.close_stdin(node),
                 Output::Socket(command) => self.backend.socket(command),
-                Output::ReadFile(name) => file = self.files.as_ref().map(|files| files.read(&name)),
+                Output::ReadFile(host, name) => file = Some(self.files.read(host, &name)),
                 Output::Kill(node) => self.backend.kill(node),
                 Output::LosePower(node) => {
                     let changes = self.backend.lose_power(node, self.now_ns);

@@ -4,7 +4,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use results::run_dir::open_regular_file;
-use workloads::Workload;
+use workloads::Scenario;
+use workloads::scenario::{ProcessSpec, Role};
 use workloads::suite::transcript::Case;
 
 use crate::engine::{Engine, HostLimits, Setup};
@@ -18,7 +19,7 @@ const MAX_CHECKED_FILE_BYTES: u64 = 256 << 20;
 /// Everything that a driver needs to execute a plan with real processes.
 pub(crate) struct RunSpec<'a> {
     pub(crate) plan: &'a Plan,
-    pub(crate) workload: &'static Workload,
+    pub(crate) scenario: &'static Scenario,
     /// The program of each node.
     pub(crate) programs: Vec<Program>,
     /// The directory for the logs and the working directories of the nodes.
@@ -26,8 +27,10 @@ pub(crate) struct RunSpec<'a> {
     pub(crate) limits: NodeLimits,
     /// The transcript to run instead of the workload.
     pub(crate) script: Option<&'a Case>,
-    /// The directory of a cluster's programs, and the result of preparing them.
-    pub(crate) cluster: Option<(PathBuf, Setup)>,
+    /// The directory of each host, in which the checks of a scenario find their files.
+    pub(crate) host_dirs: Vec<PathBuf>,
+    /// The result of preparing the programs.
+    pub(crate) setup: Setup,
 }
 
 /// A node's exit status, start count and stderr at the end of a run.
@@ -44,22 +47,23 @@ pub(crate) struct NodeReport {
     pub(crate) stderr_truncated: bool,
 }
 
-/// The files of a cluster that a driver reads and writes.
-pub(super) struct ClusterFiles {
-    programs_dir: PathBuf,
+/// The files that a driver reads and writes.
+#[derive(Default)]
+pub(super) struct RunFiles {
+    host_dirs: Vec<PathBuf>,
     /// The log of each process's stdout, unless it carries messages.
     pub(super) stdout: Vec<Option<StderrLog>>,
 }
 
 impl<'a> RunSpec<'a> {
-    /// Creates the engine. A transcript or a cluster starts all of its processes at once, because
-    /// they may wait for each other.
+    /// Creates the engine. A transcript or a scenario with servers starts all of its processes at
+    /// once, because they may wait for each other.
     pub(super) fn engine(
         &self,
         max_concurrent_starts: usize,
         max_lines_per_second: Option<u64>,
     ) -> Engine<'a> {
-        let starts_at_once = self.script.is_some() || self.cluster.is_some();
+        let starts_at_once = self.script.is_some() || self.plan.layout.has_network;
         let limits = HostLimits {
             max_concurrent_starts: if starts_at_once {
                 usize::MAX
@@ -69,21 +73,18 @@ impl<'a> RunSpec<'a> {
             language: self.programs.first().and_then(Program::language),
             max_lines_per_second,
         };
-        let setup = self.cluster.as_ref().map(|(_, setup)| setup.clone());
         let engine =
-            Engine::with_model_launcher(self.plan, self.workload, limits, custom_model::launch);
+            Engine::with_model_launcher(self.plan, self.scenario, limits, custom_model::launch);
         engine
             .with_script(self.script)
-            .with_setup(setup.unwrap_or_default())
+            .with_setup(self.setup.clone())
     }
 
-    /// Creates the logs of a cluster. Returns `None` for other runs.
-    pub(super) fn open_cluster_files(&self) -> io::Result<Option<ClusterFiles>> {
-        let Some((dir, _)) = &self.cluster else {
-            return Ok(None);
-        };
-        let open = |(process, id): (usize, &String)| {
-            if self.plan.client_of(process).is_some() {
+    /// Creates the stdout logs of the servers and tasks.
+    pub(super) fn open_files(&self) -> io::Result<RunFiles> {
+        let layout = &self.plan.layout;
+        let open = |(id, process): (&String, &ProcessSpec)| {
+            if matches!(process.role, Role::Node | Role::Adapter(_)) {
                 return Ok(None);
             }
             let path = self.nodes_dir.join(format!("{id}.stdout.log"));
@@ -94,24 +95,21 @@ impl<'a> RunSpec<'a> {
             )
             .map(Some)
         };
-        Ok(Some(ClusterFiles {
-            programs_dir: dir.clone(),
-            stdout: self
-                .plan
-                .node_ids
-                .iter()
-                .enumerate()
-                .map(open)
-                .collect::<io::Result<_>>()?,
-        }))
+        let logs = layout.ids.iter().zip(&layout.processes).map(open);
+        Ok(RunFiles {
+            host_dirs: self.host_dirs.clone(),
+            stdout: logs.collect::<io::Result<_>>()?,
+        })
     }
 }
 
-impl ClusterFiles {
-    /// Reads a file that the programs have written. It must not lead out of their directory.
-    pub(super) fn read(&self, name: &str) -> io::Result<Vec<u8>> {
-        let path = self.programs_dir.join(name);
-        if !is_within(path.parent().unwrap_or(&path), &self.programs_dir) {
+impl RunFiles {
+    /// Reads a file that the programs on `host` have written. It must not lead out of their
+    /// directory.
+    pub(super) fn read(&self, host: usize, name: &str) -> io::Result<Vec<u8>> {
+        let dir = self.host_dirs.get(host).ok_or(io::ErrorKind::NotFound)?;
+        let path = dir.join(name);
+        if !is_within(path.parent().unwrap_or(&path), dir) {
             return Err(io::Error::other(
                 "a symbolic link leads out of the directory",
             ));

@@ -7,6 +7,8 @@ use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue, Service};
 use serde_json::{Number, Value};
 use workloads::event::{DropReason, Excerpt, FormatMistake, MessageEventKind, Problem, Symptom};
 
+use workloads::scenario::Role;
+
 use super::Engine;
 use super::recorder::{Message, ProblemDetails};
 
@@ -57,16 +59,17 @@ impl Engine<'_> {
         let body: Arc<RawValue> = Arc::from(envelope.body.to_owned());
         let src = self.intern_address(&envelope.src);
         let dest = self.intern_address(&envelope.dest);
-        if *envelope.src != *self.nodes[self.plan.node_of(from)].id {
+        if *envelope.src != *self.nodes[self.plan.layout.node_of(from)].id {
             self.report_foreign_source(from, envelope);
         }
         let receiver = match (
             self.resolve_address(&envelope.dest),
-            self.plan.client_of(from),
+            self.plan.layout.client_of(from),
         ) {
             // An adapter can only respond.
             (Address::Client(slot), Some(own)) if slot != own => Address::Unknown,
             (Address::Node(_) | Address::Service(_), Some(_)) => Address::Unknown,
+            (Address::Node(to), None) if self.nodes[to].role != Role::Node => Address::Unknown,
             (receiver, _) => receiver,
         };
         if matches!(receiver, Address::Client(_) | Address::Admin) {
@@ -130,20 +133,19 @@ impl Engine<'_> {
         if let Some(slot) = id.strip_prefix('c').and_then(index) {
             return match slot {
                 0 => Address::Admin,
-                s if s <= self.clients.len() => Address::Client(s - 1),
+                s if self.clients.get(s - 1).is_some() => Address::Client(s - 1),
                 _ => Address::Unknown,
             };
         }
-        match id.strip_prefix('n').and_then(index) {
-            Some(node) if node < self.nodes.len() && self.plan.node_of(node) == node => {
-                Address::Node(node)
-            }
-            // Clients that impersonate nodes have custom names.
-            _ => match self.clients.iter().position(|client| *client.id == *id) {
-                Some(slot) => Address::Client(slot),
-                None => Address::Unknown,
-            },
-        }
+        let nodes = &self.nodes[..self.plan.layout.node_count];
+        let numbered = id.strip_prefix('n').and_then(index);
+        let node = numbered.filter(|it| nodes.get(*it).is_some_and(|node| *node.id == *id));
+        let node = node.or_else(|| nodes.iter().position(|node| *node.id == *id));
+        let client = || self.clients.iter().position(|client| *client.id == *id);
+        (node
+            .map(Address::Node)
+            .or_else(|| client().map(Address::Client)))
+        .unwrap_or(Address::Unknown)
     }
 
     /// Returns `id` as a shared string. Does not allocate for nodes and clients.

@@ -60,9 +60,9 @@ use vtime::{LostChange, SocketCommand, SocketEvent};
 use workloads::checks::{RunChecks, RunReport};
 use workloads::event::{ExitSummary, Language, OutputTail, StartError};
 use workloads::suite::transcript::Case;
-use workloads::{Event, Generator, RunSetup, Workload};
+use workloads::{Event, Generator, RunSetup, Scenario};
 
-use crate::plan::{ClockSkew, PROBE_NAME, Plan};
+use crate::plan::{ClockSkew, Plan};
 use clients::Client;
 pub use connections::TrafficCounts;
 pub use diagnose::infinite_loop::{Computation, ComputeLimits};
@@ -76,6 +76,7 @@ use router::Router;
 pub use scenario::Setup;
 pub use script::{OutputBuffer, ScriptEnd};
 use timers::{Timer, TimerQueue};
+use workloads::scenario::PROBE_NAME;
 
 /// Nanoseconds since the start of the run.
 pub type TimeNs = u64;
@@ -140,8 +141,8 @@ pub enum Output {
     CloseStdin(usize),
     /// Act on a TCP socket.
     Socket(SocketCommand),
-    /// Read this file from the directory of a cluster's programs, and answer with [`Input::File`].
-    ReadFile(String),
+    /// Read this file from the directory of a host, and answer with [`Input::File`].
+    ReadFile(usize, String),
     /// Kill a node's process.
     Kill(usize),
     /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
@@ -205,6 +206,8 @@ pub struct Engine<'a> {
     plan: &'a Plan,
     limits: HostLimits,
     generator: Box<dyn Generator>,
+    /// Whether the generator produces HTTP requests rather than messages.
+    is_http_workload: bool,
     checks: RunChecks,
     milestones: Milestones,
     nodes: Vec<Node>,
@@ -241,45 +244,45 @@ pub struct Engine<'a> {
 impl<'a> Engine<'a> {
     /// Creates the engine for a plan that needs no custom model. Call `start` to start the run.
     #[must_use]
-    pub fn new(plan: &'a Plan, workload: &'static Workload, limits: HostLimits) -> Self {
-        Self::with_model_launcher(plan, workload, limits, workloads::refuse_model)
+    pub fn new(plan: &'a Plan, scenario: &'static Scenario, limits: HostLimits) -> Self {
+        Self::with_model_launcher(plan, scenario, limits, workloads::refuse_model)
     }
 
     /// Creates an engine whose checks start custom models with `launcher`.
     #[must_use]
     pub fn with_model_launcher(
         plan: &'a Plan,
-        workload: &'static Workload,
+        scenario: &'static Scenario,
         limits: HostLimits,
         launcher: workloads::ModelLauncher,
     ) -> Self {
-        let setup = RunSetup {
+        let (workload, layout) = (scenario.workload, &plan.layout);
+        let mut generator = workload.generator(&RunSetup {
             options: &plan.options,
-            node_ids: &plan.node_ids,
-        };
-        let generator = workload.generator(&setup);
+            node_ids: &layout.workload_node_ids(),
+        });
+        let processes = layout.ids.iter().zip(&layout.processes);
         Self {
             plan,
             limits,
-            checks: RunChecks::with_model_launcher(workload, &setup, launcher),
+            checks: RunChecks::with_model_launcher(scenario, &plan.options, layout, launcher),
             milestones: Milestones::default(),
-            nodes: (0..)
-                .zip(&plan.node_ids)
-                .map(|(index, id)| Node::new(id, plan.role(index)))
-                .collect(),
-            clients: clients::create_clients(plan, &*generator),
+            nodes: processes.map(|(id, it)| Node::new(id, it.role)).collect(),
+            clients: clients::create_clients(plan, &mut *generator),
             generator,
+            is_http_workload: workload.is_http(),
             admin: admin::AdminClient::new(),
             adapters: adapters::Adapters::new(plan),
             router: Router::new(plan),
             endpoint_names: plan
+                .layout
                 .endpoint_names()
                 .into_iter()
                 .chain([PROBE_NAME])
                 .map(Arc::from)
                 .collect(),
             connections: connections::Connections::default(),
-            scenario: scenario::ScenarioState::new(workload.scenario),
+            scenario: scenario::ScenarioState::new(scenario, layout),
             script: None,
             services: services::ServiceHost::new(plan),
             recorder: Recorder::new(plan.options.client_count()),
@@ -363,11 +366,11 @@ impl<'a> Engine<'a> {
         (self.phase.as_str(), self.now_ns)
     }
 
-    /// Returns whether the nodes should get time to exit on EOF. That does not apply to clusters
+    /// Returns whether the nodes should get time to exit on EOF. That does not apply to servers
     /// and transcripts, or after a misbehaving node or `stop_on_violation` has aborted the run.
     #[must_use]
     pub fn ends_gracefully(&self) -> bool {
-        self.abort_reason.is_none() && self.script.is_none() && !self.plan.is_cluster()
+        self.abort_reason.is_none() && self.script.is_none() && !self.plan.layout.has_network
     }
 
     fn on_input(&mut self, input: Input<'_>) {
@@ -415,7 +418,7 @@ impl<'a> Engine<'a> {
                 Timer::LeaderPoll => self.poll_leader(),
                 Timer::LeaderTimeout(slot) => self.on_leader_timeout(slot),
                 Timer::ElectionTimeout => self.on_election_timeout(),
-                Timer::Restart(process) => self.restart_unless_down(process, true),
+                Timer::Restart(process) => self.restart_unless_down(process),
                 Timer::CheckRound => self.start_check_round(),
                 Timer::Probe(connection) => self.on_probe_timeout(connection),
                 Timer::Script => drop(self.advance_script()),

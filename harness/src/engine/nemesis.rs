@@ -50,29 +50,52 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// Returns the processes that a fault kills or pauses.
-    fn victims(&self, fault: &PlannedFault) -> Vec<usize> {
-        self.plan
-            .select_processes(&fault.action.nodes(), &fault.aim)
+    /// Iterates over the actions of the active faults that apply to `process`, oldest first.
+    fn actions_on(&self, process: usize) -> impl Iterator<Item = FaultAction> {
+        let active = self.nemesis.active.iter().map(|index| self.fault(*index));
+        let own = active.filter(move |fault| self.plan.victims(fault).contains(&process));
+        own.map(|fault| fault.action.clone())
     }
 
-    /// Restarts a process that is down, unless its node has no power. If `waits_for_kills` is set,
-    /// an active kill fault also keeps it down. The end of that fault restarts it.
-    pub(super) fn restart_unless_down(&mut self, process: usize, waits_for_kills: bool) {
-        let keeps_down = |fault: Cow<'_, PlannedFault>| match fault.action {
-            FaultAction::Kill(_) if !waits_for_kills => false,
-            FaultAction::Kill(_) | FaultAction::Power(_) => self.victims(&fault).contains(&process),
-            _ => false,
-        };
-        if !self
-            .nemesis
-            .active
-            .iter()
-            .map(|index| self.fault(*index))
-            .any(keeps_down)
-        {
+    /// Restarts a process that is down, unless an active fault keeps it down.
+    pub(super) fn restart_unless_down(&mut self, process: usize) {
+        let keeps_down = |it| matches!(it, FaultAction::Kill(_) | FaultAction::Power(_));
+        if !self.actions_on(process).any(keeps_down) {
             self.restart_node(process);
         }
+    }
+
+    /// Returns whether an active fault keeps a process down or paused.
+    pub(super) fn is_held_by_fault(&self, process: usize) -> bool {
+        let holds = |it| {
+            matches!(
+                it,
+                FaultAction::Kill(_) | FaultAction::Power(_) | FaultAction::Pause(_)
+            )
+        };
+        self.actions_on(process).any(holds)
+    }
+
+    /// Pauses or resumes a process, depending on whether an active fault pauses it.
+    pub(super) fn update_pause(&mut self, process: usize) {
+        let is_paused = self
+            .actions_on(process)
+            .any(|it| matches!(it, FaultAction::Pause(_)));
+        match is_paused {
+            true => self.pause_node(process),
+            false => self.resume_node(process),
+        }
+    }
+
+    /// Gives a process the clock of the latest active fault that skews it. A clock belongs to the
+    /// host, so the process need not be running.
+    fn update_skew(&mut self, process: usize) {
+        let skews = self.actions_on(process).filter_map(|action| match action {
+            FaultAction::Skew { change, .. } => Some(change),
+            _ => None,
+        });
+        let skew = skews.last().unwrap_or_else(ClockSkew::default);
+        self.outputs.push(Output::Skew(process, skew));
     }
 
     /// Injects the faults that are active before any process starts, and arms those that wait for
@@ -131,7 +154,8 @@ impl<'a> Engine<'a> {
         if self.nemesis.started.contains(&index) {
             return;
         }
-        if matches!(self.phase, Phase::Main { .. }) || self.plan.faults[index].is_scripted() {
+        if matches!(self.phase, Phase::Main { .. }) || self.plan.faults[index].outlasts_main_phase()
+        {
             self.schedule_end(index);
             self.inject_fault(index);
         }
@@ -178,7 +202,7 @@ impl<'a> Engine<'a> {
                 .insert(index, fault.at_node(node, selection));
         }
         let fault = &*self.fault(index);
-        let victims = self.victims(fault).into_iter();
+        let victims = self.plan.victims(fault).into_iter();
         self.record_fault(index, fault, true);
         match &fault.action {
             FaultAction::Links { links, effect } => {
@@ -193,7 +217,7 @@ impl<'a> Engine<'a> {
             FaultAction::Hold(_) => {}
             FaultAction::Kill(_) => victims.for_each(|n| self.kill_node(n)),
             FaultAction::Pause(_) => victims.for_each(|n| self.pause_node(n)),
-            FaultAction::Skew { change, .. } => self.skew_nodes(victims, *change),
+            FaultAction::Skew { .. } => victims.for_each(|n| self.update_skew(n)),
             FaultAction::Power(_) => self.cut_power(&Vec::from_iter(victims)),
         }
     }
@@ -204,25 +228,26 @@ impl<'a> Engine<'a> {
             return;
         }
         let fault = &*self.fault(index);
-        let victims = self.victims(fault).into_iter();
+        let victims = self.plan.victims(fault).into_iter();
         self.record_fault(index, fault, false);
         self.adapters.on_healed(self.now_ns);
         match &fault.action {
             FaultAction::Links { .. } => self.router.links.remove_fault(index),
             FaultAction::Connections { .. } => drop(self.router.connection_faults.remove(&index)),
             FaultAction::Hold(_) => self.release_hold(index),
-            FaultAction::Kill(_) => victims.for_each(|n| self.restart_unless_down(n, false)),
-            FaultAction::Power(_) => victims.for_each(|n| self.restart_unless_down(n, true)),
-            FaultAction::Pause(_) => victims.for_each(|n| self.resume_node(n)),
-            FaultAction::Skew { .. } => self.skew_nodes(victims, ClockSkew::default()),
+            FaultAction::Kill(_) | FaultAction::Power(_) => {
+                victims.for_each(|n| self.restart_unless_down(n));
+            }
+            FaultAction::Pause(_) => victims.for_each(|n| self.update_pause(n)),
+            FaultAction::Skew { .. } => victims.for_each(|n| self.update_skew(n)),
         }
     }
 
-    /// Heals all active faults, except those of a scenario, which follow their own schedule. Then
+    /// Heals all active faults, except those that outlast the main phase. Then
     /// breaks the nodes that stay broken in the final phase.
     pub(super) fn heal_all_faults(&mut self) {
         for index in self.nemesis.active.clone() {
-            if !self.plan.faults[index].is_scripted() {
+            if !self.plan.faults[index].outlasts_main_phase() {
                 self.stop_fault(index);
             }
         }
@@ -233,12 +258,6 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// Skews the clocks of `nodes`. A clock belongs to the host, so the node need not be running.
-    fn skew_nodes(&mut self, nodes: impl Iterator<Item = usize>, change: ClockSkew) {
-        let skews = nodes.map(|node| Output::Skew(node, change));
-        self.outputs.extend(skews);
-    }
-
     pub(super) fn kill_node(&mut self, node: usize) {
         if self.nodes[node].kill() {
             self.record_node_event(node, NodeEventKind::Killed);
@@ -246,9 +265,10 @@ impl<'a> Engine<'a> {
             self.drop_held_messages(node, DropReason::NodeKilled);
             self.abandon_ops_on_node(node, &ErrorCause::KilledWhilePending);
             // While a host has another process, its kernel closes the sockets of a killed one.
-            let host = self.plan.host_of(node);
+            let host = self.plan.layout.processes[node].host;
             if self
                 .plan
+                .layout
                 .processes_on(host)
                 .all(|it| self.nodes[it].has_stopped())
             {
@@ -269,7 +289,7 @@ impl<'a> Engine<'a> {
             self.record_node_event(node, NodeEventKind::Resumed);
             self.outputs.push(Output::Resume(node));
             self.release_held_messages(node);
-            if let Some(slot) = self.plan.client_of(node) {
+            if let Some(slot) = self.plan.layout.client_of(node) {
                 self.restart_timeout(slot);
                 self.on_adapter_available(slot);
             }

@@ -8,9 +8,10 @@ use checker::formatting::truncate;
 use checker::history::{ErrorCause, OpError};
 use workloads::event::{DropReason, Excerpt, InitOutput, Language, TaskOutcome};
 
+use workloads::scenario::Role;
+
 use super::TimeNs;
 use super::recorder::Message;
-use crate::plan::Role;
 
 /// The engine's state for one node.
 pub(super) struct Node {

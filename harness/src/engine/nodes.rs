@@ -15,13 +15,20 @@ use super::node_state::{Node, NodeState};
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
 use super::{Engine, ExitInfo, NS_PER_MS, Output, Timer};
-use crate::plan::Role;
+use workloads::scenario::{ExitPolicy, Role};
 
 impl Engine<'_> {
     /// Starts queued nodes, up to the limit on nodes between spawn and `init_ok`.
     pub(super) fn start_queued_nodes(&mut self) {
         let busy = |n: &&Node| matches!(n.state, NodeState::Starting | NodeState::Initializing);
         let mut starting = self.nodes.iter().filter(busy).count();
+        // A node may connect to a server, such as its database, before it responds to `init`.
+        let is_unready = |n: &&Node| busy(n) || n.state == NodeState::Queued;
+        let has_starting_server = self
+            .nodes
+            .iter()
+            .filter(is_unready)
+            .any(|n| n.role == Role::Server);
         for node in 0..self.nodes.len() {
             if starting >= self.limits.max_concurrent_starts {
                 return;
@@ -29,6 +36,7 @@ impl Engine<'_> {
             if self.nodes[node].state == NodeState::Queued
                 && self.nodes[node].role != Role::Task
                 && !self.waits_for_first_adapter(node)
+                && !(self.nodes[node].role == Role::Node && has_starting_server)
             {
                 self.start_node(node);
                 starting += 1;
@@ -49,12 +57,7 @@ impl Engine<'_> {
         let incarnation = self.nodes[node].incarnation;
         self.record_node_event(node, NodeEventKind::Starting(incarnation));
         self.outputs.push(Output::Start(node));
-        let own_ms = self
-            .plan
-            .processes
-            .get(node)
-            .map(|process| process.timeout_ms);
-        let limit_ns = own_ms.unwrap_or(self.plan.options.init_timeout) * NS_PER_MS;
+        let limit_ns = self.plan.layout.processes[node].timeout_ms * NS_PER_MS;
         self.timers.schedule(
             self.now_ns + limit_ns,
             Timer::ReadyTimeout(node, incarnation),
@@ -71,18 +74,35 @@ impl Engine<'_> {
     pub(super) fn on_node_started(&mut self, node: usize) {
         if self.nodes[node].state == NodeState::Starting {
             self.nodes[node].state = NodeState::Initializing;
-            if self.plan.is_cluster() {
-                return self.on_process_started(node);
+            match self.nodes[node].role {
+                Role::Node => {
+                    let request = self.init_request(node, &self.plan.layout.workload_node_ids());
+                    self.send_admin_request(node, &request, true, "init_ok");
+                }
+                Role::Server => self.update_readiness(node),
+                Role::Task => self.nodes[node].state = NodeState::Up,
+                Role::Adapter(_) => self.send_adapter_init(node),
             }
-            let mut request = init_request(&self.nodes[node].id, &self.plan.node_ids);
-            request.body.extend(self.generator.init_fields(node));
-            self.send_admin_request(node, &request, true, "init_ok");
+            // A pause may have begun while the process was down.
+            self.update_pause(node);
         }
+    }
+
+    /// Returns the `init` request for `node`, which serves clients, in a cluster of `ids`.
+    pub(super) fn init_request(&self, node: usize, ids: &[String]) -> Request {
+        let mut request = init_request(&self.nodes[node].id, ids);
+        let position = self.plan.layout.workload_position(node);
+        request.body.extend(
+            position
+                .into_iter()
+                .flat_map(|it| self.generator.init_fields(it)),
+        );
+        request
     }
 
     pub(super) fn on_node_start_failed(&mut self, node: usize, error: StartError) {
         self.nodes[node].state = NodeState::Dead;
-        if self.plan.is_cluster() {
+        if self.nodes[node].role != Role::Node {
             return self.on_process_start_failed(node, error);
         }
         let symptom = Symptom::StartFailed(error);
@@ -95,10 +115,12 @@ impl Engine<'_> {
         if self.nodes[node].has_stopped() {
             return;
         }
-        if let Some(slot) = self.plan.client_of(node) {
+        if let Some(slot) = self.plan.layout.client_of(node) {
             return self.on_adapter_exited(slot, exit);
         }
-        if self.plan.is_cluster() {
+        if self.nodes[node].role != Role::Node
+            || self.plan.layout.processes[node].on_exit != ExitPolicy::Fail
+        {
             return self.on_process_exited(node, exit);
         }
         let before_init = matches!(
@@ -130,10 +152,10 @@ impl Engine<'_> {
         if self.nodes[node].incarnation != incarnation || self.script.is_some() {
             return;
         }
-        if let Some(slot) = self.plan.client_of(node) {
+        if let Some(slot) = self.plan.layout.client_of(node) {
             return self.on_adapter_timeout(slot);
         }
-        if self.plan.is_cluster() {
+        if self.nodes[node].role != Role::Node {
             return self.on_process_timeout(node);
         }
         if self.nodes[node].paused && self.nodes[node].is_starting_up() {
@@ -194,7 +216,7 @@ impl Engine<'_> {
         );
         let (src, dest) = (
             Arc::clone(&self.admin.id),
-            self.node_id(self.plan.node_of(node)),
+            self.node_id(self.plan.layout.node_of(node)),
         );
         let body = Arc::from(request.to_raw(msg_id));
         let message = self.recorder.new_message(&src, &dest, body, false);
@@ -221,7 +243,7 @@ impl Engine<'_> {
         if self.nodes[node].incarnation != incarnation {
             return;
         }
-        if let Some(slot) = self.plan.client_of(node)
+        if let Some(slot) = self.plan.layout.client_of(node)
             && self.on_adapter_response(slot, message, reply_kind)
         {
             return;
@@ -288,7 +310,11 @@ impl Engine<'_> {
 
     /// Sends the workload's setup requests, or marks the node as ready if there are none.
     fn set_up_node(&mut self, node: usize) {
-        let requests = self.generator.setup_requests(self.plan.node_of(node));
+        let position = self
+            .plan
+            .layout
+            .workload_position(self.plan.layout.node_of(node));
+        let requests = position.map_or(Vec::new(), |it| self.generator.setup_requests(it));
         if requests.is_empty() || matches!(self.nodes[node].role, Role::Server | Role::Task) {
             self.mark_node_ready(node);
             return;
@@ -310,7 +336,7 @@ impl Engine<'_> {
             self.nodes[node].ready_ns = self.now_ns;
             self.record_node_event(node, NodeEventKind::Ready);
             self.release_held_messages(node);
-            if let Some(slot) = self.plan.client_of(node) {
+            if let Some(slot) = self.plan.layout.client_of(node) {
                 self.on_adapter_available(slot);
             }
         }
@@ -348,16 +374,21 @@ impl Engine<'_> {
 
     /// Returns whether no node is starting up or waiting to be restarted.
     pub(super) fn is_startup_complete(&self) -> bool {
-        // A scenario may keep a server killed or paused until the run ends.
         let is_awaited = |node: &Node| match node.role {
             Role::Node => node.is_starting_up() || node.state == NodeState::Down,
-            Role::Server | Role::Task => node.is_starting_up() && !node.paused,
+            Role::Server | Role::Task => node.is_starting_up(),
             // A new adapter becomes ready only if its server recovers.
-            Role::Client => node.is_starting_up() && self.phase == Phase::Setup,
+            Role::Adapter(_) => node.is_starting_up() && self.phase == Phase::Setup,
         };
         let has_ended = |index| self.phase == Phase::Recovery && self.plan.is_left_broken(index);
-        let mut nodes = (0..).zip(self.long_running_nodes());
-        !nodes.any(|(index, node)| is_awaited(node) && !has_ended(index))
+        let mut nodes = self
+            .nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| it.role != Role::Task);
+        !nodes.any(|(index, node)| {
+            is_awaited(node) && !has_ended(index) && !self.is_held_by_fault(index)
+        })
     }
 
     /// Iterates over the nodes that are not tasks.
@@ -365,9 +396,15 @@ impl Engine<'_> {
         self.nodes.iter().filter(|node| node.role != Role::Task)
     }
 
-    /// Returns whether every node is dead or has missed its `init` timeout.
+    /// Returns whether the clients use stdin and stdout, and every node is dead or has missed its
+    /// `init` timeout.
     pub(super) fn all_nodes_failed(&self) -> bool {
-        self.long_running_nodes().all(Node::has_failed)
+        let mut nodes = self
+            .nodes
+            .iter()
+            .filter(|it| it.role == Role::Node)
+            .peekable();
+        nodes.peek().is_some() && nodes.all(Node::has_failed)
     }
 
     /// Sends the setup requests and releases held messages, once the `init` barrier is passed.

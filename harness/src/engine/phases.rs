@@ -13,7 +13,8 @@ use tracing::debug;
 use workloads::checks::has_server_response;
 
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
-use crate::plan::{Role, Trigger};
+use crate::plan::Trigger;
+use workloads::scenario::Role;
 
 /// The current phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,7 +86,7 @@ impl Phase {
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) => matches!(self, Self::Recovery | Self::Final(_) | Self::Wait { .. }),
             Self::Wait { .. } => matches!(self, Self::Recovery | Self::Final(_)),
-            Self::Checks { .. } => matches!(self, Self::Boot | Self::Final(_)),
+            Self::Checks { .. } => matches!(self, Self::Boot | Self::Main { .. } | Self::Final(_)),
             Self::Done => self != Self::Done,
         }
     }
@@ -124,12 +125,11 @@ impl Engine<'_> {
             Phase::Setup => self.is_startup_complete().then(|| Phase::Main {
                 end_ns: self.now_ns + self.main_phase_ns(),
             }),
-            Phase::Main { end_ns } if self.plan.is_cluster() => {
+            // With no working node left, there is nothing more to test.
+            Phase::Main { .. } if self.all_nodes_failed() => Some(self.phase_after_workload()),
+            Phase::Main { end_ns } => {
                 (self.advance_tasks() && self.now_ns >= end_ns).then_some(Phase::Recovery)
             }
-            // With no working node left, there is nothing more to test.
-            Phase::Main { .. } if self.all_nodes_failed() => Some(Phase::Done),
-            Phase::Main { end_ns } => (self.now_ns >= end_ns).then_some(Phase::Recovery),
             Phase::Recovery => (self.all_clients_idle() && self.is_startup_complete()).then(|| {
                 let deadline_ns = self.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
                 let next = FinalPass {
@@ -153,14 +153,15 @@ impl Engine<'_> {
         }
     }
 
-    /// Returns the minimum length of the main phase. A cluster without clients and random faults
+    /// Returns the minimum length of the main phase. A scenario without clients and random faults
     /// runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
         let plan = self.plan;
-        if !plan.is_cluster() || !self.clients.is_empty() || plan.options.has_faults() {
+        if !self.clients.is_empty() || plan.options.has_faults() {
             return (plan.options.time_limit * 1e9) as TimeNs;
         }
         let has_tasks = plan
+            .layout
             .processes
             .iter()
             .any(|process| process.role == Role::Task);
@@ -172,11 +173,8 @@ impl Engine<'_> {
     }
 
     fn phase_after_workload(&self) -> Phase {
-        match self.plan.is_cluster() {
-            true => Phase::Checks {
-                start_ns: self.now_ns,
-            },
-            false => Phase::Done,
+        Phase::Checks {
+            start_ns: self.now_ns,
         }
     }
 
@@ -194,7 +192,11 @@ impl Engine<'_> {
             }
             Phase::Recovery => self.heal_all_faults(),
             Phase::Wait { at_ns, .. } => self.timers.schedule(at_ns, Timer::Phase),
-            Phase::Checks { .. } => self.timers.schedule(self.now_ns, Timer::CheckRound),
+            // The timer lets a response that is being delivered finish before a probe is sent.
+            Phase::Checks { .. } if self.scenario.has_checks() => {
+                self.timers.schedule(self.now_ns, Timer::CheckRound);
+            }
+            Phase::Checks { .. } => self.start_check_round(),
             Phase::Done => {
                 if self.abort_reason.is_none() {
                     self.report_missing_fields();
@@ -218,7 +220,7 @@ impl Engine<'_> {
             self.nemesis
                 .active
                 .iter()
-                .all(|index| self.plan.faults[*index].is_scripted()),
+                .all(|index| self.plan.faults[*index].outlasts_main_phase()),
             "a fault is active during final reads"
         );
         if pass.round == 0 {
@@ -243,7 +245,7 @@ impl Engine<'_> {
 
     /// Counts `op` if it is a final read that got no response from a node that is not dead.
     pub(super) fn count_unanswered_read(&mut self, node: usize, op: &Operation) {
-        let is_answered = match self.plan.has_adapters() {
+        let is_answered = match self.plan.layout.has_adapters() {
             true => has_server_response(op),
             false => op.has_non_transient_response(),
         };

@@ -45,7 +45,7 @@ impl Engine<'_> {
     /// time linear in the number of planned faults.
     pub(super) fn on_sync(&mut self, node: usize, end_ns: TimeNs) {
         let faults = &self.plan.faults;
-        let node = self.plan.host_of(node);
+        let node = self.plan.layout.processes[node].host;
         let leader = || {
             self.adapters
                 .leader

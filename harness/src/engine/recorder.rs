@@ -114,7 +114,7 @@ impl Engine<'_> {
 
     /// Records that a node sent a message. Names the actual sender if it differs from `src`.
     pub(super) fn record_send(&mut self, from: usize, message: &Message) {
-        let writer = &self.nodes[self.plan.node_of(from)].id;
+        let writer = &self.nodes[self.plan.layout.node_of(from)].id;
         let note = (*writer != message.src).then(|| MessageNote::WrittenBy(Arc::clone(writer)));
         self.record_message(MessageEventKind::Send, message, note);
     }
@@ -151,9 +151,9 @@ impl Engine<'_> {
         };
         self.record_node_event(node, NodeEventKind::Problem(Box::new(event)));
         let is_test_broken = match problem.category() {
-            ProblemCategory::Start => self.plan.has_adapters(),
+            ProblemCategory::Start => self.plan.layout.has_adapters(),
             ProblemCategory::Note => false,
-            _ => self.plan.client_of(node).is_some(),
+            _ => self.plan.layout.client_of(node).is_some(),
         };
         if is_test_broken {
             self.abort_reason = Some(EndReason::SetupFailed);

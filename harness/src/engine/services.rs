@@ -47,7 +47,7 @@ impl ServiceHost {
     pub(super) fn new(plan: &Plan) -> Self {
         Self {
             services: Services::new(plan.seed.stream("services").next_u64()),
-            memory: ServiceMemory::new(plan.node_ids.len()),
+            memory: ServiceMemory::new(plan.layout.ids.len()),
             fault_rng: plan.seed.stream("services/failures"),
             used: Default::default(),
         }

@@ -9,7 +9,7 @@ impl Plan {
     /// Returns `fault` with the names of its targets.
     #[must_use]
     pub fn fault_spec(&self, fault: &PlannedFault) -> FaultSpec {
-        let names = self.endpoint_names();
+        let names = self.layout.endpoint_names();
         let pending = match fault.trigger {
             _ if fault.aim.selection.is_some() => None,
             Trigger::Message(_) => Some(Selection::Sender(None)),
@@ -27,11 +27,14 @@ impl Plan {
             })),
             None => action_effect(&fault.action, &names),
         };
+        let nodes = name_all(&fault.action.nodes());
+        // A process that is a node of its own is named once.
+        let process = fault.aim.process.clone().filter(|it| !nodes.contains(it));
         FaultSpec {
             kind: fault.fault,
-            nodes: name_all(&fault.action.nodes()),
+            nodes,
             effect,
-            process: fault.aim.process.clone(),
+            process,
             selection: fault.aim.selection.clone().or(pending),
             is_final: matches!(fault.trigger, Trigger::Recovery { .. }),
         }
@@ -114,6 +117,7 @@ mod tests {
     use workloads::random::Seed;
 
     use super::*;
+    use crate::plan::echo_options;
 
     /// Describes the first fault of each kind and effect.
     fn describe_faults(target: NemesisTarget, nemesis: &[Fault]) -> String {
@@ -122,7 +126,7 @@ mod tests {
             nemesis: nemesis.to_vec(),
             nemesis_interval: 0.2,
             nemesis_target: vec![target],
-            ..RunOptions::default()
+            ..echo_options()
         };
         let plan = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
         let mut examples = BTreeMap::new();

@@ -52,7 +52,7 @@ impl Plan {
         let mut plan = self.clone();
         plan.fork = Some(fork);
         let is_kept = |(index, fault): &(usize, PlannedFault)| match fault.trigger {
-            _ if fault.is_scripted() || fault.is_crash_point() => true,
+            _ if !fault.is_drawn() || fault.is_crash_point() => true,
             Trigger::Message(_) | Trigger::Sync { .. } => {
                 was_triggered(*index) || self.options.explore.is_some() && fault.begin_ns <= at_ns
             }
@@ -84,7 +84,7 @@ impl Plan {
 
     fn random_faults(&self, kind: Fault) -> impl Iterator<Item = &PlannedFault> {
         let faults = self.faults.iter();
-        faults.filter(move |fault| fault.fault == kind && !fault.is_scripted())
+        faults.filter(move |fault| fault.fault == kind && fault.is_drawn())
     }
 
     /// Returns whether a random fault of this kind is active at `at_ns`, and the time at which one
@@ -103,7 +103,7 @@ impl Plan {
         let counterpart = source.random_faults(kind).find(|it| it.spans(at_ns));
         let mut healed_ns = at_ns;
         for fault in &mut self.faults {
-            if fault.fault != kind || fault.is_scripted() || !fault.spans(at_ns) {
+            if fault.fault != kind || !fault.is_drawn() || !fault.spans(at_ns) {
                 continue;
             }
             // The plan does not show when a fault with another trigger has started.
@@ -130,13 +130,14 @@ mod tests {
 
     use super::super::Until;
     use super::*;
+    use crate::plan::echo_options;
 
     fn plan() -> Plan {
         let options = RunOptions {
             nemesis: vec![Fault::Partition, Fault::Kill],
             time_limit: 20.0,
             nemesis_interval: 1.0,
-            ..RunOptions::default()
+            ..echo_options()
         };
         Plan::generate(Vec::new(), Seed(1), options).expect("valid options")
     }

@@ -5,7 +5,7 @@
 
 use workloads::options::{Fault, Liveness};
 
-use super::{Aim, FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until, partition};
+use super::{FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until, partition};
 
 impl Plan {
     /// Returns one permanent fault for each node of a random, largest minority.
@@ -39,14 +39,10 @@ impl Plan {
                 _ => (Fault::Kill, FaultAction::Kill(vec![node])),
             };
             PlannedFault {
-                begin_ns: 0,
-                end_ns: 0,
                 trigger: Trigger::Recovery { node },
                 until: Until::RunEnds,
-                fault,
                 partition: (fault == Fault::Isolate).then(|| partition::isolating(vec![node])),
-                action,
-                aim: Aim::default(),
+                ..PlannedFault::new(fault, action)
             }
         };
         nodes[..(count - 1) / 2].iter().map(to_fault).collect()

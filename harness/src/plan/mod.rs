@@ -1,6 +1,5 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
-mod deployment;
 mod fault_spec;
 mod fork;
 mod liveness;
@@ -8,7 +7,6 @@ mod nemesis;
 mod omitted_ops;
 mod partition;
 mod power;
-mod processes;
 mod reduce;
 mod scenario;
 mod skew;
@@ -20,12 +18,12 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use workloads::options::{Fault, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
-use workloads::{RunOptions, Workload, resolve_workload};
+use workloads::scenario::{Layout, ScenarioError};
+use workloads::{RunOptions, Scenario, resolve_scenario};
 
 pub use fork::Fork;
 pub use nemesis::{FaultAction, LinkEffect, PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
-pub use processes::{ClientSpec, PROBE_NAME, ProcessSpec, Role, ipv4_address, ipv6_address};
 pub use skew::ClockSkew;
 pub use targets::{Aim, RareMessage};
 
@@ -39,23 +37,17 @@ pub struct Plan {
     pub schema: String,
     /// The version of Splitbrain that generated the plan.
     pub version: String,
-    /// The program and its arguments. Empty for a cluster that runs the commands of its scenario.
+    /// The program and its arguments. Empty if the run uses the commands of its scenario.
     pub bin: Vec<String>,
-    /// The directory of a cluster's programs.
+    /// The project directory of a scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
     /// The seed from which all random choices are derived.
     pub seed: Seed,
     /// Options of the run.
     pub options: RunOptions,
-    /// Ids of the nodes.
-    pub node_ids: Vec<String>,
-    /// The process of each node of a cluster. Empty if all nodes use stdin and stdout.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub processes: Vec<ProcessSpec>,
-    /// The HTTP clients of a cluster.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub clients: Vec<ClientSpec>,
+    /// The processes and the clients.
+    pub layout: Layout,
     /// All faults, ordered by start time.
     pub faults: Vec<PlannedFault>,
     /// Operations that clients do not issue.
@@ -92,22 +84,27 @@ pub enum PlanError {
     /// Faults were aimed at a target that this kind of run does not have.
     #[error(
         "--nemesis-target {0} does not apply to this run: `sender` needs nodes that use stdin and \
-     stdout, `client` needs a server scenario, and `leader` needs either"
+     stdout, `client` needs an adapter, and `leader` needs either"
     )]
     UnsupportedTarget(NemesisTarget),
     /// `--liveness` was requested for a workload that cannot take a write in its final phase.
     #[error("--liveness requires a linearizable workload, such as lin-kv or raft")]
     LivenessWithoutLinearizability,
-    /// A server scenario was to run in real time.
+    /// A scenario whose nodes need their own addresses was to run in real time.
     #[error(
-        "a server scenario requires virtual time, which gives each node its own address, but this \
-         run would use real time: {reason}. Run `splitbrain doctor` to check for virtual time \
+        "this scenario {cause}, so it requires virtual time, which gives each node its own address. \
+         This run would use real time: {reason}. Run `splitbrain doctor` to check for virtual time \
          support."
     )]
-    ServersInRealTime {
+    AddressesInRealTime {
+        /// The feature that needs the addresses.
+        cause: &'static str,
         /// The reason why virtual time is not used.
         reason: String,
     },
+    /// The options conflict with the scenario.
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
     /// Power loss was requested for a real-time run.
     #[error(
         "Power loss requires virtual time, but this run would use real time: {reason}. Use \
@@ -132,36 +129,31 @@ impl Plan {
     ///
     /// Fails if the options are invalid, or request a network fault for a single node.
     pub fn generate(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
-        validate_options(&options)?;
-        let scenario = resolve_workload(&options).ok().and_then(|it| it.scenario);
+        let scenario = validate_options(&options)?;
+        let layout = scenario.layout(&options)?;
+        if let Some(conflict) = scenario
+            .find_conflicts(&layout, &options)
+            .into_iter()
+            .next()
+        {
+            return Err(conflict.into());
+        }
         let mut plan = Self {
             schema: results::run_dir::FORMAT.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             bin,
             dir: None,
             seed,
-            node_ids: options.node_ids(),
             options,
-            processes: Vec::new(),
-            clients: Vec::new(),
+            layout,
             faults: Vec::new(),
             omitted_ops: OmittedOps::default(),
             fork: None,
         };
-        if let Some(scenario) = scenario {
-            plan.set_processes(scenario)?;
-            plan.faults = scenario
-                .faults
-                .iter()
-                .filter_map(|it| plan.compile_fault(it))
-                .collect();
-        }
-        let targets = &plan.node_ids[..plan.options.node_count];
+        plan.faults = plan.scheduled_faults(scenario)?;
+        let targets = plan.target_ids();
         let mut drawn = nemesis::generate_schedule(seed, &plan.options, targets);
         plan.aim_faults(&mut drawn)?;
-        if let Some(deployment) = scenario.and_then(|it| it.deployment.as_ref()) {
-            drawn.extend(plan.timed_faults(deployment)?);
-        }
         drawn.extend(
             plan.options
                 .power_at_sync
@@ -171,6 +163,12 @@ impl Plan {
         plan.faults.append(&mut drawn);
         plan.faults.sort_by_key(|fault| fault.begin_ns);
         Ok(plan)
+    }
+
+    /// Returns the IDs of the hosts that random faults apply to. These are the nodes, or else the
+    /// first foreground process.
+    fn target_ids(&self) -> &[String] {
+        &self.layout.ids[..self.options.node_count]
     }
 
     /// Returns the thread scheduling policy for virtual time.
@@ -186,32 +184,20 @@ impl Plan {
     }
 }
 
-/// Checks that `options` can be used in real time. The error quotes `reason`, which explains why
-/// virtual time is not used.
-///
-/// # Errors
-///
-/// Fails if the nemesis includes clock skew or power loss.
-pub(crate) fn validate_for_real_time(options: &RunOptions, reason: &str) -> Result<(), PlanError> {
-    if options.nemesis.contains(&Fault::Skew) {
-        let reason = reason.to_owned();
-        return Err(PlanError::SkewInRealTime { reason });
-    }
-    if options.nemesis.contains(&Fault::Power) || options.power_at_sync.is_some() {
-        let reason = reason.to_owned();
-        return Err(PlanError::PowerInRealTime { reason });
-    }
-    Ok(())
-}
-
-fn validate_options(options: &RunOptions) -> Result<(), PlanError> {
+/// Validates `options`, and returns their scenario.
+fn validate_options(options: &RunOptions) -> Result<&'static Scenario, PlanError> {
     options.validate()?;
-    let is_linearizable = |it: &Workload| it.linearizable_guarantee().is_some();
-    if options.liveness.is_some() && !resolve_workload(options).is_ok_and(is_linearizable) {
+    let scenario = resolve_scenario(options).map_err(PlanError::Invalid)?;
+    let workload = scenario.workload;
+    workload
+        .validate_levels(options)
+        .map_err(PlanError::Invalid)?;
+    if options.liveness.is_some() && workload.linearizable_guarantee().is_none() {
         return Err(PlanError::LivenessWithoutLinearizability);
     }
     let mut faults = options.nemesis.iter();
-    faults.try_for_each(|fault| validate_fault(*fault, options.node_count))
+    faults.try_for_each(|fault| validate_fault(*fault, options.node_count))?;
+    Ok(scenario)
 }
 
 /// Checks that a fault can be injected into a cluster of this size.
@@ -223,6 +209,15 @@ fn validate_fault(fault: Fault, nodes: usize) -> Result<(), PlanError> {
     }
 }
 
+/// Returns the default options, with a workload.
+#[cfg(test)]
+pub(crate) fn echo_options() -> RunOptions {
+    RunOptions {
+        workload: "echo".to_owned(),
+        ..RunOptions::default()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -231,7 +226,7 @@ mod tests {
         RunOptions {
             node_count,
             nemesis: nemesis.to_vec(),
-            ..RunOptions::default()
+            ..echo_options()
         }
     }
 
@@ -271,15 +266,18 @@ mod tests {
 
     #[test]
     fn rejects_skew_in_real_time() {
-        let skew = options(1, &[Fault::Skew]);
-        assert!(generate(skew.clone()).is_ok());
-        let result = validate_for_real_time(&skew, "ptrace is denied");
+        let in_real_time = |fault| {
+            let plan = generate(options(1, &[fault])).expect("a plan");
+            let scenario = resolve_scenario(&plan.options).expect("a scenario");
+            plan.validate_for_real_time(scenario, "ptrace is denied")
+        };
+        let result = in_real_time(Fault::Skew);
         let text = result.expect_err("real time").to_string();
         insta::assert_snapshot!(
             text,
             @"`--nemesis skew` requires virtual time, but this run would use real time: ptrace is \
               denied. Remove skew, or run `splitbrain doctor` to check for virtual time support."
         );
-        assert!(validate_for_real_time(&options(1, &[Fault::Kill]), "").is_ok());
+        assert!(in_real_time(Fault::Kill).is_ok());
     }
 }

@@ -23,6 +23,9 @@ pub struct PlannedFault {
     /// The condition that heals the fault.
     #[serde(default, skip_serializing_if = "is_default")]
     pub until: Until,
+    /// Whether a `[[fault]]` table asks for it. The nemesis draws all others from the seed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_scheduled: bool,
     /// Kind of the fault.
     pub fault: Fault,
     /// The topology that the links of `action` form, if the fault is a partition.
@@ -30,15 +33,35 @@ pub struct PlannedFault {
     pub partition: Option<Partition<usize>>,
     /// The effect of the fault.
     pub action: FaultAction,
-    /// The leader or the single process that the action applies to, in a server scenario.
+    /// The leader or the single process that the action applies to.
     #[serde(default, skip_serializing_if = "is_default")]
     pub aim: Aim,
 }
 
 impl PlannedFault {
-    /// Returns whether a scenario prescribes the fault. The nemesis draws all others from the seed.
+    /// Returns a fault of the nemesis with an empty time window at the start of the main phase.
+    pub(super) fn new(fault: Fault, action: FaultAction) -> Self {
+        Self {
+            begin_ns: 0,
+            end_ns: 0,
+            trigger: Trigger::MainPhase,
+            until: Until::Recovery,
+            is_scheduled: false,
+            fault,
+            partition: None,
+            action,
+            aim: Aim::default(),
+        }
+    }
+
+    /// Returns whether the nemesis has drawn the fault from the seed, for the main phase.
+    pub(super) fn is_drawn(&self) -> bool {
+        !self.is_scheduled && !self.outlasts_main_phase()
+    }
+
+    /// Returns whether the fault can be active after the main phase.
     #[must_use]
-    pub fn is_scripted(&self) -> bool {
+    pub fn outlasts_main_phase(&self) -> bool {
         self.until != Until::Recovery
     }
 }
@@ -231,12 +254,8 @@ pub(super) fn generate_schedule(
             let planned = PlannedFault {
                 begin_ns: at_ns as u64,
                 end_ns: until_ns as u64,
-                trigger: Trigger::MainPhase,
-                until: Until::Recovery,
-                fault,
                 partition,
-                action,
-                aim: Aim::default(),
+                ..PlannedFault::new(fault, action)
             };
             all.push(power::aim_at_sync(planned, &mut random));
             at_ns = until_ns + (0.5 + random.next_f64()) * mean_ns;

@@ -3,7 +3,7 @@
 use workloads::options::Fault;
 use workloads::random::RandomStream;
 
-use super::{FaultAction, Plan, PlannedFault, Trigger, Until};
+use super::{FaultAction, Plan, PlannedFault, Trigger};
 
 /// The time for which the nodes stay down after the power loss of `power_at_sync`.
 const CRASH_POINT_DOWNTIME_NS: u64 = 100_000_000;
@@ -35,17 +35,12 @@ impl PlannedFault {
 pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
     let nodes: Vec<usize> = (0..ids.len()).collect();
     PlannedFault {
-        begin_ns: 0,
         end_ns: CRASH_POINT_DOWNTIME_NS,
         trigger: Trigger::Sync {
             number,
             timeout_ns: None,
         },
-        until: Until::Recovery,
-        fault: Fault::Power,
-        partition: None,
-        aim: super::Aim::default(),
-        action: FaultAction::Power(nodes),
+        ..PlannedFault::new(Fault::Power, FaultAction::Power(nodes))
     }
 }
 
@@ -81,7 +76,8 @@ mod tests {
     use workloads::random::Seed;
 
     use super::*;
-    use crate::plan::{PlanError, validate_for_real_time};
+    use crate::plan::PlanError;
+    use crate::plan::echo_options;
 
     fn generate(options: RunOptions) -> Plan {
         Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan")
@@ -92,7 +88,7 @@ mod tests {
         let plan = generate(RunOptions {
             nemesis: vec![Fault::Power],
             nemesis_interval: 0.5,
-            ..RunOptions::default()
+            ..echo_options()
         });
         let shape = |it: &PlannedFault| (it.action.nodes().len(), it.trigger == Trigger::MainPhase);
         let expected = [1, 3, 5].map(|size| [(size, false), (size, true)]).concat();
@@ -108,7 +104,7 @@ mod tests {
                 nemesis: vec![Fault::Power],
                 nemesis_interval: 0.5,
                 nemesis_target: nemesis_target.to_vec(),
-                ..RunOptions::default()
+                ..echo_options()
             })
             .faults;
             faults.retain(|it| matches!(it.trigger, Trigger::Sync { .. }));
@@ -128,12 +124,13 @@ mod tests {
     fn crash_point_needs_virtual_time_until_it_is_removed() {
         let plan = generate(RunOptions {
             power_at_sync: Some(7),
-            ..RunOptions::default()
+            ..echo_options()
         });
         assert!(plan.can_lose_power());
-        let result = validate_for_real_time(&plan.options, "");
+        let scenario = workloads::resolve_scenario(&plan.options).expect("a scenario");
+        let result = plan.validate_for_real_time(scenario, "");
         assert!(matches!(result, Err(PlanError::PowerInRealTime { .. })));
         let reduced = plan.with_faults(Vec::new());
-        assert_eq!(validate_for_real_time(&reduced.options, ""), Ok(()));
+        assert_eq!(reduced.validate_for_real_time(scenario, ""), Ok(()));
     }
 }

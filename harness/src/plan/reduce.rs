@@ -2,6 +2,7 @@
 //! change.
 
 use workloads::options::LatencyDist;
+use workloads::resolve_scenario;
 
 use super::{FaultAction, OmittedOps, Plan, PlannedFault};
 
@@ -37,7 +38,7 @@ impl Plan {
     pub fn with_time_limit_ms(&self, limit_ms: u64) -> Self {
         let end_ns = limit_ms * 1_000_000;
         let truncate = |fault: &PlannedFault| PlannedFault {
-            end_ns: if fault.is_scripted() {
+            end_ns: if fault.outlasts_main_phase() {
                 fault.end_ns
             } else {
                 fault.end_ns.min(end_ns)
@@ -51,6 +52,7 @@ impl Plan {
     }
 
     /// Returns a copy with only the first `count` nodes, and the same operation rate per client.
+    /// The copy is unchanged if the scenario needs more nodes.
     #[must_use]
     pub fn with_node_count(&self, count: usize) -> Self {
         let faults = self
@@ -58,8 +60,12 @@ impl Plan {
             .iter()
             .filter_map(|f| f.restrict_to_nodes(count));
         let mut plan = self.with_faults(faults.collect());
-        plan.node_ids.truncate(count);
         plan.options.node_count = count;
+        let scenario = resolve_scenario(&plan.options).ok();
+        let Some(layout) = scenario.and_then(|it| it.layout(&plan.options).ok()) else {
+            return self.clone();
+        };
+        plan.layout = layout;
         let (before, after) = (self.options.client_count(), plan.options.client_count());
         plan.options.rate *= after as f64 / before.max(1) as f64;
         plan
@@ -154,6 +160,7 @@ fn nodes_below(nodes: &[usize], count: usize) -> Vec<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::echo_options;
     use workloads::RunOptions;
     use workloads::options::Fault;
     use workloads::random::Seed;
@@ -169,7 +176,7 @@ mod tests {
                 Fault::Skew,
             ],
             time_limit: 60.0,
-            ..RunOptions::default()
+            ..echo_options()
         };
         Plan::generate(vec!["./node".to_owned()], Seed(3), options).expect("a plan")
     }
@@ -179,7 +186,7 @@ mod tests {
         let plan = plan();
         for count in 1..=5 {
             let fewer = plan.with_node_count(count);
-            assert_eq!(fewer.node_ids, plan.node_ids[..count]);
+            assert_eq!(fewer.layout.ids, plan.layout.ids[..count]);
             assert!((fewer.options.rate - count as f64).abs() < 1e-9);
             for fault in &fewer.faults {
                 assert!(fault.action.nodes().iter().all(|n| *n < count));

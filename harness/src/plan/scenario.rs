@@ -1,107 +1,140 @@
-//! Compiles a scenario to the processes, clients and faults of a plan.
+//! Compiles the scheduled faults of a scenario to the faults of a plan.
 
 use workloads::options::Fault;
-use workloads::scenario::{
-    FaultTrigger, LinkFault, Process, Scenario, ScenarioFault, ScheduledFault, Signal,
-};
+use workloads::random::RandomStream;
+use workloads::scenario::{FaultEffect, FaultEnd, FaultStart, LinkFault, Scenario, ScheduledFault};
 
-use super::{
-    Aim, ClientSpec, FaultAction, Plan, PlanError, PlannedFault, ProcessSpec, Role, Trigger, Until,
-};
+use super::nemesis::sample_action;
+use super::{FaultAction, LinkEffect, Plan, PlanError, PlannedFault, Trigger, Until};
+
+/// Maximum number of repetitions of one `[[fault]]`.
+const MAX_REPETITIONS: u32 = 100_000;
 
 impl Plan {
-    /// Sets the nodes and clients from `scenario`.
-    pub(super) fn set_processes(&mut self, scenario: &Scenario) -> Result<(), PlanError> {
-        if let Some(deployment) = &scenario.deployment {
-            return self.deploy(deployment);
-        }
-        let servers = scenario.options.node_count;
-        if self.options.node_count != servers {
-            return Err(PlanError::Invalid(format!(
-                "{} has {servers} background processes, so --node-count cannot be {}",
-                scenario.name, self.options.node_count
-            )));
-        }
-        let names: Vec<String> = scenario
-            .processes
-            .iter()
-            .map(|it| it.name.clone())
-            .collect();
-        let index = |name: &str| names.iter().position(|other| other == name);
-        let spec = |(at, process): (usize, &Process)| {
-            let links = scenario.links().filter(|(from, _)| *from == process.name);
-            let (role, timeout_s) = match process.is_background {
-                true => (Role::Server, process.ready_s),
-                false => (Role::Task, process.timeout_s),
-            };
-            ProcessSpec {
-                role,
-                ports: scenario.ports(at),
-                peers: links.filter_map(|(_, to)| index(to)).collect(),
-                timeout_ms: (timeout_s * 1e3).round() as u64,
-                may_time_out: process.may_time_out,
-                name: None,
-                host: None,
+    /// Returns the faults of the `[[fault]]` tables: one for each link and repetition.
+    pub(super) fn scheduled_faults(
+        &self,
+        scenario: &Scenario,
+    ) -> Result<Vec<PlannedFault>, PlanError> {
+        let mut all = Vec::new();
+        for (index, scheduled) in scenario.faults.iter().enumerate() {
+            let mut random = self.seed.stream(&format!("faults/timed/{index}"));
+            for begin_s in self.start_times(scheduled) {
+                let faults = self.compile_effect(&scheduled.effect, &mut random);
+                let faults = faults.map_err(PlanError::Invalid)?.into_iter();
+                all.extend(faults.map(|fault| self.schedule(fault, scheduled, begin_s)));
             }
-        };
-        self.processes = scenario.processes.iter().enumerate().map(spec).collect();
-        let clients = scenario.clients_for(&self.options).into_iter();
-        let clients = clients.map(|client| ClientSpec {
-            servers: client.to.iter().filter_map(|name| index(name)).collect(),
-            name: client.name,
-        });
-        self.clients = clients.collect();
-        self.node_ids = names;
-        Ok(())
+        }
+        Ok(all)
     }
 
-    /// Compiles a fault of the scenario. Returns `None` if it refers to a client that this run does
-    /// not have.
-    pub(super) fn compile_fault(&self, scheduled: &ScheduledFault) -> Option<PlannedFault> {
-        let names = self.endpoint_names();
-        let index = |name: &str| names.iter().position(|other| *other == name);
-        let (fault, action) = match &scheduled.fault {
-            ScenarioFault::Signal { process, signal } => {
-                let nodes = vec![index(process)?];
-                match signal {
-                    Signal::Kill => (Fault::Kill, FaultAction::Kill(nodes)),
-                    Signal::Pause => (Fault::Pause, FaultAction::Pause(nodes)),
-                }
-            }
-            ScenarioFault::Link { from, to, flaw } => {
-                let fault = match flaw {
-                    LinkFault::Cut { .. } => Fault::Partition,
-                    LinkFault::Delay { .. } | LinkFault::Slow { .. } => Fault::Delay,
-                    LinkFault::Loss { .. } => Fault::Loss,
-                };
-                let action = FaultAction::Connections {
-                    link: (index(from)?, index(to)?),
-                    effect: *flaw,
-                };
-                (fault, action)
-            }
+    /// Iterates over the times after its trigger at which a fault starts, in seconds.
+    fn start_times(&self, fault: &ScheduledFault) -> impl Iterator<Item = f64> {
+        let first_s = match fault.start {
+            FaultStart::Seconds(at_s) => at_s,
+            FaultStart::Boot | FaultStart::Responses(_) => 0.0,
         };
-        let (trigger, begin_s) = match &scheduled.trigger {
-            // A process cannot be killed or paused before it has started.
-            FaultTrigger::AtStart if !action.is_on_links() => (Trigger::MainPhase, 0.0),
-            FaultTrigger::AtStart => (Trigger::Boot, 0.0),
-            FaultTrigger::AfterSeconds(at_s) => (Trigger::MainPhase, *at_s),
-            FaultTrigger::AfterResponses(count) => (Trigger::After(count.clone()), 0.0),
+        let repeat =
+            move |every_s| (1..MAX_REPETITIONS).map(move |n| first_s + f64::from(n) * every_s);
+        let later = fault.every_s.into_iter().flat_map(repeat);
+        std::iter::once(first_s).chain(later.take_while(|at_s| *at_s < self.options.time_limit))
+    }
+
+    /// Sets the start and the end of `fault`.
+    ///
+    /// The end of a workload heals every fault, so that the final reads find a working cluster. The
+    /// exception is a link that is broken from the beginning and has no end: it is part of the
+    /// network's topology.
+    fn schedule(
+        &self,
+        fault: PlannedFault,
+        scheduled: &ScheduledFault,
+        begin_s: f64,
+    ) -> PlannedFault {
+        let limit_s = self.layout.transport.map(|_| self.options.time_limit);
+        let (until, end_s) = match (&scheduled.end, limit_s) {
+            (FaultEnd::Responses(count), _) => (Until::After(count.clone()), begin_s),
+            (FaultEnd::Seconds(for_s), None) => (Until::Elapsed, begin_s + for_s),
+            (FaultEnd::Seconds(for_s), Some(limit_s)) => {
+                (Until::Recovery, limit_s.min(begin_s + for_s))
+            }
+            (FaultEnd::Open, Some(limit_s)) if scheduled.start != FaultStart::Boot => {
+                (Until::Recovery, limit_s)
+            }
+            (FaultEnd::Open, _) => (Until::RunEnds, begin_s),
         };
         let to_ns = |seconds: f64| (seconds * 1e9).round() as u64;
-        Some(PlannedFault {
+        PlannedFault {
             begin_ns: to_ns(begin_s),
-            end_ns: to_ns(begin_s + scheduled.duration_s.unwrap_or(0.0)),
-            trigger,
-            until: match (&scheduled.until, scheduled.duration_s) {
-                (Some(count), _) => Until::After(count.clone()),
-                (None, Some(_)) => Until::Elapsed,
-                (None, None) => Until::RunEnds,
+            end_ns: to_ns(end_s),
+            trigger: match &scheduled.start {
+                FaultStart::Boot => Trigger::Boot,
+                FaultStart::Seconds(_) => Trigger::MainPhase,
+                FaultStart::Responses(count) => Trigger::After(count.clone()),
             },
-            fault,
-            partition: None,
-            action,
-            aim: Aim::default(),
-        })
+            until,
+            is_scheduled: true,
+            ..fault
+        }
+    }
+
+    fn compile_effect(
+        &self,
+        effect: &FaultEffect,
+        random: &mut RandomStream,
+    ) -> Result<Vec<PlannedFault>, String> {
+        match effect {
+            FaultEffect::Nemesis(kind, target) => {
+                let victim = self.layout.find_victim(*kind, target)?;
+                let (partition, action) =
+                    sample_action(*kind, &self.options, self.target_ids(), random);
+                let mut fault = PlannedFault {
+                    partition,
+                    ..PlannedFault::new(*kind, action)
+                };
+                self.retarget(&mut fault, &victim, random);
+                fault.aim.process.clone_from(&target.process);
+                Ok(vec![fault])
+            }
+            FaultEffect::Links { from, to, fault } => {
+                let links = self.layout.find_links(from, to)?.into_iter();
+                Ok(links
+                    .map(|link| self.compile_link_fault(link, *fault))
+                    .collect())
+            }
+        }
+    }
+
+    fn compile_link_fault(&self, link: (usize, usize), fault: LinkFault) -> PlannedFault {
+        let kind = match fault {
+            LinkFault::Cut { .. } => Fault::Partition,
+            LinkFault::Delay { .. } | LinkFault::Slow { .. } => Fault::Delay,
+            LinkFault::Loss { .. } => Fault::Loss,
+        };
+        let mut effect = LinkEffect::default();
+        match fault {
+            _ if !self.layout.is_message_link(link.0, link.1) => {
+                return PlannedFault::new(
+                    kind,
+                    FaultAction::Connections {
+                        link,
+                        effect: fault,
+                    },
+                );
+            }
+            LinkFault::Cut { .. } => effect.cut = true,
+            LinkFault::Delay { latency_ms } => effect.delay_ms = latency_ms.ceil() as u64,
+            LinkFault::Loss { probability, .. } => {
+                effect.loss_percent = (probability * 100.0).round().max(1.0) as u64
+            }
+            LinkFault::Slow { .. } => unreachable!("the scenario was validated against the layout"),
+        }
+        PlannedFault::new(
+            kind,
+            FaultAction::Links {
+                links: vec![link],
+                effect,
+            },
+        )
     }
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use workloads::event::Selection;
 use workloads::options::{Fault, NemesisTarget};
 use workloads::random::RandomStream;
-use workloads::scenario::deployment::Victim;
+use workloads::scenario::{Transport, Victim};
 
 use super::nemesis::delay_scale;
 use super::{FaultAction, Plan, PlanError, PlannedFault, Trigger, partition};
@@ -46,12 +46,16 @@ pub struct RareMessage {
 impl Plan {
     /// Chooses the target of each of the nemesis's faults from `nemesis_target`.
     pub(super) fn aim_faults(&self, faults: &mut [PlannedFault]) -> Result<(), PlanError> {
+        let transport = self.layout.transport;
         let is_supported = |target: &&NemesisTarget| match target {
             NemesisTarget::Node => true,
-            NemesisTarget::Leader => self.has_adapters() || !self.is_cluster(),
-            NemesisTarget::Sender => !self.is_cluster(),
-            NemesisTarget::Client => self.has_adapters(),
+            NemesisTarget::Leader => {
+                matches!(transport, Some(Transport::Stdio | Transport::Adapter))
+            }
+            NemesisTarget::Sender => transport == Some(Transport::Stdio),
+            NemesisTarget::Client => transport == Some(Transport::Adapter),
         };
+        let adapters = Victim::OneOf((0..).map_while(|slot| self.layout.adapter(slot)).collect());
         let targets = &self.options.nemesis_target;
         if let Some(target) = targets.iter().find(|it| !is_supported(it)) {
             return Err(PlanError::UnsupportedTarget(*target));
@@ -76,18 +80,19 @@ impl Plan {
                 .map_or(NemesisTarget::Node, |it| **it);
             let takes_one = matches!(fault.fault, Fault::Kill | Fault::Pause)
                 && target != NemesisTarget::Client
-                && self.processes.iter().any(|it| it.host.is_some())
+                && self.layout.hosts().count() < self.layout.processes.len()
                 && random.random_ratio(1, 2);
             match target {
                 NemesisTarget::Node => {}
-                NemesisTarget::Leader => self.retarget(fault, Victim::Leader, &mut random),
-                NemesisTarget::Client => self.retarget(fault, Victim::Client(None), &mut random),
+                NemesisTarget::Leader => self.retarget(fault, &Victim::Leader, &mut random),
+                NemesisTarget::Client => self.retarget(fault, &adapters, &mut random),
                 NemesisTarget::Sender => self.await_rare_message(fault, &mut random),
             }
             if takes_one {
-                let on_target = self.processes_on(fault.action.nodes()[0]);
-                let names = Vec::from_iter(on_target.map(|it| self.processes[it].name.clone()));
-                fault.aim.process = random.choose(&names).cloned().flatten();
+                let on_target = self.layout.processes_on(fault.action.nodes()[0]);
+                let names =
+                    Vec::from_iter(on_target.filter_map(|it| self.layout.processes[it].name()));
+                fault.aim.process = random.choose(&names).map(|it| (*it).to_owned());
             }
         }
         Ok(())
@@ -112,28 +117,36 @@ impl Plan {
         });
         match fault.fault {
             Fault::Delay => fault.action = FaultAction::Hold((0, 1)),
-            _ => self.retarget(fault, Victim::Leader, random),
+            _ => self.retarget(fault, &Victim::Leader, random),
         }
+    }
+
+    /// Returns the processes that `fault` kills, pauses or skews.
+    #[must_use]
+    pub fn victims(&self, fault: &PlannedFault) -> Vec<usize> {
+        let hosts = fault.action.nodes().into_iter();
+        let all = hosts.flat_map(|host| self.layout.processes_on(host));
+        let wanted = fault.aim.process.as_deref();
+        all.filter(|it| wanted.is_none() || self.layout.processes[*it].name() == wanted)
+            .collect()
     }
 
     /// Replaces the nodes that were drawn for `fault`. A partition isolates each of the new ones.
     pub(super) fn retarget(
         &self,
         fault: &mut PlannedFault,
-        victim: Victim,
+        victim: &Victim,
         random: &mut RandomStream,
     ) {
-        let (count, clients) = (self.options.node_count, self.options.client_count());
+        let count = self.options.node_count;
         let targets = match victim {
             Victim::Random => return,
-            Victim::Node(node) => vec![node],
+            Victim::OneOf(hosts) if hosts.len() == 1 => hosts.clone(),
+            Victim::OneOf(hosts) => vec![hosts[random.between(0, hosts.len() as u64 - 1) as usize]],
             Victim::Leader => vec![0],
             Victim::All => (0..count).collect(),
-            Victim::Client(slot) => {
-                vec![count + slot.unwrap_or_else(|| random.between(0, clients as u64 - 1) as usize)]
-            }
         };
-        fault.aim.is_at_leader = victim == Victim::Leader;
+        fault.aim.is_at_leader = *victim == Victim::Leader;
         match &mut fault.action {
             FaultAction::Links { links, .. } => {
                 let all = (0..count).flat_map(|a| (0..count).map(move |b| (a, b)));

@@ -1,7 +1,8 @@
 //! Validation of plans that are read from a file, which may have been edited by hand.
 
-use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S};
-use workloads::resolve_workload;
+use workloads::Scenario;
+use workloads::options::{Fault, MAX_DURATION_MS, MAX_DURATION_S};
+use workloads::scenario::Layout;
 
 use super::{
     ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, Trigger, validate_options,
@@ -14,32 +15,15 @@ impl Plan {
     ///
     /// Returns the first inconsistency or out-of-range value.
     pub fn validate(&self) -> Result<(), PlanError> {
-        validate_options(&self.options)?;
-        let nodes = self.options.node_count;
-        if let Some(scenario) = resolve_workload(&self.options)
-            .ok()
-            .and_then(|it| it.scenario)
-        {
-            let mut compiled = self.clone();
-            compiled.set_processes(scenario)?;
-            if compiled != *self {
-                let message = "the processes and clients do not match the scenario";
-                return Err(PlanError::Invalid(message.to_owned()));
-            }
-        } else if self.is_cluster() || !self.clients.is_empty() {
-            return Err(PlanError::Invalid(
-                "it has processes, but the run has no scenario".to_owned(),
-            ));
-        } else if self.node_ids != self.options.node_ids() {
-            let ids = self.node_ids.len();
-            return Err(PlanError::Invalid(format!(
-                "node_ids (length {ids}) must be n0, n1, ... and match node_count ({nodes})"
-            )));
+        let scenario = validate_options(&self.options)?;
+        if scenario.layout(&self.options)? != self.layout {
+            let message = "the processes and clients do not match the scenario and the options";
+            return Err(PlanError::Invalid(message.to_owned()));
         }
         for (n, fault) in self.faults.iter().enumerate() {
             let targets = match fault.action.is_on_links() {
-                true => self.node_ids.len() + self.clients.len(),
-                false => self.node_ids.len(),
+                true => self.layout.endpoint_names().len(),
+                false => self.layout.ids.len(),
             };
             if let Some(problem) = fault.validation_error(targets) {
                 let n = n + 1;
@@ -47,6 +31,47 @@ impl Plan {
             }
         }
         Ok(())
+    }
+
+    /// Checks that the plan can run in real time. The error quotes `reason`, which explains why
+    /// virtual time is not used.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan has clock skew or power loss, or its nodes need their own addresses.
+    pub(crate) fn validate_for_real_time(
+        &self,
+        scenario: &Scenario,
+        reason: &str,
+    ) -> Result<(), PlanError> {
+        let reason = reason.to_owned();
+        let has = |kind| {
+            self.options.nemesis.contains(&kind) || self.faults.iter().any(|it| it.fault == kind)
+        };
+        match find_need_for_addresses(scenario, &self.layout) {
+            Some(cause) => Err(PlanError::AddressesInRealTime { cause, reason }),
+            None if has(Fault::Skew) => Err(PlanError::SkewInRealTime { reason }),
+            None if has(Fault::Power) => Err(PlanError::PowerInRealTime { reason }),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Returns the reason why the hosts cannot share the loopback address, if there is one.
+fn find_need_for_addresses(scenario: &Scenario, layout: &Layout) -> Option<&'static str> {
+    let is_address = |name: &str| name == "address" || layout.ids.iter().any(|id| id == name);
+    let fixed = layout.processes.iter().filter(|it| it.has_fixed_ports);
+    let ports = Vec::from_iter(fixed.flat_map(|it| &it.ports));
+    if layout.has_adapters() {
+        Some("has an adapter")
+    } else if scenario.uses_variable(is_address) {
+        Some("uses the addresses of nodes")
+    } else if layout.hosts().count() < layout.processes.len() {
+        Some("has several processes on one node")
+    } else if (1..ports.len()).any(|at| ports[..at].contains(&ports[at])) {
+        Some("has several nodes that listen on the same port")
+    } else {
+        None
     }
 }
 
@@ -113,12 +138,13 @@ mod tests {
     use workloads::random::Seed;
 
     use super::*;
+    use crate::plan::echo_options;
 
     #[test]
     fn rejects_invalid_plans() {
         let options = RunOptions {
             nemesis: vec![Fault::Partition, Fault::Kill, Fault::Skew],
-            ..RunOptions::default()
+            ..echo_options()
         };
         let original = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
         assert_eq!(original.validate(), Ok(()));
@@ -130,7 +156,7 @@ mod tests {
             ),
             (|p| p.options.rate = -1.0, "--rate must be"),
             (
-                |p| p.node_ids.clear(),
+                |p| p.layout.ids.clear(),
                 "node_ids (length 0) must be n0, n1, ... and match node_count (5)",
             ),
             (

@@ -4,9 +4,10 @@ use clap::ValueEnum;
 use results::document::{DeterminismLevel, TimeMode};
 use serde::{Deserialize, Serialize};
 use vtime::{Settings, World};
+use workloads::Scenario;
 
 use super::RunError;
-use crate::plan::{Plan, PlanError, validate_for_real_time};
+use crate::plan::Plan;
 
 /// The warning for a cluster in real time.
 const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
@@ -43,9 +44,13 @@ pub(super) struct Reproducibility {
 }
 
 /// Selects the clock for `plan`. Fails if virtual time is required but not available.
-pub(super) fn select_clock(clock: ClockMode, plan: &Plan) -> Result<SelectedClock, RunError> {
+pub(super) fn select_clock(
+    clock: ClockMode,
+    plan: &Plan,
+    scenario: &Scenario,
+) -> Result<SelectedClock, RunError> {
     if clock == ClockMode::Real {
-        return select_real_time("requested with --time real".to_owned(), plan);
+        return select_real_time("requested with --time real".to_owned(), plan, scenario);
     }
     let settings = Settings {
         seed: plan.seed.stream("entropy").next_u64(),
@@ -54,18 +59,19 @@ pub(super) fn select_clock(clock: ClockMode, plan: &Plan) -> Result<SelectedCloc
         simulates_disks: plan.can_lose_power(),
         ..Settings::default()
     };
-    match World::new(settings, plan.node_ids.len()) {
+    match World::new(settings, plan.layout.ids.len()) {
         Ok(world) => Ok(SelectedClock::Virtual(Box::new(world))),
         Err(error) if clock == ClockMode::Virtual => Err(RunError::Clock(error)),
-        Err(error) => select_real_time(error.to_string(), plan),
+        Err(error) => select_real_time(error.to_string(), plan, scenario),
     }
 }
 
-fn select_real_time(reason: String, plan: &Plan) -> Result<SelectedClock, RunError> {
-    if plan.has_adapters() {
-        return Err(PlanError::ServersInRealTime { reason }.into());
-    }
-    validate_for_real_time(&plan.options, &reason)?;
+fn select_real_time(
+    reason: String,
+    plan: &Plan,
+    scenario: &Scenario,
+) -> Result<SelectedClock, RunError> {
+    plan.validate_for_real_time(scenario, &reason)?;
     Ok(SelectedClock::Real(reason))
 }
 
@@ -76,7 +82,7 @@ impl Reproducibility {
             mode: TimeMode::Real,
             level: DeterminismLevel::Real,
             level_reasons: vec![reason],
-            warnings: Vec::from_iter(plan.is_cluster().then(|| WEAK_ISOLATION.to_owned())),
+            warnings: Vec::from_iter(plan.layout.has_network.then(|| WEAK_ISOLATION.to_owned())),
             virtual_s: None,
         }
     }
@@ -88,7 +94,7 @@ impl Reproducibility {
             .iter()
             .partition(|diagnostic| diagnostic.is_nondeterministic);
         let describe = |diagnostic: &vtime::Diagnostic| {
-            let node_id = diagnostic.node.and_then(|node| plan.node_ids.get(node));
+            let node_id = diagnostic.node.and_then(|node| plan.layout.ids.get(node));
             let times = match diagnostic.count {
                 1 => String::new(),
                 n => format!(" ({n} times)"),

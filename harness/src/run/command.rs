@@ -5,7 +5,7 @@ use std::path::Path;
 use results::quote::shell_quote;
 use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use workloads::random::Seed;
-use workloads::{RunOptions, resolve_workload};
+use workloads::{RunOptions, resolve_scenario};
 
 use crate::supervisor::{Program, sandbox_policy};
 
@@ -96,7 +96,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
             .iter()
             .map(|dir| format!("--dir {}", quote(dir))),
     );
-    let defaults = resolve_workload(options).map(|workload| workload.options.clone());
+    let defaults = resolve_scenario(options).map(|scenario| scenario.options.clone());
     let arguments = options.to_arguments(&defaults.unwrap_or_default());
     words.extend(arguments.iter().map(|word| shell_quote(word)));
     words.push("--seed".to_owned());

@@ -8,7 +8,7 @@ use results::document::{
 use results::run_dir::EvidenceQuery;
 use results::run_dir::RecordingSummary;
 use results::{RunDir, VerdictDocument};
-use workloads::{Workload, checks};
+use workloads::{Scenario, checks};
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
@@ -32,7 +32,7 @@ pub(super) struct FinishedRun {
 /// document's `error` field.
 pub(super) fn write_verdict(
     plan: &Plan,
-    workload: &Workload,
+    scenario: &Scenario,
     directory: &RunDir,
     program: &Program,
     run: FinishedRun,
@@ -50,13 +50,13 @@ pub(super) fn write_verdict(
     let base = base_verdict(directory, report.checks, run.recording, cause);
     let is_complete = base.is_complete() && base.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
-    let has_network = plan.is_cluster() && run.reproducibility.mode == TimeMode::Real;
+    let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
     let mut document = VerdictDocument {
         summary: base.summary.clone() + &early_stop_suffix(plan, milestones.violation_ns),
-        workload: workload
-            .scenario
-            .map_or(&plan.options.workload, |it| &it.name)
-            .clone(),
+        workload: match scenario.text {
+            Some(_) => scenario.name.clone(),
+            None => plan.options.workload.clone(),
+        },
         bin: match (&plan.bin[..], &plan.dir) {
             ([], Some(dir)) => vec![dir.to_string_lossy().into_owned()],
             (bin, _) => bin.to_vec(),
@@ -76,7 +76,7 @@ pub(super) fn write_verdict(
         options: plan.options.to_fields().into(),
         stats: build_stats(
             report.stats,
-            plan.is_cluster().then_some(traffic),
+            plan.layout.has_network.then_some(traffic),
             syncs,
             run.wall_s,
             run.reproducibility.virtual_s,
@@ -178,7 +178,7 @@ fn node_reports(plan: &Plan, reports: Vec<driver::NodeReport>) -> Vec<NodeReport
         stderr_truncated: node.stderr_truncated,
         stderr_tail: node.stderr_tail,
     };
-    plan.node_ids.iter().zip(reports).map(report).collect()
+    plan.layout.ids.iter().zip(reports).map(report).collect()
 }
 
 /// Converts an exit status to its form in the verdict document.

@@ -5,13 +5,14 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use vtime::World;
-use workloads::{Event, Workload};
+use workloads::Event;
 
 use super::clock::{Reproducibility, SelectedClock};
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::engine::EngineOutcome;
-use crate::plan::{Plan, ipv4_address};
+use crate::plan::Plan;
+use workloads::scenario::{Layout, ipv4_address};
 
 /// The machine that the programs of a run see.
 pub(super) enum Host {
@@ -26,7 +27,6 @@ impl Host {
     pub(super) async fn open(
         clock: SelectedClock,
         plan: &Plan,
-        workload: &Workload,
         nodes_dir: &Path,
     ) -> io::Result<Self> {
         std::fs::create_dir_all(nodes_dir)?;
@@ -34,36 +34,35 @@ impl Host {
             SelectedClock::Virtual(world) => {
                 Self::Virtual(world, WorkDirs::acquire(nodes_dir, plan)?)
             }
-            SelectedClock::Real(reason) => Self::Real(
-                reason,
-                Some(Box::new(Proxy::open(plan, workload.scenario).await?)),
-            ),
+            SelectedClock::Real(reason) => {
+                Self::Real(reason, Some(Box::new(Proxy::open(&plan.layout).await?)))
+            }
         })
     }
 
-    /// Returns the first working directory, if it is outside the run directory.
-    pub(super) fn work_dir(&self) -> Option<&Path> {
+    /// Returns the working directory of a host, if it is outside the run directory.
+    pub(super) fn work_dir(&self, host: usize) -> Option<&Path> {
         match self {
-            Self::Virtual(_, work_dirs) => Some(work_dirs.directory(0)),
+            Self::Virtual(_, work_dirs) => Some(work_dirs.directory(host)),
             Self::Real(..) => None,
         }
     }
 
-    /// Returns the ports on which a process of a cluster must listen.
-    pub(super) fn ports(&self, plan: &Plan, node: usize) -> Vec<u16> {
+    /// Returns the ports on which a process must listen.
+    pub(super) fn ports(&self, layout: &Layout, node: usize) -> Vec<u16> {
         match self {
             Self::Real(_, Some(proxy)) => proxy.ports(node),
-            _ => plan.processes[node].ports.clone(),
+            _ => layout.processes[node].ports.clone(),
         }
     }
 
-    /// Returns the address at which a process of a cluster reaches `peer`.
-    pub(super) fn address(&self, plan: &Plan, node: usize, peer: usize) -> SocketAddr {
+    /// Returns the address at which a process reaches `peer`.
+    pub(super) fn address(&self, layout: &Layout, node: usize, peer: usize) -> SocketAddr {
         match self {
             Self::Real(_, Some(proxy)) => proxy.address(node, peer),
             _ => (
                 ipv4_address(peer),
-                plan.processes[peer].ports.first().copied().unwrap_or(0),
+                layout.processes[peer].ports.first().copied().unwrap_or(0),
             )
                 .into(),
         }

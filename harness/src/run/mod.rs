@@ -40,11 +40,11 @@ use results::run_dir::{EventWriter, NODES_DIR, RunDirError, SCENARIO_FILE, WORKL
 use results::{RunDir, VerdictDocument};
 use workloads::checks::RunReport;
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, Workload, resolve_workload};
+use workloads::{Event, RunOptions, Scenario, resolve_scenario, resolve_workload};
 
 use crate::driver::cancellation::Cancellation;
 use crate::driver::{RunSpec, StopHandle, in_process};
-use crate::engine::Milestones;
+use crate::engine::{Milestones, Setup};
 use crate::plan::{Plan, PlanError};
 use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
@@ -188,40 +188,41 @@ pub(crate) async fn run_with_milestones(
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
-    let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
-    let length_s = match plan.is_cluster() {
+    let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
+    let length_s = match plan.layout.has_network {
         true => plan.options.time_limit.max(cluster::NOMINAL_DURATION_S),
         false => plan.options.time_limit,
     };
     let started = Instant::now();
     stop.start_run(length_s);
     // Builds come first, because selecting virtual time ties this process to one CPU.
-    let build = match workload.scenario {
-        Some(scenario) => Some(Preparation::run(scenario, plan, program, stop).await?),
-        None => None,
+    let build = match scenario.text.is_some() || plan.layout.has_network {
+        true => Some(Preparation::run(scenario, &plan.layout, program, stop).await?),
+        false => None,
     };
     let mut cause = build.as_ref().and_then(Preparation::stop_reason);
-    let selected_clock = select_clock(clock, plan)?;
-    let directory = create_run_dir(plan, workload, location)?;
+    let selected_clock = select_clock(clock, plan, scenario)?;
+    let directory = create_run_dir(plan, scenario, location)?;
     let nodes_dir = directory.path().join(NODES_DIR);
     // A continuation is never replayed, and hashing the programs can take longer than running it.
     if plan.fork.is_none() {
-        let environment = capture_environment(&selected_clock, workload, program, &nodes_dir);
+        let environment = capture_environment(&selected_clock, scenario, program, &nodes_dir);
         directory.write_environment(&environment)?;
     }
     let mut recorder = EventWriter::create(&directory)?;
-    let mut host = Host::open(selected_clock, plan, workload, &nodes_dir).await?;
+    let mut host = Host::open(selected_clock, plan, &nodes_dir).await?;
     let mut spec = RunSpec {
         plan,
-        workload,
-        programs: vec![program.clone(); plan.node_ids.len()],
+        scenario,
+        programs: vec![program.clone(); plan.layout.ids.len()],
         nodes_dir: &nodes_dir,
         limits: NodeLimits {
             max_cpu_time: stop.limits.cpu_limit(length_s),
             ..NodeLimits::default()
         },
         script: None,
-        cluster: None,
+        host_dirs: Vec::new(),
+        setup: Setup::Ready,
     };
     if let Some(build) = build {
         build.install(&mut spec, &host)?;
@@ -237,7 +238,7 @@ pub(crate) async fn run_with_milestones(
     let (nodes, outcome) = host.drive(&spec, &mut sink, stop).await?;
     let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
-        cause = StopReason::detect_full_disk(host.work_dir().unwrap_or(&nodes_dir));
+        cause = StopReason::detect_full_disk(host.work_dir(0).unwrap_or(&nodes_dir));
     }
     let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {
@@ -248,7 +249,7 @@ pub(crate) async fn run_with_milestones(
         stop_reason: cause,
         reproducibility: host.reproducibility(plan),
     };
-    let mut verdict = document::write_verdict(plan, workload, &directory, program, result);
+    let mut verdict = document::write_verdict(plan, scenario, &directory, program, result);
     // The verdict is already written, so failing to move the nodes' files is only a warning.
     if let Err(error) = host.close() {
         let warning = format!("some node files could not be moved to the run directory: {error}");
@@ -260,7 +261,7 @@ pub(crate) async fn run_with_milestones(
 
 fn capture_environment(
     clock: &SelectedClock,
-    workload: &Workload,
+    scenario: &Scenario,
     program: &Program,
     nodes_dir: &Path,
 ) -> EnvironmentDocument {
@@ -268,13 +269,12 @@ fn capture_environment(
         SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
         SelectedClock::Real(_) => environment::capture_real_time(program, nodes_dir),
     };
-    if let Some(deployment) = workload.deployment() {
-        let files = cluster::program_files(deployment, program.cluster_dir.as_deref());
+    if scenario.adapter.is_some() && !program.has_bin() {
+        let files = cluster::program_files(scenario, program.cluster_dir.as_deref());
         document.program = environment::describe_programs(&files);
     }
-    if workload.scenario.is_some() {
-        document.auth_tag =
-            auth_tag::program_mac(program, &document.variables, Some(workload.text));
+    if let Some(text) = &scenario.text {
+        document.auth_tag = auth_tag::program_mac(program, &document.variables, Some(text));
     }
     document
 }
@@ -283,14 +283,14 @@ fn capture_environment(
 #[expect(clippy::disallowed_methods, reason = "the name contains the date")]
 fn create_run_dir(
     plan: &Plan,
-    workload: &Workload,
+    scenario: &Scenario,
     location: &RunLocation,
 ) -> Result<RunDir, RunDirError> {
     let directory = match location {
         RunLocation::Exact(path) => RunDir::create_at(path)?,
         RunLocation::UnderRoot(root) => {
             let seed = results::seed::display(&plan.seed);
-            RunDir::create(root, workload.name, &jiff::Zoned::now(), &seed)?
+            RunDir::create(root, &scenario.name, &jiff::Zoned::now(), &seed)?
         }
     };
     // The workload has its own file, which people read and rerun commands name.
@@ -298,7 +298,7 @@ fn create_run_dir(
     let text = plan.options.workload_text.take();
     directory.write_plan(&plan)?;
     if let Some(text) = &text {
-        let name = if plan.is_cluster() {
+        let name = if scenario.text.is_some() {
             SCENARIO_FILE
         } else {
             WORKLOAD_FILE
@@ -337,7 +337,7 @@ pub fn simulate_plan(
     bug: Option<&str>,
     watcher: EventCallback<'_>,
 ) -> Result<RunReport, String> {
-    let workload = resolve_workload(&plan.options)?;
-    let run = in_process::run(plan, workload, node, bug, watcher);
+    let scenario = resolve_scenario(&plan.options)?;
+    let run = in_process::run(plan, scenario, node, bug, watcher);
     run.map(|checked| checked.report).map_err(|e| e.to_string())
 }

@@ -4,7 +4,7 @@ use checker::Verdict;
 use results::VerdictDocument;
 use results::run_dir::{EventReader, EvidenceQuery, RunDirError};
 use workloads::checks::RunChecks;
-use workloads::{RunSetup, resolve_workload};
+use workloads::resolve_scenario;
 
 use super::{RunError, depends_on_other_runs};
 use crate::run::recorded_run::RecordedRun;
@@ -23,12 +23,9 @@ pub fn recheck(
     let RecordedRun {
         directory, plan, ..
     } = recorded;
-    let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
-    let setup = RunSetup {
-        options: &plan.options,
-        node_ids: &plan.node_ids,
-    };
-    let mut checks = RunChecks::with_model_launcher(workload, &setup, custom_model::launch);
+    let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
+    let mut checks =
+        RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, custom_model::launch);
     for event in EventReader::open(directory)? {
         checks.on_event(&event?);
     }

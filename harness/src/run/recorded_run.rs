@@ -202,7 +202,7 @@ fn load_plan(directory: &RunDir, scenario: Option<&str>) -> Result<Plan, OpenRun
     })?;
     plan.options.workload_text = scenario.map(str::to_owned).or(directory.read_workload()?);
     if let Some(text) = &plan.options.workload_text {
-        workloads::load_workload(&plan.options.workload, text)?;
+        workloads::load_scenario(&plan.options.workload, text)?;
     }
     match plan.validate() {
         Ok(()) => Ok(plan),

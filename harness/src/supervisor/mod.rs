@@ -305,10 +305,10 @@ impl Drop for Supervisor {
         }
         for node in 0..self.nodes.len() {
             let home = self.shared.home_dir(node);
-            match self.shared.program(node).dir {
-                // The program has its own working directory, so `home` holds only temporary files.
-                Some(_) => drop(results::run_dir::remove_tree(&home)),
-                None => drop(discard_large_dir(&home)),
+            match &self.shared.program(node).dir {
+                // The program works elsewhere, so `home` holds only temporary files.
+                Some(dir) if *dir != home => drop(results::run_dir::remove_tree(&home)),
+                _ => drop(discard_large_dir(&home)),
             }
         }
     }

@@ -1,10 +1,7 @@
 //! Tests of the `static-files` and `gossip-max` suites. The programs in `nodes/programs` pass every
 //! item, and mutated versions fail exactly the expected checks.
 
-use workloads::scenario::built_in as scenario;
-use workloads::suite::{ItemKind, built_in};
-
-use super::fixture::{ClusterFixture, check_summaries};
+use super::fixture::{ClusterFixture, check_summaries, suite_scenarios};
 
 const SERVER: &str = include_str!("../../../nodes/programs/static-files/server/main.py");
 const CLIENT: &str = include_str!("../../../nodes/programs/static-files/client/main.py");
@@ -30,15 +27,7 @@ fn mutate(program: &str, mutations: Mutations<'_>) -> String {
 
 /// Returns `(item id, scenario TOML)` for each item in a suite.
 fn items(suite: &str) -> Vec<(String, String)> {
-    let suite = built_in(suite).expect("built in").parse().expect("a suite");
-    let items = suite.items.into_iter().map(|item| match item.kind {
-        ItemKind::Cluster(cluster) => {
-            let base = scenario(&cluster.scenario).expect("a scenario").text;
-            (item.id, format!("{base}\n{}", cluster.more))
-        }
-        _ => panic!("{} is not a cluster item", item.id),
-    });
-    items.collect()
+    suite_scenarios(suite, |_| None)
 }
 
 /// Runs a suite item with `files`, given as `(path, contents)`, as the submission. Returns the

@@ -33,7 +33,7 @@ fn assert_conforms(case: &Case) {
     } = case;
     let mut scenario = format!(
         "[scenario]\nname = 'conformance'\n\
-         [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\nready_s = 60\n\
+         [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\n\
          [[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\nneeds = ['server']\n\
          env = {{ SIZES = '{sizes}', MIN_S = '{min_s}', TIMEOUT = '{timeout_s}' }}\n\
          [[check]]\nname = 'exits'\nprocess = 'client'\nexit = 0\n"

@@ -17,6 +17,8 @@ pub(crate) struct ClusterFixture {
     scenario: String,
     /// The value of `--time`.
     clock: &'static str,
+    /// The value of `--init-timeout`.
+    init_timeout_ms: u64,
 }
 
 impl ClusterFixture {
@@ -33,13 +35,12 @@ impl ClusterFixture {
         ] {
             scenario += &format!(
                 "[[process]]\nname = '{peer}'\ncommand = ['python3', 'main.py']\n\
-                 needs = [{needs}]\nready_s = 20\nenv = {{ {env} }}\n"
+                 needs = [{needs}]\nenv = {{ {env} }}\n"
             );
         }
         scenario += "[[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\n\
                      needs = ['peer0', 'peer1', 'peer2']\n\
-                     [[cut]]\nfrom = 'peer0'\nto = 'peer2'\n\
-                     [[cut]]\nfrom = 'peer1'\nto = 'peer2'\n\
+                     [[fault]]\nkind = 'cut'\nfrom = ['peer0', 'peer1']\nto = 'peer2'\n\
                      [[check]]\nname = 'both writes are read'\npoints = 10\nwithin_s = 0\n\
                      file = 'client/result.txt'\nequals = \"k1=alpha\\nk2=beta\"\n";
         let mut scene = Self::from_scenario(name, &scenario);
@@ -61,6 +62,7 @@ impl ClusterFixture {
             directory,
             scenario: scenario.to_owned(),
             clock: "auto",
+            init_timeout_ms: 60_000,
         };
         for program in ["peer0", "peer1", "peer2", "client"] {
             fs::create_dir_all(scene.programs_dir().join(program)).expect("made");
@@ -81,11 +83,9 @@ impl ClusterFixture {
         self
     }
 
-    /// Sets the replicas' startup timeout. The scenario file is only updated by the next
-    /// `with_toml`.
-    pub(crate) fn with_ready_timeout(mut self, ready_s: f64) -> Self {
-        let within = format!("ready_s = {ready_s:?}");
-        self.scenario = self.scenario.replace("ready_s = 20", &within);
+    /// Sets the time in which the servers must become ready.
+    pub(crate) fn with_init_timeout(mut self, timeout_ms: u64) -> Self {
+        self.init_timeout_ms = timeout_ms;
         self
     }
 
@@ -122,6 +122,7 @@ impl ClusterFixture {
         ]);
         command
             .arg(self.programs_dir())
+            .args(["--init-timeout", &self.init_timeout_ms.to_string()])
             .args(["--time", self.clock, "--out"])
             .arg(self.run_dir())
             .arg(self.scenario_path());
@@ -161,6 +162,33 @@ impl ClusterFixture {
     }
 }
 
+/// Returns the ID and the scenario text of each item in a built-in suite. If `command` returns one
+/// for the name of a process, that command replaces the process's own and its build.
+pub(crate) fn suite_scenarios(
+    suite: &str,
+    command: impl Fn(&str) -> Option<Vec<String>>,
+) -> Vec<(String, String)> {
+    let suite = workloads::suite::built_in(suite).expect("built in");
+    let items = suite
+        .parse()
+        .expect("a suite")
+        .items
+        .into_iter()
+        .map(|item| {
+            let text = item.network_scenario().and_then(|it| it.text.as_ref());
+            let mut file: toml::Table = text.expect("a scenario").parse().expect("TOML");
+            for process in file["process"].as_array_mut().expect("processes") {
+                let process = process.as_table_mut().expect("a table");
+                if let Some(command) = command(process["name"].as_str().expect("a name")) {
+                    process.remove("build");
+                    process["command"] = command.into();
+                }
+            }
+            (item.id, file.to_string())
+        });
+    items.collect()
+}
+
 /// Returns true if `/proc` is available. Otherwise, records the test as skipped.
 pub(crate) fn has_procfs() -> bool {
     let exists = Path::new("/proc/self").exists();
@@ -196,10 +224,11 @@ pub(crate) fn check_summaries(verdict: &Value) -> Vec<String> {
     let summaries = checks.map(|check| {
         let (name, outcome) = (&check["name"], &check["verdict"]);
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let points = match &check["stats"] {
-            figures if figures["points"].is_null() => String::new(),
-            figures => format!(" {}/{}", figures["points"], figures["max_points"]),
-        };
+        let points = check["score"]["max_points"]
+            .as_u64()
+            .map_or(String::new(), |max| {
+                format!(" {}/{max}", if outcome == "valid" { max } else { 0 })
+            });
         format!("{} {}{points}", text(name), text(outcome))
     });
     summaries.collect()

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
-use workloads::suite::{ItemKind, built_in};
+use workloads::suite::built_in;
 
 use crate::support::{BINARY, CommandExt, host, is_nightly, skip, splitbrain};
 
@@ -91,7 +91,7 @@ fn suite_totals_100_points_and_has_listed_items() {
         for name in bug.items {
             let item = suite.items.iter().find(|item| item.id == *name);
             let item = item.unwrap_or_else(|| panic!("{}: no item {name}", bug.name));
-            assert!(matches!(item.kind, ItemKind::Cluster(_)));
+            assert!(item.network_scenario().is_some());
         }
     }
 }

@@ -6,9 +6,10 @@ mod builtin_suites;
 mod cleanup;
 mod commands;
 mod conformance;
-mod fixture;
+pub(crate) mod fixture;
 mod http_suite;
 mod network;
+mod scenarios;
 mod servers;
 mod suite;
 mod workload;
@@ -31,7 +32,7 @@ fn quorum_read_sees_writes_to_other_replicas() {
     // The run directory has a copy of the scenario that was run.
     let run_dir = verdict["run_dir"].as_str().expect("a directory");
     let text = std::fs::read_to_string(format!("{run_dir}/scenario.toml")).expect("a file");
-    assert!(text.contains("[[cut]]"), "{text}");
+    assert!(text.contains("[[fault]]"), "{text}");
     // The submission directory is not modified.
     assert!(!scene.programs_dir().join("client/result.txt").exists());
 }
@@ -79,7 +80,7 @@ fn detects_unreplicated_write_after_kill() {
     let kill = "[[fault]]\nkind = 'kill'\nprocess = 'peer0'\n\
                 after_responses = { from = 'client', to = 'peer1', count = 1 }\n";
     // The cut ensures that only peer0 has k1 when it is killed, even if it tries to replicate it.
-    let cut = "[[cut]]\nfrom = 'peer0'\nto = 'peer1'\n";
+    let cut = "[[fault]]\nkind = 'cut'\nfrom = 'peer0'\nto = 'peer1'\n";
     let buggy = ClusterFixture::new("write-one", &[("FLAW", "write-one")])
         .with_toml(kill)
         .with_toml(cut);
@@ -113,7 +114,7 @@ fn startup_failure_is_reported_with_hint() {
             "The directory `peer2` for peer2 does not exist",
         ),
     ] {
-        let mut scene = ClusterFixture::new(bug, &[("FLAW", bug)]).with_ready_timeout(1.0);
+        let mut scene = ClusterFixture::new(bug, &[("FLAW", bug)]).with_init_timeout(1000);
         match bug {
             "syntax" => scene.write("peer2/main.py", "def main(:\n"),
             "missing" => {
@@ -121,7 +122,6 @@ fn startup_failure_is_reported_with_hint() {
             }
             _ => {}
         }
-        scene = scene.with_toml("");
         let verdict = scene.run();
         assert_eq!(verdict["verdict"], "invalid", "{bug}");
         let start = &verdict["checks"][0];

@@ -92,7 +92,7 @@ fn wrong_port_is_reported() {
     let verdict: Value = single_process(program, "ports = 1", "get = '/'").run();
     insta::assert_snapshot!(
         verdict["checks"][0]["anomalies"][0]["summary"].as_str().expect("a summary"),
-        @"client did not listen on the port given by the PORT environment variable within 10 s. \
+        @"client did not listen on the port given by the PORT environment variable within 60 s. \
           It listens on 8080 instead."
     );
 }

@@ -10,7 +10,6 @@ use crate::support::{BINARY, CommandExt, Output, splitbrain};
 
 /// The base scenario, with three replicas and a read-write workload.
 const BASE_SCENARIO: &str = include_str!("../../../workloads/scenarios/quorum-kv-http.toml");
-const ONE_SECOND_WORKLOAD: &str = "[workload]\ntime_limit_s = 1\n";
 
 /// Runs the base scenario plus `more` on reference replicas, optionally with a bug, and returns the
 /// verdict.
@@ -19,6 +18,7 @@ fn run(dir: &Path, more: &str, bug: Option<&str>) -> Value {
     std::fs::write(&scenario, format!("{BASE_SCENARIO}\n{more}")).expect("written");
     let mut command = splitbrain();
     command.args(["test", "--quiet", "--format", "json", "--seed", "7"]);
+    command.args(["--time-limit", "1", "--key-count", "1"]);
     command
         .arg("--bin")
         .arg(BINARY)
@@ -74,22 +74,22 @@ fn find_check<'a>(verdict: &'a Value, name: &str) -> &'a Value {
 #[test]
 fn reference_is_linearizable_and_check_agrees() {
     let dir = temp_dir();
-    let verdict = run(dir.path(), ONE_SECOND_WORKLOAD, None);
+    let verdict = run(dir.path(), "", None);
     assert_eq!(
         check_summaries(&verdict),
         [
             "start valid",
             "crash valid",
             "the replicas exchanged data valid 0/0",
+            "protocol valid",
             "progress valid",
-            "consistency valid 10/10",
+            "consistency valid",
+            "versions valid",
             "side-channel valid"
         ],
         "{verdict:#}"
     );
-    let consistency = find_check(&verdict, "consistency");
-    assert_eq!(consistency["stats"]["levels"]["linearizable"], true);
-    assert_eq!(consistency["stats"]["levels"], check_levels(&verdict));
+    assert_eq!(check_levels(&verdict)["linearizable"], true);
     let ops = &verdict["stats"]["ops"];
     assert!(ops["ok"].as_u64() > Some(20), "{ops}");
     assert_eq!(ops["ok"], ops["invoked"]);
@@ -113,30 +113,27 @@ fn stale_read_is_linked_to_journal_messages() {
     let dir = temp_dir();
     let more = "[[client]]\nname = 'w'\nto = ['peer0']\nreads = 0\n\
                 [[client]]\nname = 'r'\nto = ['peer2']\nreads = 1\n\
-                [[cut]]\nfrom = 'peer0'\nto = 'peer2'\n\
-                [[cut]]\nfrom = 'peer1'\nto = 'peer2'\nat_s = 0.3\n";
-    let verdict = run(
-        dir.path(),
-        &format!("{ONE_SECOND_WORKLOAD}keys = 1\n{more}"),
-        Some("read-one"),
+                [[fault]]\nkind = 'cut'\nfrom = 'peer0'\nto = 'peer2'\n\
+                [[fault]]\nkind = 'cut'\nfrom = 'peer1'\nto = 'peer2'\nat_s = 0.3\n";
+    let verdict = run(dir.path(), more, Some("read-one"));
+    let consistency = &find_check(&verdict, "consistency")["verdict"];
+    assert_eq!(
+        consistency, "invalid",
+        "peer2 never gets a value: {verdict:#}"
     );
-    let progress = &find_check(&verdict, "progress")["verdict"];
-    assert_eq!(progress, "invalid", "peer2 never gets a value: {verdict:#}");
-    let more = more.replace("to = 'peer2'\n[[cut]]", "to = 'peer2'\nat_s = 0.3\n[[cut]]");
-    let verdict = run(
-        dir.path(),
-        &format!("{ONE_SECOND_WORKLOAD}keys = 1\n{more}"),
-        Some("read-one"),
+    let more = more.replace(
+        "to = 'peer2'\n[[fault]]",
+        "to = 'peer2'\nat_s = 0.3\n[[fault]]",
     );
+    let verdict = run(dir.path(), &more, Some("read-one"));
     let consistency = find_check(&verdict, "consistency");
     assert_eq!(consistency["verdict"], "invalid", "{verdict:#}");
-    assert_eq!(consistency["stats"]["levels"], check_levels(&verdict));
-    assert!(consistency["stats"]["stale_reads"].as_u64() > Some(5));
+    assert_eq!(check_levels(&verdict)["regular"], false);
     let anomaly = &consistency["anomalies"][0];
     assert_eq!(anomaly["type"], "stale-read");
     let summary = anomaly["summary"].as_str().expect("a summary");
     assert!(summary.starts_with("Stale read on key "), "{summary}");
-    assert!(summary.contains(" read \"w-"), "{summary}");
+    assert!(summary.contains(" on peer2, although"), "{summary}");
     // The anomaly's messages are the request and the response of each of its operations.
     let ids = anomaly["messages"].as_array().expect("messages");
     let ops = anomaly["ops"].as_array().expect("operations");
@@ -164,25 +161,28 @@ fn stale_read_is_linked_to_journal_messages() {
 #[test]
 fn wrong_request_path_is_reported_with_hint() {
     let dir = temp_dir();
-    let more = format!(
-        "[workload.write]\ninvoke = {{ method = 'PUT', path = '/store/{{key}}', body = '{{value}}' }}\n{ONE_SECOND_WORKLOAD}"
+    let own =
+        include_str!("../../../workloads/files/quorum-kv.toml").replacen("/kv/", "/store/", 1);
+    let verdict = run(
+        dir.path(),
+        &format!("[embedded]\nworkload = '''{own}'''"),
+        None,
     );
-    let verdict = run(dir.path(), &more, None);
     let progress = find_check(&verdict, "progress");
     assert_eq!(progress["verdict"], "invalid", "{verdict:#}");
     let summary = progress["summary"].as_str().expect("a summary");
-    assert!(summary.starts_with("No write was acknowledged. PUT /store/{key} failed"));
-    assert!(summary.contains("status 404"), "{summary}");
-    assert!(summary.contains("set it in [workload.write]."), "{summary}");
-    assert_eq!(find_check(&verdict, "consistency")["verdict"], "unknown");
+    assert!(
+        summary.contains("status 404") && summary.contains("another path or method"),
+        "{summary}"
+    );
 }
 
 #[test]
 fn cut_applies_to_client_links() {
     let dir = temp_dir();
     let more = "[[client]]\nname = 'a'\nto = ['peer0']\n[[client]]\nname = 'b'\nto = ['peer1']\n\
-                [[cut]]\nfrom = 'a'\nto = 'peer0'\n";
-    let verdict = run(dir.path(), &format!("{ONE_SECOND_WORKLOAD}{more}"), None);
+                [[fault]]\nkind = 'cut'\nfrom = 'a'\nto = 'peer0'\n";
+    let verdict = run(dir.path(), more, None);
     assert_eq!(
         find_check(&verdict, "consistency")["verdict"],
         "valid",
@@ -201,7 +201,7 @@ fn interrupted_workload_checks_partial_history() {
     let scenario = dir.path().join("scenario.toml");
     std::fs::write(
         &scenario,
-        format!("{BASE_SCENARIO}\n[workload]\ntime_limit_s = 600\n"),
+        BASE_SCENARIO.replace("[options]", "[options]\ntime_limit = 600"),
     )
     .expect("written");
     let mut command = splitbrain();

@@ -88,7 +88,6 @@ fn name_of_wrong_kind_suggests_matching_command() {
     for (args, expected) in [
         ("test -w maelstrom", "splitbrain grade maelstrom"),
         ("grade quorum-kv-open", "splitbrain test quorum-kv-open"),
-        ("test lin-kv", "splitbrain test -w lin-kv"),
         ("explain maelstrom", "splitbrain grade maelstrom"),
     ] {
         env.assert_prints(&format!("splitbrain {args} 2>&1 | tr -d '`'"), expected);

@@ -60,7 +60,7 @@ fn generated_sections() -> Vec<(&'static str, &'static str, String)> {
             protocol::render_common_problems(),
         ),
         (
-            "how-to/test-a-cluster.md",
+            "reference/cluster-exercises.md",
             "requirements",
             clusters::render_requirements(),
         ),

@@ -5,17 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
-use workloads::scenario;
-use workloads::suite::{ItemKind, Suite, built_in};
+use workloads::suite::{Suite, built_in};
 
 use super::PROGRAMS_DIR;
+use crate::cluster::fixture::suite_scenarios;
 use crate::support::is_nightly;
 use crate::support::test_env::TestEnv;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
-const GO_BUILD: &str =
-    r#"build = ["go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "program.out", "."]"#;
-
 fn load_suite(name: &str) -> Suite {
     built_in(name).expect("built in").parse().expect("a suite")
 }
@@ -29,22 +26,14 @@ fn load_bugs() -> BTreeMap<String, Vec<(String, String)>> {
 /// Applies `replacements` to the suite's correct Python programs, runs the item `id`, and returns
 /// its verdict.
 fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, String)]) -> Value {
-    let item = suite.items.iter().find(|item| item.id == id);
-    let ItemKind::Cluster(cluster) = &item.expect("an item").kind else {
-        panic!("{id} is not a cluster");
-    };
-    let base = scenario::built_in(&cluster.scenario)
-        .expect("built in")
-        .text;
-    let text = format!("{base}\n{}", cluster.more)
-        .replace(r#"build = ["go", "build", "-o", "/dev/null", "."]"#, "")
-        .replace(GO_BUILD, "")
-        .replace(r#"["./program.out"]"#, r#"["python3", "main.py"]"#)
-        .replace(r#"["go", "run", "."]"#, r#"["python3", "main.py"]"#);
+    let python = |_: &str| Some(vec!["python3".to_owned(), "main.py".to_owned()]);
+    let mut items = suite_scenarios(&suite.name, python).into_iter();
+    let (_, text) = items.find(|item| item.0 == id).expect("an item");
     env.write("scenario.toml", &text);
-    let processes = scenario::Scenario::parse(&text).expect("valid").processes;
-    for process in &processes {
-        let dir = process.dir.trim_start_matches("second/");
+    let scenario = workloads::load_scenario("scenario.toml", &text).expect("valid");
+    let layout = scenario.layout(&scenario.options).expect("a layout");
+    for dir in layout.processes.iter().flat_map(|process| &process.dir) {
+        let dir = dir.trim_start_matches("second/");
         let source = match (suite.name.starts_with("quorum"), dir) {
             (true, "client") => format!("{PROGRAMS_DIR}/quorum_store/client.py"),
             (true, _) => format!("{PROGRAMS_DIR}/quorum_store/replica.py"),

@@ -25,8 +25,10 @@ struct CheckDriver {
 
 impl CheckDriver {
     fn new(setup: &RunSetup<'_>) -> Self {
+        let kafka = workloads::scenario_by_name("kafka").expect("built in");
+        let layout = kafka.layout(setup.options).expect("a layout");
         Self {
-            checks: RunChecks::new(workload_by_name("kafka").expect("built in"), setup),
+            checks: RunChecks::new(kafka, setup.options, &layout),
             recorder: OpRecorder::new(setup.options.client_count()),
             is_final: false,
         }

@@ -5,7 +5,7 @@ use checker::Verdict;
 use checker::report::CheckResult;
 use protocol::RawValue;
 use workloads::checks::RunChecks;
-use workloads::{Event, RunSetup, Workload, workload_by_name};
+use workloads::{Event, Workload, scenario_of, workload_by_name};
 
 use super::raft_model::{RaftBug, generate_events};
 use crate::support::trial::trial_options;
@@ -17,16 +17,17 @@ fn check_raft(node_count: usize, events: &[Event]) -> CheckResult {
 
 /// Returns the result of the `raft` check of `workload`.
 pub(super) fn check_workload(
-    workload: &Workload,
+    workload: &'static Workload,
     node_count: usize,
     events: &[Event],
 ) -> CheckResult {
     let options = &trial_options("raft", node_count, &[]);
-    let setup = RunSetup {
+    let scenario = scenario_of(workload);
+    let mut checks = RunChecks::new(
+        scenario,
         options,
-        node_ids: &options.node_ids(),
-    };
-    let mut checks = RunChecks::new(workload, &setup);
+        &scenario.layout(options).expect("a layout"),
+    );
     events.iter().for_each(|event| checks.on_event(event));
     let mut results = checks.finish().checks.into_iter();
     results.find(|check| check.name == "raft").expect("a check")

@@ -9,13 +9,13 @@ use workloads::event::{MessageEventKind, Selection};
 use workloads::options::{Fault, Liveness, NemesisTarget};
 use workloads::random::Seed;
 use workloads::suite::{self, ItemKind};
-use workloads::{Event, RunOptions, workload_by_name};
+use workloads::{Event, RunOptions, scenario_by_name};
 
 use super::unexpected_verdicts;
 use crate::support::trial::workload_bugs;
 
 fn raft_options() -> RunOptions {
-    let defaults = workload_by_name("raft").expect("built in").options.clone();
+    let defaults = scenario_by_name("raft").expect("built in").options.clone();
     RunOptions {
         node_count: 3,
         time_limit: 5.0,
@@ -25,7 +25,7 @@ fn raft_options() -> RunOptions {
 }
 
 fn calibrate(node: &str, workload: &str) -> Option<Timing> {
-    let options = Calibrator::run_options(&workload_by_name(workload).expect("built in").options);
+    let options = Calibrator::run_options(&scenario_by_name(workload).expect("built in").options);
     let mut calibrator = Calibrator::default();
     simulate(node, None, Seed(0), options, &mut |it| {
         calibrator.on_event(it);
@@ -40,7 +40,7 @@ fn swarm_cell(node: &str, keys: &str) -> MatrixCell {
         "[campaign]\nname = 'c'\nminutes = 1\n[[program]]\nname = 'p'\nbin = 'p'\n\
          [[run]]\nworkload = 'raft'\n{keys}"
     );
-    let mut campaign = Campaign::parse(&text, Seed(1), &workload_by_name).expect("a campaign");
+    let mut campaign = Campaign::parse(&text, Seed(1), &scenario_by_name).expect("a campaign");
     MatrixCell {
         timing: calibrate(node, "raft").expect("a timing"),
         ..campaign.cells.remove(0)

@@ -13,6 +13,7 @@ pub(crate) mod raft;
 mod tests;
 pub(crate) mod txn;
 pub(crate) mod vector_kv;
+pub(crate) mod versions;
 
 use crate::monitor::MonitorFactory;
 

@@ -6,7 +6,8 @@ use checker::Verdict;
 
 use super::Timing;
 use super::plan::{MatrixCell, ProgramSpec};
-use crate::loader::registry::{resolve_workload, workload_by_name};
+use crate::loader::registry::workload_by_name;
+use crate::loader::scenarios::{resolve_scenario, resolve_workload};
 use crate::options::{Fault, RunOptions};
 use crate::workload::{Bug, Workload};
 
@@ -34,7 +35,8 @@ pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
 /// Returns the bugs that the workload lists and that a built-in reference node implements,
 /// except the rare ones.
 pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'static Bug> + use<> {
-    let bugs = resolve_workload(options).map_or(&[][..], |workload| &workload.bugs);
+    let scenario = resolve_scenario(options).ok().filter(|it| it.needs_bin());
+    let bugs = scenario.map_or(&[][..], |it| &it.workload.bugs);
     bugs.iter()
         .filter(|bug| !bug.rare)
         .filter(|bug| workload_by_name(bug.node).is_ok_and(|own| own.bugs.contains(bug)))

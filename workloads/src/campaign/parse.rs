@@ -11,9 +11,8 @@ use serde_json::{Map, Value, json};
 use super::controls::{default_control, reference_bugs, reference_program};
 use super::plan::{Campaign, MatrixCell, ProgramSpec};
 use super::{Timing, swarm};
-use crate::loader::WorkloadResolver;
 use crate::loader::registry::canonical_workload_name;
-use crate::loader::registry::resolve_workload;
+use crate::loader::scenarios::{ScenarioResolver, resolve_scenario};
 use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
 use crate::random::Seed;
 use crate::syntax::pattern::raw::one_or_many;
@@ -105,12 +104,12 @@ pub fn schema() -> Value {
 }
 
 impl Campaign {
-    /// Parses a campaign file. `find` resolves a workload name or path.
+    /// Parses a campaign file. `find` resolves a scenario or a workload by name or path.
     ///
     /// # Errors
     ///
     /// Returns all errors in the file, ordered by line.
-    pub fn parse(text: &str, seed: Seed, find: WorkloadResolver<'_>) -> Result<Self, FileErrors> {
+    pub fn parse(text: &str, seed: Seed, find: ScenarioResolver<'_>) -> Result<Self, FileErrors> {
         TomlFile::parse(text, |file, raw: CampaignFile| {
             let runs = raw.run.iter().enumerate();
             let variants = runs.flat_map(|(at, runs)| {
@@ -137,7 +136,7 @@ impl Campaign {
 
 impl RunMatrix {
     /// Returns the options for every combination in the Cartesian product of the lists.
-    fn expand(&self, at: &mut TableCursor<'_, '_>, find: WorkloadResolver<'_>) -> Vec<RunOptions> {
+    fn expand(&self, at: &mut TableCursor<'_, '_>, find: ScenarioResolver<'_>) -> Vec<RunOptions> {
         let mut product = vec![Map::new()];
         for (key, value) in &self.0 {
             let choices = if LIST_OPTIONS.contains(&key.as_str()) {
@@ -171,13 +170,13 @@ impl RunMatrix {
                 .map_err(|error| at.error("", error.to_string()))
                 .ok()?;
             given.workload = canonical_workload_name(&given.workload).to_owned();
-            let workload = find(&given.workload)
+            let scenario = find(&given.workload)
                 .map_err(|error| at.error("workload", error))
                 .ok()?;
-            workload
+            (scenario.workload)
                 .validate_check_names(&given.without)
                 .unwrap_or_else(|error| at.error("without", error));
-            Some(given.resolve(at, &workload.options))
+            Some(given.resolve(at, &scenario.options))
         });
         parsed.collect()
     }
@@ -323,9 +322,10 @@ impl CampaignFile {
 impl CampaignSection {
     /// Decides whether the runs with these options, from the table `matrix`, draw the others.
     fn to_variant(&self, mut options: RunOptions, matrix: &RunMatrix) -> Variant {
-        let workload = resolve_workload(&options)
-            .ok()
-            .filter(|it| it.scenario.is_none());
+        let workload = resolve_scenario(&options).ok();
+        let workload = workload
+            .filter(|it| it.text.is_none() && !it.has_network())
+            .map(|it| it.workload);
         // Exercises such as `lock` depend on their own options.
         let is_store = |it: &Workload| {
             it.linearizable_guarantee()
@@ -373,12 +373,14 @@ impl CampaignSection {
     }
 }
 
-/// Returns the program of a server scenario, which names its own commands and therefore needs no
+/// Returns the program of a scenario that names its own commands, and therefore needs no
 /// `[[program]]`.
 fn server_program(options: &RunOptions) -> Option<ProgramSpec> {
-    let workload = resolve_workload(options).ok()?;
+    let scenario = resolve_scenario(options)
+        .ok()
+        .filter(|it| !it.needs_bin())?;
     Some(ProgramSpec {
-        name: workload.deployment()?.processes.first()?.name.clone(),
+        name: scenario.processes[0].name.clone(),
         ..ProgramSpec::default()
     })
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{Timing, swarm};
-use crate::loader::registry::resolve_workload;
+use crate::loader::scenarios::resolve_workload;
 use crate::options::RunOptions;
 use crate::random::Seed;
 

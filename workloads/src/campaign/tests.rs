@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
-use crate::loader::registry::workload_by_name;
 use crate::random::Seed;
+use crate::scenario_by_name;
 
 const PROGRAMS: &str = "[[program]]\nname = 'a'\nbin = './a'\n[[program]]\nname = 'b'\nbin = './b'";
 const RUN: &str =
@@ -14,7 +14,7 @@ const RUN: &str =
 
 fn parse(head: &str, run: &str) -> Result<Campaign, String> {
     let text = format!("[campaign]\nname = 'n'\n{head}\n{PROGRAMS}\n[[run]]\n{run}");
-    Campaign::parse(&text, Seed(1), &workload_by_name).map_err(|errors| errors.to_string())
+    Campaign::parse(&text, Seed(1), &scenario_by_name).map_err(|errors| errors.to_string())
 }
 
 #[test]

@@ -59,8 +59,8 @@ impl GuaranteeMonitor {
     ) -> Self {
         let Guarantee { model, level } = spec.guarantee;
         let requested = options.consistency_models.iter();
-        let requested = requested.filter(|_| model.is_transactional());
-        let mut levels = requested.flat_map(|all| all.levels().iter().copied());
+        let levels = requested.flat_map(|all| all.levels().iter().copied());
+        let mut levels = levels.filter(|it| Guarantee::supported_levels(model).contains(it));
         let level = levels.next().unwrap_or(level);
         let mut history = HistoryBuilder::default();
         let subject = Subject::BuiltIn {

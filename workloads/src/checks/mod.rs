@@ -13,8 +13,8 @@ use crate::event::{Event, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::rules::RulesMonitor;
-use crate::workload::scenario::Scenario;
-use crate::workload::{self, Workload};
+use crate::workload;
+use crate::workload::scenario::{Layout, Scenario, Transport};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 
 mod adapter;
@@ -25,7 +25,6 @@ mod limits;
 mod panic_guard;
 mod problems;
 mod progress;
-mod register;
 mod root_cause;
 mod scenario;
 mod stale_responses;
@@ -33,7 +32,6 @@ mod stats;
 
 pub use adapter::has_server_response;
 use scenario::ScenarioResults;
-pub use scenario::cluster_score;
 pub use stats::Stats;
 use stats::StatsCollector;
 
@@ -53,9 +51,7 @@ pub struct RunChecks {
     checks: Vec<PanicGuard>,
     availability: Option<PanicGuard>,
     rules: PanicGuard<Vec<CheckResult>>,
-    /// The checks of a scenario's `quorum-kv` workload.
-    register: Option<PanicGuard<Vec<CheckResult>>>,
-    scenario: Option<ScenarioResults>,
+    scenario: ScenarioResults,
     adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<SideChannelResult>>,
     causes: Option<CauseAnalyzer>,
@@ -71,34 +67,35 @@ pub struct RunChecks {
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunReport {
     /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
-    /// `availability` if it failed or was requested, and `limits` if any were set. A cluster starts
-    /// with `start`, `crash` and the checks of its scenario.
+    /// `availability` if it failed or was requested, and `limits` if any were set. A run over TCP
+    /// starts with `start` and `crash`. The `[[check]]` tables of a scenario follow `crash`.
     pub checks: Vec<CheckResult>,
     /// Counts and latencies.
     pub stats: Stats,
 }
 
 impl RunChecks {
-    /// Creates the checks for a run of `workload`.
+    /// Creates the checks for a run of `scenario`.
     #[must_use]
-    pub fn new(workload: &Workload, setup: &RunSetup<'_>) -> Self {
-        Self::with_model_launcher(workload, setup, custom_model::refuse_model)
+    pub fn new(scenario: &'static Scenario, options: &RunOptions, layout: &Layout) -> Self {
+        Self::with_model_launcher(scenario, options, layout, custom_model::refuse_model)
     }
 
     /// Like [`Self::new`], but starts custom models with `launcher`.
     #[must_use]
     pub fn with_model_launcher(
-        workload: &Workload,
-        setup: &RunSetup<'_>,
+        scenario: &'static Scenario,
+        options: &RunOptions,
+        layout: &Layout,
         launcher: custom_model::ModelLauncher,
     ) -> Self {
-        let options = setup.options;
-        // Clients only talk to the servers of a cluster, but all its processes exchange messages.
-        let all_ids = setup.node_ids;
-        let setup = &setup.without_tasks();
-        let mut checks = standard_checks(workload, options);
-        let register = workload.scenario.and_then(Scenario::register_settings);
-        let has_clients = workload.scenario.is_none_or(|it| it.workload.is_some());
+        // Clients only talk to some of the nodes, but all processes exchange messages.
+        let (workload, all_ids) = (scenario.workload, &layout.ids);
+        let node_ids = &layout.workload_node_ids();
+        let setup = &RunSetup { options, node_ids };
+        let mut checks = standard_checks(scenario, options);
+        // An adapter may carry a value from one node to another.
+        let can_track_values = scenario.adapter.is_none();
         let maelstrom = workload.base.filter(|_| maelstrom::has_workload(workload));
         let mut rules = Vec::new();
         for check in workload
@@ -126,15 +123,12 @@ impl RunChecks {
             checks: checks.into_iter().map(PanicGuard::new).collect(),
             availability: availability::new_monitor(workload, options).map(PanicGuard::new),
             rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, all_ids))),
-            register: register.map(|settings| {
-                PanicGuard::new(Box::new(register::RegisterMonitor::new(settings, options)))
-            }),
-            scenario: workload.scenario.map(ScenarioResults::new),
-            adapters: adapter::AdapterMonitor::new(workload, options),
+            scenario: ScenarioResults::new(scenario),
+            adapters: adapter::AdapterMonitor::new(scenario, layout),
             side_channel: SideChannelMonitor::new(workload, all_ids)
-                .filter(|_| has_clients && options.is_check_enabled(SIDE_CHANNEL))
+                .filter(|_| can_track_values && options.is_check_enabled(SIDE_CHANNEL))
                 .map(|monitor| PanicGuard::new(Box::new(monitor))),
-            causes: CauseAnalyzer::new(workload, setup).filter(|_| workload.scenario.is_none()),
+            causes: CauseAnalyzer::new(workload, setup).filter(|_| !layout.has_network),
             stale_responses: StaleResponses::default(),
             deadline: RecoveryDeadline::new(options),
             stats: StatsCollector::default(),
@@ -154,12 +148,7 @@ impl RunChecks {
         if let Some(causes) = &mut self.causes {
             causes.on_event(event);
         }
-        if let Some(scenario) = &mut self.scenario {
-            scenario.on_event(event);
-        }
-        if let Some(register) = &mut self.register {
-            register.on_event(event);
-        }
+        self.scenario.on_event(event);
         self.rules.on_event(event);
         if let Some(monitor) = &mut self.side_channel {
             monitor.on_event(event);
@@ -197,7 +186,6 @@ impl RunChecks {
     /// Notifies the checks that the run was stopped early. Call this before [`Self::finish`].
     pub fn on_interrupt(&mut self) {
         self.rules.on_interrupt();
-        self.register.iter_mut().for_each(PanicGuard::on_interrupt);
         for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.on_interrupt();
         }
@@ -215,9 +203,7 @@ impl RunChecks {
                 .with_category(category)
         };
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
-        for group in self.register.into_iter().chain([self.rules]) {
-            checks.extend(group.finish().unwrap_or_else(|unknown| vec![unknown]));
-        }
+        checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
         let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
         let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
         checks.extend(self.side_channel.and_then(|monitor| {
@@ -251,30 +237,35 @@ impl RunChecks {
         }
         // A skipped `progress` check still reports a run that tested nothing.
         checks.retain(|check| self.options.is_check_enabled(&check.name) || !is_valid(check));
-        if let Some(scenario) = self.scenario {
-            scenario.complete(&mut checks);
-        }
+        let is_leading =
+            |it: &CheckResult| matches!(it.category, CheckCategory::Setup | CheckCategory::Crash);
+        let at = checks
+            .iter()
+            .rposition(is_leading)
+            .map_or(0, |last| last + 1);
+        checks.splice(at..at, self.scenario.results());
         if let Some(adapters) = self.adapters {
             adapters.complete(&mut checks);
         }
+        self.scenario.explain(&mut checks);
         RunReport { checks, stats }
     }
 }
 
 /// Returns the checks that come before the workload's own.
-fn standard_checks(workload: &Workload, options: &RunOptions) -> Vec<Box<dyn Monitor>> {
+fn standard_checks(scenario: &Scenario, options: &RunOptions) -> Vec<Box<dyn Monitor>> {
     let problems = |name, category| -> Box<dyn Monitor> {
         Box::new(problems::ProblemCheck::new(name, category))
     };
     let protocol = problems("protocol", ProblemCategory::Protocol);
     let crash = problems("crash", ProblemCategory::Crash);
-    let progress = Box::new(progress::ProgressCheck::new(workload, options));
+    let progress = Box::new(progress::ProgressCheck::new(scenario, options));
     let start = problems("start", ProblemCategory::Start);
-    match workload.scenario {
-        None => vec![protocol, crash, progress],
-        Some(scenario) if scenario.deployment.is_some() => vec![crash, progress],
-        Some(scenario) if scenario.template.is_some() => vec![start, crash, protocol, progress],
-        Some(_) => vec![start, crash],
+    match scenario.transport {
+        None => vec![start, crash],
+        Some(Transport::Adapter) => vec![crash, progress],
+        Some(_) if scenario.has_network() => vec![start, crash, protocol, progress],
+        Some(_) => vec![protocol, crash, progress],
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
-use checker::history::{OpError, Operation};
+use checker::history::{ErrorCause, OpError, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
 
 use super::problems::ProblemLog;
@@ -12,7 +12,7 @@ use crate::client::operations::RequiredOp;
 use crate::event::{Event, MessageEventKind, NodeEventKind, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::{Liveness, RunOptions};
-use crate::workload::Workload;
+use crate::workload::scenario::Scenario;
 
 /// The monitor for the `progress` check. A run in which no operation was acknowledged never passes,
 /// because it tested nothing.
@@ -50,6 +50,8 @@ struct FunctionTally {
     errors: BTreeMap<String, u64>,
     /// The first operation that was not acknowledged, as evidence.
     first_failure: Option<Anomaly>,
+    /// The first HTTP response that did not show success.
+    first_http_error: Option<OpError>,
 }
 
 /// The outcome counts for one node in the final phase.
@@ -67,11 +69,11 @@ struct FinalTally {
 impl ProgressCheck {
     const NAME: &str = "progress";
 
-    pub(super) fn new(workload: &Workload, options: &RunOptions) -> Self {
+    pub(super) fn new(scenario: &Scenario, options: &RunOptions) -> Self {
         Self {
-            required: workload.required_functions(),
+            required: scenario.workload.required_functions(),
             problems: ProblemLog::new(ProblemCategory::Progress),
-            is_answered: match workload.deployment() {
+            is_answered: match scenario.adapter {
                 Some(_) => super::adapter::has_server_response,
                 None => Operation::has_non_transient_response,
             },
@@ -95,6 +97,11 @@ impl ProgressCheck {
             *tally.errors.entry(name.to_owned()).or_default() += 1;
             let evidence = || Anomaly::new(AnomalyKind::NoAnswer, "").with_op(op);
             tally.first_failure.get_or_insert_with(evidence);
+        }
+        if let (Some(error), None) = (&op.completion.error, &tally.first_http_error)
+            && let Some(ErrorCause::HttpResponse { .. }) = error.cause
+        {
+            tally.first_http_error = Some(error.clone());
         }
         // An operation that the end of the run interrupted had no time to get a response.
         if op.invocation.is_final && name != Some("interrupted") {
@@ -224,11 +231,18 @@ impl FunctionTally {
             .iter()
             .map(|(name, count)| format!("{count} {name}"))
             .collect();
+        let advice = match &self.first_http_error {
+            Some(error) => format!(
+                "The first response had {}. {}",
+                error.message(),
+                http_hint(error)
+            ),
+            None => format!("Check that the program handles {kind} and responds to every request."),
+        };
         let text = format!(
-            "No {kind} was ever acknowledged ({} sent: {}). Check that the program handles {kind} \
-             and responds to every request.",
+            "No {kind} was ever acknowledged ({} sent: {}). {advice}",
             self.invoked,
-            errors.join(", "),
+            errors.join(", ")
         );
         Anomaly {
             summary: text,
@@ -237,6 +251,20 @@ impl FunctionTally {
                 .clone()
                 .unwrap_or_else(|| Anomaly::new(AnomalyKind::NoAnswer, ""))
         }
+    }
+}
+
+/// Returns the likely cause of an HTTP response that did not show success, and what to do.
+fn http_hint(error: &OpError) -> &'static str {
+    match error.code {
+        Some(404 | 405 | 501) => {
+            "If the program uses another path or method, change `invoke` in the workload."
+        }
+        Some(400 | 411 | 415 | 422) => {
+            "If the program expects another body, change `invoke` in the workload."
+        }
+        Some(200..300) => "If the program's response is right, change `ok` in the workload.",
+        _ => "See nodes/NAME.stderr.log in the run directory.",
     }
 }
 

@@ -13,7 +13,6 @@ use crate::event::{
     Excerpt, FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind,
     Problem, ProblemEvent, Symptom,
 };
-use crate::loader::registry::workload_by_name;
 use crate::options::{Availability, Fault};
 
 fn events(history: TestHistory) -> Vec<Event> {
@@ -60,14 +59,17 @@ fn message(step: MessageEventKind, between_nodes: bool, kind: &str) -> Event {
     })
 }
 
-fn check_with(options: &RunOptions, events: &[Event]) -> RunReport {
-    let node_ids = options.node_ids();
-    let setup = RunSetup {
+fn new_checks(workload: &str, options: &RunOptions) -> RunChecks {
+    let scenario = crate::scenario_by_name(workload).expect("the workload is built in");
+    RunChecks::new(
+        scenario,
         options,
-        node_ids: &node_ids,
-    };
-    let workload = workload_by_name("echo").expect("the workload is built in");
-    let mut checks = RunChecks::new(workload, &setup);
+        &scenario.layout(options).expect("a layout"),
+    )
+}
+
+fn check_with(options: &RunOptions, events: &[Event]) -> RunReport {
+    let mut checks = new_checks("echo", options);
     for event in events {
         checks.on_event(event);
     }
@@ -139,13 +141,7 @@ fn uninvoked_function_is_not_reported_with_unacknowledged_one() {
     let mut history = TestHistory::new();
     history.fail("n0", "read", "a");
     let options = RunOptions::default();
-    let mut checks = RunChecks::new(
-        workload_by_name("g-counter").expect("a workload"),
-        &RunSetup {
-            options: &options,
-            node_ids: &options.node_ids(),
-        },
-    );
+    let mut checks = new_checks("g-counter", &options);
     for event in events(history) {
         checks.on_event(&event);
     }

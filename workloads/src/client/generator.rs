@@ -16,21 +16,11 @@ pub(crate) type GeneratorFactory = fn(&RunSetup<'_>) -> Box<dyn Generator>;
 pub struct RunSetup<'a> {
     /// The options of the run.
     pub options: &'a RunOptions,
-    /// The IDs of all nodes, in index order.
+    /// The IDs of the nodes that the workload addresses.
     pub node_ids: &'a [String],
 }
 
 impl RunSetup<'_> {
-    /// Returns the setup without the foreground processes of a cluster, which come last.
-    #[must_use]
-    pub fn without_tasks(&self) -> Self {
-        let count = self.options.node_count.min(self.node_ids.len());
-        Self {
-            node_ids: &self.node_ids[..count],
-            ..*self
-        }
-    }
-
     /// Returns the number of clients that read in the final phase: one for each node that has a
     /// client.
     #[must_use]
@@ -63,7 +53,8 @@ pub struct ClientContext {
     /// The zero-based index of the client. Unlike the process number in the history, it does not
     /// change after an indeterminate operation.
     pub slot: usize,
-    /// The index of the node that the client is bound to: `slot` modulo the number of nodes.
+    /// The position in [`RunSetup::node_ids`] of the node that receives the request. Unless the
+    /// scenario says otherwise, it is `slot` modulo the number of nodes.
     pub node: usize,
     /// Whether any node has sent a message to another node so far in this run.
     pub nodes_communicate: bool,
@@ -126,11 +117,6 @@ impl OpOutcome {
 /// stream passed in. The j-th call of [`Generator::next`] for a slot must not depend on the
 /// activity of other slots, except through the responses received.
 pub trait Generator: Send {
-    /// Returns the address of the client in `slot`. Defaults to `c1`, `c2` and so on.
-    fn client_name(&self, slot: usize) -> String {
-        format!("c{}", slot + 1)
-    }
-
     /// Returns extra fields for the `init` request of the node with this index.
     fn init_fields(&self, node: usize) -> Body {
         let _ = node;
@@ -142,6 +128,12 @@ pub trait Generator: Send {
     fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
         let _ = node;
         Vec::new()
+    }
+
+    /// Makes `share` of the operations of the client in `slot` read-only. Only called if
+    /// `Workload::has_adjustable_reads` is true.
+    fn set_read_share(&mut self, slot: usize, share: f64) {
+        let _ = (slot, share);
     }
 
     /// Returns a client's next operation in the main phase, or `None` if it has nothing to send

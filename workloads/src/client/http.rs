@@ -21,6 +21,9 @@ const TIMEOUT_STATUSES: [i64; 2] = [408, 499];
 /// The characters of a substituted value that cannot appear in a request line.
 const UNSAFE_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'#');
 
+/// The error code that leaves the outcome of an operation open.
+const CRASH_ERROR: i64 = 13;
+
 /// Maximum length of the body in an error text.
 const MAX_EXCERPT_CHARS: usize = 60;
 
@@ -64,6 +67,44 @@ pub fn decode_response(status: u16, headers: &[(String, String)], body: &[u8]) -
         ("headers".to_owned(), headers.collect()),
         ("body".to_owned(), body),
     ])
+}
+
+/// Returns the HTTP request that carries a message: `POST /TYPE`, with the message as its body.
+#[must_use]
+pub fn message_to_request(message: &Body) -> Body {
+    let kind = message.get("type").map(to_plain_string).unwrap_or_default();
+    Body::from_iter([
+        ("method".to_owned(), "POST".into()),
+        ("path".to_owned(), format!("/{kind}").into()),
+        ("body".to_owned(), message.clone().into()),
+    ])
+}
+
+/// Returns the message that a decoded response carries. A 2xx response without a `type` gets
+/// `reply_kind`. Any other response without one becomes an indefinite error.
+#[must_use]
+pub fn response_to_message(mut response: Body, reply_kind: &str) -> Body {
+    let status = response["status"].as_i64().unwrap_or_default();
+    match response.remove("body").unwrap_or_default() {
+        Value::Object(message) if message.contains_key("type") => message,
+        body if (200..300).contains(&status) => {
+            let mut message = body.as_object().cloned().unwrap_or_default();
+            message.insert("type".to_owned(), reply_kind.into());
+            message
+        }
+        body => Body::from_iter([
+            ("type".to_owned(), "error".into()),
+            ("code".to_owned(), CRASH_ERROR.into()),
+            (
+                "text".to_owned(),
+                format!(
+                    "status {status}: {}",
+                    truncate(&to_plain_string(&body), MAX_EXCERPT_CHARS)
+                )
+                .into(),
+            ),
+        ]),
+    }
 }
 
 impl Exchange {

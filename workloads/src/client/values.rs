@@ -118,16 +118,7 @@ pub(crate) fn random_phrase(random: &mut RandomStream) -> String {
 
 /// Returns the key with index `i`. One of the keys is not ASCII.
 pub(crate) fn nth_key(i: usize) -> String {
-    match i {
-        4 => "ключ".to_owned(),
-        _ => nth_ascii_key(i),
-    }
-}
-
-/// Returns the key with index `i`, using only ASCII letters and digits so that it never needs
-/// escaping.
-pub(crate) fn nth_ascii_key(i: usize) -> String {
-    let short = ["a", "A", "10", "9"].get(i);
+    let short = ["a", "A", "10", "9", "ключ"].get(i);
     short.map_or_else(|| format!("k{i}"), |key| (*key).to_owned())
 }
 

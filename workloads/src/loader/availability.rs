@@ -64,6 +64,7 @@ pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
     AvailabilityRule {
         threshold: DEFAULT_THRESHOLD,
         under_faults: false,
+        during_scheduled_faults: Vec::new(),
         refusals: ops.map(|op| (op.f, default_refusals(op))).collect(),
     }
 }

@@ -11,22 +11,23 @@ mod checks;
 pub(crate) mod raw;
 pub(crate) mod registry;
 mod requirements;
+pub(crate) mod scenarios;
 #[cfg(test)]
 mod tests;
 
 use serde_json::Value;
 
-use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv};
+use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv, versions};
 use crate::client::generator::GeneratorFactory;
 use crate::client::operations::{Operations, is_model_path};
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, strict_schema};
-use crate::workload::scenario::Scenario;
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Workload, variant};
 use raw::WorkloadFile;
 
 pub use crate::workload::WorkloadResolver;
+pub use scenarios::{ScenarioResolver, is_scenario_file};
 
 /// The generators that are written in Rust, by the names that the `clients` key uses.
 const CUSTOM_GENERATORS: [(&str, GeneratorFactory); 4] = [
@@ -42,27 +43,6 @@ pub fn is_workload_file(text: &str) -> bool {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
     let has = |name: &str| sections.get_ref().contains_key(name);
     (has("workload") || has("op")) && !["suite", "scenario", "process"].into_iter().any(has)
-}
-
-/// Returns whether `text` is a scenario file.
-#[must_use]
-pub fn is_scenario_file(text: &str) -> bool {
-    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
-    let has = |name: &str| sections.get_ref().contains_key(name);
-    has("scenario") || has("process")
-}
-
-/// Returns the path of the workload file that a scenario names, and the embedded copy of that file
-/// if it has one.
-#[must_use]
-pub fn find_scenario_workload(text: &str) -> (Option<String>, Option<String>) {
-    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
-    let workload = |table: &str| {
-        let value = sections.get_ref().get(table)?.get_ref().get("workload")?;
-        value.get_ref().as_str().map(str::to_owned)
-    };
-    let path = workload("scenario").filter(|name| name.ends_with(".toml"));
-    (path, workload("embedded"))
 }
 
 /// Returns the path of the custom model that a workload file names, with the byte range of its TOML
@@ -193,6 +173,7 @@ fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> 
 fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> Workload {
     let header = &raw.workload;
     let operations = Operations::parse(file, &header.common, &raw.op, &raw.draw);
+    let operations: &Operations = Box::leak(Box::new(operations));
     let clients = header.clients.as_ref();
     let clients = clients.and_then(|name| {
         file.cursor("workload")
@@ -208,6 +189,8 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
                      [op.NAME] tables";
         file.cursor("workload").error("model", error);
     }
+    let mut checks = checks::build_checks(file, raw, operations);
+    checks.extend(versions::check_for(operations));
     Workload {
         name: "",
         text: "",
@@ -223,14 +206,13 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
             time_limit: 10.0,
             ..RunOptions::default()
         },
-        checks: checks::build_checks(file, raw, &operations),
+        checks,
         bugs: Vec::new(),
         requirements: Vec::new(),
         variants: VariantTables::new(),
-        availability: availability::default_rule(&operations),
-        scenario: None,
+        availability: availability::default_rule(operations),
         base: None,
-        operations: Box::leak(Box::new(operations)),
+        operations,
         custom_generator: clients.or(transactions),
     }
 }
@@ -246,37 +228,4 @@ fn validate_http(file: &mut TomlFile<'_>, workload: &Workload) {
         file.cursor(&format!("op.{}", op.name))
             .error("invoke", error);
     }
-}
-
-/// Parses a scenario file, and returns the workload that runs it.
-///
-/// # Errors
-///
-/// Returns all errors in the file, in line order.
-pub(crate) fn parse_scenario(
-    text: &str,
-    find: WorkloadResolver<'_>,
-) -> Result<Workload, FileErrors> {
-    let scenario: &Scenario = Box::leak(Box::new(Scenario::parse_with(text, find)?));
-    let mut workload = scenario.template.cloned().unwrap_or_else(|| {
-        // The side-channel check takes the meaning of `read` and `write` from these operations.
-        let mut registers = registry::workload_by_name("lin-kv")
-            .expect("built in")
-            .clone();
-        registers.availability.threshold = 0.0;
-        registers
-    });
-    if scenario.deployment.is_some() {
-        // Servers refuse requests during elections and recovery, also after a fault has ended.
-        workload.availability.threshold = 0.0;
-    }
-    workload.name = &scenario.name;
-    workload.title = &scenario.title;
-    workload.text = &scenario.text;
-    workload.options = scenario.options.clone();
-    workload.checks.clone_from(&scenario.workload_checks);
-    workload.bugs.clear();
-    workload.requirements.clear();
-    (workload.scenario, workload.base) = (Some(scenario), None);
-    Ok(workload)
 }

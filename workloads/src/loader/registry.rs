@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use crate::loader;
-use crate::options::{RunOptions, unknown_name_message};
+use crate::options::unknown_name_message;
 use crate::syntax::toml_file::FileErrors;
 use crate::workload::Workload;
 
@@ -32,6 +32,7 @@ files! {
     "lww-kv",
     "vector-kv",
     "anti-entropy",
+    "quorum-kv",
     "seq-kv",
     "lww-kv-service",
     "lin-tso",
@@ -92,19 +93,7 @@ pub fn workload_by_name(name: &str) -> Result<&'static Workload, String> {
     }
 }
 
-/// Returns the workload that `options` selects, either built in or from a file.
-///
-/// # Errors
-///
-/// Fails if the name is unknown or the file is invalid.
-pub fn resolve_workload(options: &RunOptions) -> Result<&'static Workload, String> {
-    match &options.workload_text {
-        Some(text) => load_workload(&options.workload, text).map_err(|errors| errors.to_string()),
-        None => workload_by_name(&options.workload),
-    }
-}
-
-/// Parses the workload or scenario file at `path`, whose contents are `text`. The result is
+/// Parses the workload file at `path`, whose contents are `text`. The result is
 /// cached for the life of the process.
 ///
 /// # Errors
@@ -124,10 +113,7 @@ pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileEr
         .next()
         .unwrap_or(path)
         .trim_end_matches(".toml");
-    let mut workload = match loader::is_scenario_file(text) {
-        true => loader::parse_scenario(text, &|name| find_embedded(name, text))?,
-        false => loader::parse(name, text, &workload_by_name)?,
-    };
+    let mut workload = loader::parse(name, text, &workload_by_name)?;
     workload.base = workload
         .base
         .or(workload_names().find(|name| *name == path));
@@ -136,16 +122,4 @@ pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileEr
     let workload = &*Box::leak(Box::new(workload));
     cache().push(workload);
     Ok(workload)
-}
-
-/// Resolves the workload that the scenario `text` names: its embedded copy, or a built-in one.
-fn find_embedded(name: &str, text: &str) -> Result<&'static Workload, String> {
-    match loader::find_scenario_workload(text) {
-        (_, Some(file)) if loader::is_scenario_file(&file) => {
-            Err(format!("{name} is a scenario, expected a workload file"))
-        }
-        (_, Some(file)) => load_workload(name, &file).map_err(|errors| errors.to_string()),
-        (Some(_), None) => Err(format!("{name}: no such workload file")),
-        (None, None) => workload_by_name(name),
-    }
 }

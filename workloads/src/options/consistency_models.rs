@@ -1,4 +1,4 @@
-//! The `consistency_models` option: the isolation levels that transactions are checked against.
+//! The `consistency_models` option: the levels that a history is checked against.
 
 use std::borrow::Cow;
 use std::str::FromStr;
@@ -10,17 +10,22 @@ use serde_json::Value;
 
 use super::unknown_name_message;
 
-/// Isolation levels, all of which must hold. There is at least one, and none implies another.
+/// Consistency or isolation levels, all of which must hold. There is at least one, and none implies
+/// another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "Value")]
 pub struct ConsistencyModels(Vec<Level>);
 
 impl ConsistencyModels {
-    /// Returns the isolation levels.
+    /// Returns the levels.
     #[must_use]
     pub fn levels(&self) -> &[Level] {
         &self.0
     }
+}
+
+fn known_levels() -> impl Iterator<Item = Level> {
+    Level::ISOLATION.into_iter().chain(Level::CONSISTENCY)
 }
 
 impl From<Level> for ConsistencyModels {
@@ -35,9 +40,9 @@ impl FromStr for ConsistencyModels {
     /// Parses a comma-separated list, dropping levels that another listed level implies.
     fn from_str(text: &str) -> Result<Self, String> {
         let level = |name: &str| {
-            let known = Level::ISOLATION.iter().map(|level| level.as_str());
+            let known = known_levels().map(Level::as_str);
             Level::from_name(name)
-                .filter(|level| level.is_isolation())
+                .filter(|level| known_levels().any(|other| other == *level))
                 .ok_or_else(|| unknown_name_message("consistency model", name, known))
         };
         let requested = text.split(',').map(str::trim).map(level);
@@ -46,8 +51,7 @@ impl FromStr for ConsistencyModels {
             let mut stronger = requested.iter().filter(|other| other.implies(*level));
             requested.contains(level) && stronger.all(|other| other == level)
         };
-        let all = Level::ISOLATION.iter().copied();
-        Ok(Self(all.filter(is_strongest).collect()))
+        Ok(Self(known_levels().filter(is_strongest).collect()))
     }
 }
 
@@ -81,12 +85,9 @@ impl JsonSchema for ConsistencyModels {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let names: Vec<&str> = Level::ISOLATION
-            .iter()
-            .map(|level| level.as_str())
-            .collect();
+        let names: Vec<&str> = known_levels().map(Level::as_str).collect();
         json_schema!({
-            "description": "Isolation levels, as a list or a comma-separated string.",
+            "description": "Consistency or isolation levels, as a list or a comma-separated string.",
             "anyOf": [
                 {"type": "string", "examples": names},
                 {"type": "array", "items": {"type": "string"}, "minItems": 1},

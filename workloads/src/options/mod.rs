@@ -31,7 +31,7 @@ pub const DEFAULT_NEMESIS_DELAY_MS: f64 = 500.0;
 pub struct RunOptions {
     /// The workload to run. See `splitbrain list workloads`.
     pub workload: String,
-    /// The contents of a custom workload file. A run directory stores it next to the plan.
+    /// The contents of a scenario or workload file. A run directory stores it next to the plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub workload_text: Option<String>,
@@ -80,8 +80,8 @@ pub struct RunOptions {
     pub max_writes_per_key: u32,
     /// Maximum number of micro-operations per transaction.
     pub max_txn_length: u32,
-    /// The isolation levels that transactions must satisfy. Defaults to the workload's isolation
-    /// level.
+    /// The consistency or isolation levels that the history must satisfy. Defaults to the
+    /// workload's level.
     pub consistency_models: Option<ConsistencyModels>,
     /// Probability that a message between nodes is dropped.
     pub loss: f64,

@@ -1,7 +1,7 @@
 //! The suites that ship with Splitbrain.
 
 use super::Suite;
-use crate::loader::registry::workload_by_name;
+use crate::loader::scenarios::scenario_by_name;
 use crate::syntax::toml_file::FileErrors;
 
 /// A suite that ships with Splitbrain.
@@ -22,7 +22,7 @@ impl BuiltInSuite {
     ///
     /// Fails if the embedded file is invalid, which a unit test rules out.
     pub fn parse(&self) -> Result<Suite, FileErrors> {
-        Suite::parse(self.text, &workload_by_name)
+        Suite::parse(self.text, &scenario_by_name)
     }
 }
 
@@ -71,7 +71,6 @@ pub fn built_in(name: &str) -> Option<&'static BuiltInSuite> {
 mod tests {
     use super::super::ItemKind;
     use super::*;
-    use crate::workload::scenario;
 
     fn suites() -> impl Iterator<Item = Suite> {
         BUILT_IN.iter().map(|built_in| {
@@ -91,34 +90,17 @@ mod tests {
     }
 
     #[test]
-    fn cluster_items_use_valid_built_in_scenarios() {
-        let items = suites().flat_map(|suite| suite.items);
-        let clusters = items.filter_map(|item| match item.kind {
-            ItemKind::Cluster(cluster) => Some((item.id, cluster)),
-            _ => None,
-        });
-        let mut count = 0;
-        for (id, cluster) in clusters {
-            let base = scenario::built_in(&cluster.scenario).expect("the scenario is built in");
-            let text = format!("{}\n{}", base.text, cluster.more);
-            let parsed = scenario::Scenario::parse(&text);
-            let parsed = parsed.unwrap_or_else(|errors| panic!("{id}: {errors}"));
-            assert!(
-                !parsed.faults.is_empty() || parsed.workload.is_some() || id == "other-files",
-                "{id}"
-            );
-            count += 1;
-        }
-        assert_eq!(count, 30);
-    }
-
-    #[test]
     fn suites_take_under_a_minute() {
         // Complete courses and rare Raft bugs need minutes of run time, which take seconds in
         // virtual time.
+        let has_clients = |it: &crate::RunOptions| {
+            crate::resolve_scenario(it).is_ok_and(|it| it.transport.is_some())
+        };
         let long = ["raft", "gossip-glomers", "maelstrom"];
         for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
             let seconds = suite.items.iter().map(|item| match &item.kind {
+                // A scenario without clients ends with its last task or check.
+                ItemKind::Run(run) if !has_clients(&run.options) => 0.5,
                 // Correct nodes converge within about two seconds.
                 ItemKind::Run(run) => run.options.time_limit + 2.0,
                 _ => 0.5,

@@ -3,11 +3,12 @@
 //! A suite is a TOML file. [`Suite::parse`] parses one and reports all of its errors, each with its
 //! source line. [`built_in()`] looks up the suites that ship with Splitbrain.
 //!
-//! Besides runs of a workload, an item can be a [`transcript`] of fixed input and expected output,
-//! or a [`scenario`] for programs that communicate over TCP.
+//! An item runs a workload or a scenario, or is a [`transcript`] of fixed input and expected
+//! output.
 
 mod built_in;
 mod parse;
+mod run_item;
 #[cfg(test)]
 mod tests;
 pub mod transcript;
@@ -20,9 +21,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use strum::IntoStaticStr;
 
+use crate::loader::scenarios::{ScenarioResolver, resolve_scenario};
 use crate::options::{MAX_SEEDS, RunOptions};
 use crate::random::Seed;
 use crate::syntax::toml_file::{FileErrors, strict_schema};
+use crate::workload::scenario::Scenario;
 use crate::workload::variant::VariantTables;
 use crate::workload::{Requirement, Workload};
 use transcript::Case;
@@ -49,8 +52,8 @@ pub struct Suite {
     /// The `[variant.NAME]` tables, which adjust the expectations of `splitbrain check-suite` for
     /// variants of the reference program.
     pub variants: VariantTables,
-    /// The requirements of a cluster suite. The `check` field of each is the ID of the item that
-    /// enforces it.
+    /// The requirements of a suite of scenarios. The `check` field of each is the ID of the item
+    /// that enforces it.
     pub requirements: Vec<Requirement>,
 }
 
@@ -61,7 +64,7 @@ pub struct Item {
     pub id: String,
     /// A one-line description of the item.
     pub title: String,
-    /// The points for passing. Only cluster items and nested suites award partial credit.
+    /// The points for passing. Only scenarios with checks and nested suites award partial credit.
     pub points: u32,
     /// The program to run for this item instead of the default, as a path relative to `--dir`.
     pub program: Option<String>,
@@ -78,6 +81,18 @@ impl Item {
     pub fn is_sub_suite(&self) -> bool {
         self.program.is_some() || matches!(self.kind, ItemKind::Suite(_))
     }
+
+    /// Returns the scenario of a run item whose programs communicate over TCP. Other items test a
+    /// single program on stdin and stdout.
+    #[must_use]
+    pub fn network_scenario(&self) -> Option<&'static Scenario> {
+        let ItemKind::Run(run) = &self.kind else {
+            return None;
+        };
+        resolve_scenario(&run.options)
+            .ok()
+            .filter(|it| it.has_network())
+    }
 }
 
 /// The kind of test that an item runs.
@@ -86,10 +101,8 @@ impl Item {
 pub enum ItemKind {
     /// Fixed input lines and the expected output lines.
     Transcript(Box<Case>),
-    /// Runs of a workload.
+    /// Runs of a workload or a scenario.
     Run(Box<RunItem>),
-    /// A cluster of programs that communicate over TCP.
-    Cluster(ClusterItem),
     /// A nested suite, given by name or path.
     Suite(String),
 }
@@ -102,9 +115,8 @@ impl ItemKind {
     }
 }
 
-/// Runs of a workload, all of which must have the expected verdict.
+/// Runs of a workload or a scenario, all of which must have the expected verdict.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[schemars(extend("required" = ["workload"]))]
 pub struct RunItem {
     /// The options of each run.
     #[serde(flatten)]
@@ -172,27 +184,13 @@ impl TryFrom<Value> for Seeds {
     }
 }
 
-/// An item that runs a cluster scenario.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-pub struct ClusterItem {
-    /// The name of a built-in scenario, or the path to a scenario file relative to the suite file.
-    #[schemars(example = "scenario.toml")]
-    pub scenario: String,
-    /// Extra TOML to append to the scenario, such as `[workload]` or `[[client]]` tables.
-    #[serde(default)]
-    pub more: String,
-}
-
 impl Suite {
-    /// Parses a suite from TOML. `find` resolves a workload name or the path of a workload file.
+    /// Parses a suite from TOML. `find` resolves a scenario or a workload by name or path.
     ///
     /// # Errors
     ///
     /// Returns all errors in the file, in line order.
-    pub fn parse(
-        text: &str,
-        find: &dyn Fn(&str) -> Result<&'static Workload, String>,
-    ) -> Result<Self, FileErrors> {
+    pub fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Self, FileErrors> {
         parse::parse(text, find)
     }
 
@@ -233,17 +231,11 @@ impl Suite {
                 points: u32::try_from(points).unwrap_or_default(),
                 program: None,
                 visibility: None,
-                kind: match workload.is_http() {
-                    true => ItemKind::Cluster(ClusterItem {
-                        scenario: options.workload,
-                        more: String::new(),
-                    }),
-                    false => ItemKind::Run(Box::new(RunItem {
-                        options,
-                        seeds: Seeds::Count(RUNS_PER_ITEM),
-                        expect: Verdict::Valid,
-                    })),
-                },
+                kind: ItemKind::Run(Box::new(RunItem {
+                    options,
+                    seeds: Seeds::Count(RUNS_PER_ITEM),
+                    expect: Verdict::Valid,
+                })),
             }
         };
         Self {

@@ -5,16 +5,22 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{ClusterItem, Item, ItemKind, RunItem, Suite};
-use crate::loader::WorkloadResolver;
+use super::run_item::{RawRun, find_workload};
+use super::{Item, ItemKind, Suite};
 use crate::loader::raw::RawRequirement;
-use crate::loader::registry::{canonical_workload_name, load_workload, resolve_workload};
+use crate::loader::scenarios::{ScenarioResolver, resolve_workload};
 use crate::options::MAX_POINTS;
-use crate::rules::RawRule;
 use crate::suite::transcript::RawCase;
-use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, leak_single_line};
+use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, reject_removed_keys};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Requirement, variant};
+
+/// The keys that identify a file in a format that no longer exists, each with its replacement.
+const REMOVED_KEYS: [(&str, &str); 3] = [
+    ("item.kind=cluster", "write kind = \"run\""),
+    ("item.more", "write tables such as [[item.fault]]"),
+    ("suite.more", "set `workload` in [suite]"),
+];
 
 /// A suite file: the items that a program is graded on.
 #[derive(Deserialize, JsonSchema)]
@@ -26,7 +32,7 @@ pub(super) struct SuiteFile {
     /// Exceptions and delays for `splitbrain check-suite`, keyed by variant or bug name.
     #[serde(default)]
     variant: VariantTables,
-    /// The requirements that a cluster must meet, each with the item that enforces it.
+    /// The requirements that the programs must meet, each with the item that enforces it.
     #[serde(default)]
     requirement: BTreeMap<String, RawRequirement>,
 }
@@ -45,8 +51,8 @@ struct RawHeader {
     /// if it is not about 200 ms.
     #[serde(default)]
     calibrate: bool,
-    /// Extra TOML to append to the scenario of every cluster item, before the item's own `more`.
-    more: Option<String>,
+    /// The workload of every run item that does not set its own. It replaces that of a scenario.
+    workload: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -77,7 +83,6 @@ struct RawItem {
 enum RawItemKind {
     Transcript(RawCase),
     Run(Box<RawRun>),
-    Cluster(ClusterItem),
     Suite {
         /// The name of a built-in suite, or the path to a suite or workload file relative to this
         /// file.
@@ -86,19 +91,14 @@ enum RawItemKind {
     },
 }
 
-#[derive(Deserialize, JsonSchema)]
-struct RawRun {
-    #[serde(flatten)]
-    run: RunItem,
-    /// Message rules to check in addition to the workload's rules.
-    #[serde(default)]
-    rule: BTreeMap<String, RawRule>,
-}
-
-/// Parses and validates a suite. `find` resolves the workloads that its items refer to.
-pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Suite, FileErrors> {
+/// Parses and validates a suite. `find` resolves the scenarios and workloads that its items refer
+/// to.
+pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, FileErrors> {
+    reject_removed_keys(text, &REMOVED_KEYS, "docs/reference/suites.md")?;
     TomlFile::parse(text, |file, raw: SuiteFile| {
         let header = raw.suite;
+        let workload = header.workload.as_deref();
+        let workload = workload.and_then(|it| find_workload(&mut file.cursor("suite"), it, find));
         let mut items: Vec<Item> = Vec::new();
         for (i, item) in raw.item.into_iter().enumerate() {
             let at = &mut file.cursor(&format!("item.{i}"));
@@ -109,21 +109,12 @@ pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Suite, Fil
             let kind = match item.kind {
                 RawItemKind::Transcript(case) => ItemKind::Transcript(Box::new(case.resolve(at))),
                 RawItemKind::Suite { suite } => ItemKind::Suite(suite),
-                RawItemKind::Run(raw_run) => {
-                    for (name, rule) in &raw_run.rule {
-                        rule.parse(&mut file.cursor(&format!("item.{i}.rule.{name}")), name);
-                    }
-                    let is_valid = !file.has_errors();
-                    let at = &mut file.cursor(&format!("item.{i}"));
-                    let rules = at.extract_toml("rule").filter(|_| is_valid);
-                    ItemKind::Run(Box::new(resolve_run(at, raw_run.run, rules, find)))
-                }
-                RawItemKind::Cluster(mut cluster) => {
-                    if let Some(more) = &header.more {
-                        cluster.more = format!("{more}\n{}", cluster.more);
-                    }
-                    ItemKind::Cluster(cluster)
-                }
+                RawItemKind::Run(run) => ItemKind::Run(Box::new(run.resolve(
+                    file,
+                    &format!("item.{i}"),
+                    workload,
+                    find,
+                ))),
             };
             items.push(Item {
                 title: item.title.unwrap_or_else(|| item.id.clone()),
@@ -192,41 +183,4 @@ fn resolve_variants(
     let bugs: Vec<&str> = bugs.map(|bug| bug.name).collect();
     let ids: Vec<&str> = items.iter().map(|item| item.id.as_str()).collect();
     variant::resolve(file, tables, &bugs, &ids)
-}
-
-/// Validates the workload, skipped checks and options of a run item, and adds the item's own
-/// `rules` to the workload. Omitted options take the workload's defaults.
-fn resolve_run(
-    at: &mut TableCursor<'_, '_>,
-    mut run: RunItem,
-    rules: Option<String>,
-    find: WorkloadResolver<'_>,
-) -> RunItem {
-    run.options.workload = canonical_workload_name(&run.options.workload).to_owned();
-    let mut workload = find(&run.options.workload)
-        .map_err(|error| at.error("workload", error))
-        .ok();
-    if let (Some(base), Some(rules)) = (workload, rules) {
-        // Merge the rules into the workload's source, so that the run directory records everything
-        // that the run was checked against.
-        let merged = load_workload(&base.options.workload, &format!("{}\n{rules}", base.text));
-        workload = merged
-            .map_err(|all| at.error("rule", all.errors[0].message.clone()))
-            .ok();
-    }
-    if let Some(Err(error)) =
-        workload.map(|workload| workload.validate_check_names(&run.options.without))
-    {
-        at.error("without", error);
-    }
-    if workload.is_some_and(|workload| workload.is_http()) {
-        at.error(
-            "workload",
-            "this workload uses HTTP: set kind = \"cluster\" and use `scenario` instead of \
-             `workload`",
-        );
-    }
-    let defaults = workload.map(|workload| workload.options.clone());
-    run.options = run.options.resolve(at, &defaults.unwrap_or_default());
-    run
 }

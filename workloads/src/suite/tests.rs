@@ -7,7 +7,7 @@ use crate::options::{Concurrency, Fault};
 const HEADER: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
 
 fn parse(text: &str) -> Result<Suite, FileErrors> {
-    Suite::parse(text, &workload_by_name)
+    Suite::parse(text, &crate::scenario_by_name)
 }
 
 fn errors(items: &str) -> Vec<String> {
@@ -17,7 +17,7 @@ fn errors(items: &str) -> Vec<String> {
 }
 
 #[test]
-fn parses_transcript_run_and_cluster_items() {
+fn parses_transcript_and_run_items() {
     let text = format!(
         "{HEADER}{}",
         r#"
@@ -45,8 +45,8 @@ expect = "invalid"
 
 [[item]]
 id = "cluster"
-kind = "cluster"
-scenario = "quorum.toml"
+kind = "run"
+scenario = "quorum-kv"
 "#
     );
     let suite = parse(&text).expect("the suite is valid");
@@ -71,13 +71,13 @@ scenario = "quorum.toml"
 fn item_options_override_workload_defaults() {
     let file = "[workload]\nmodel='counter'\nlevel='eventual'\n[options]\nnode_count=2\nrate=7\n";
     let workload =
-        crate::loader::registry::load_workload("mine", file).expect("the workload is valid");
+        crate::loader::registry::load_workload("mine.toml", file).expect("the workload is valid");
     let text = format!(
         "{HEADER}[[item]]\nid='a'\nkind='run'\nworkload='mine.toml'\nnode_count=5\nseeds=2\n"
     );
     let find = |name: &str| {
         (name == "mine.toml")
-            .then_some(workload)
+            .then_some(crate::scenario_of(workload))
             .ok_or_else(String::new)
     };
     let suite = Suite::parse(&text, &find).expect("the suite is valid");
@@ -111,16 +111,32 @@ fn default_suite_has_one_item_per_check() {
 }
 
 #[test]
-fn suite_more_precedes_item_more() {
+fn item_extends_its_scenario() {
     let suite = parse(
-        "[suite]\nname='s'\ntitle='t'\nmore=\"[workload.write]\"\n\
-         [[item]]\nid='a'\nkind='cluster'\nscenario='x'\nmore='[workload]'\n",
+        "[suite]\nname='s'\ntitle='t'\nworkload='quorum-kv'\n\
+         [[item]]\nid='a'\nkind='run'\nscenario='quorum-kv-http'\ntime_limit=30\n\
+         [[item.fault]]\nkind='kill'\nat_s=20\n",
     );
     let suite = suite.expect("the suite is valid");
-    let ItemKind::Cluster(cluster) = &suite.items[0].kind else {
+    let ItemKind::Run(run) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
     };
-    assert_eq!(cluster.more, "[workload.write]\n[workload]");
+    let scenario = resolve_scenario(&run.options).expect("a scenario");
+    assert_eq!(
+        (scenario.faults.len(), scenario.workload.name),
+        (1, "quorum-kv")
+    );
+    assert_eq!(run.options.time_limit, 30.0);
+}
+
+#[test]
+fn removed_item_kind_gets_one_error() {
+    let found = errors("[[item]]\nid='a'\nkind='cluster'\nscenario='x'\nmore='[[cut]]'\n");
+    insta::assert_snapshot!(found.join("\n"), @r#"
+    line 7, column 6: `kind = "cluster"` is no longer part of this format: write kind = "run". See docs/reference/suites.md
+      7 | kind='cluster'
+        |      ^
+    "#);
 }
 
 #[test]
@@ -131,9 +147,9 @@ fn reports_unknown_key_with_line() {
       9 | node-cuont = 3
         | ^
     "#);
-    let item = "[[item]]\nid='a'\nkind='cluster'\nscenario='x'\nstrict = true\n";
+    let item = "[[item]]\nid='a'\nkind='suite'\nsuite='echo'\nstrict = true\n";
     insta::assert_snapshot!(errors(item)[0], @r#"
-    line 9, column 1: unknown key `strict` in [[item]] of kind "cluster": expected one of id, kind, more, points, program, scenario, title, visibility
+    line 9, column 1: unknown key `strict` in [[item]] of kind "suite": expected one of id, kind, points, program, suite, title, visibility
       9 | strict = true
         | ^
     "#);
@@ -187,7 +203,7 @@ fn reports_out_of_range_numbers_with_line() {
 fn reports_missing_duplicate_and_unknown_entries() {
     let found = errors("[[item]]\nid = 'a'\nkind = 'transcript'\ninput = 'x'\n");
     assert!(found[0].contains("missing key `output`"), "{found:?}");
-    let item = "[[item]]\nid = 'a'\nkind = 'cluster'\nscenario = 'x'\n";
+    let item = "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\n";
     let found = errors(&format!("{item}{item}"));
     insta::assert_snapshot!(found[0], @"
     line 10, column 6: duplicate item id `a`
@@ -206,7 +222,7 @@ fn reports_missing_duplicate_and_unknown_entries() {
       8 | workload = 'ecko'
         |            ^
     ");
-    let found = errors("[[item]]\nid = '../a'\nkind = 'cluster'\nscenario = 'x'\n");
+    let found = errors("[[item]]\nid = '../a'\nkind = 'run'\nworkload = 'echo'\n");
     insta::assert_snapshot!(found[0], @r#"
     line 6, column 6: `id`: expected a string such as "a-short-name"
       6 | id = '../a'

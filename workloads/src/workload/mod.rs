@@ -12,14 +12,11 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
-use crate::client::operations::{OpDef, Operations, RequiredOp, RpcExample, TemplateGenerator};
+use crate::client::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
 use crate::monitor::{MonitorFactory, MonitorSettings};
 use crate::options::{Fault, RunOptions, unknown_name_message};
 use crate::rules::{RawRule, Rule};
 use crate::syntax::toml_file::{TomlFile, leak_single_line, number};
-use scenario::Scenario;
-use scenario::deployment::Deployment;
-use scenario::register::RegisterGenerator;
 use variant::VariantTables;
 
 /// A function that resolves a workload by name or path. Its error lists the known workloads or
@@ -61,8 +58,6 @@ pub struct Workload {
     pub variants: VariantTables,
     /// The requests that nodes must complete.
     pub availability: AvailabilityRule,
-    /// The cluster that the workload runs against. `None` for nodes that use stdin and stdout.
-    pub scenario: Option<&'static Scenario>,
     /// The built-in workload whose messages this one uses: the one that it extends, or itself.
     pub(crate) base: Option<&'static str>,
     pub(crate) operations: &'static Operations,
@@ -72,26 +67,32 @@ pub struct Workload {
 }
 
 impl Workload {
+    /// Returns the workload of a scenario that has none. It has no operations and no checks.
+    pub(crate) fn without_operations() -> Self {
+        Self {
+            name: "",
+            title: "",
+            doc: "",
+            text: "",
+            options: RunOptions::default(),
+            checks: Vec::new(),
+            bugs: Vec::new(),
+            requirements: Vec::new(),
+            variants: VariantTables::new(),
+            availability: AvailabilityRule::default(),
+            base: None,
+            operations: Box::leak(Box::default()),
+            custom_generator: None,
+        }
+    }
+
     /// Creates the operation generator for a run.
     #[must_use]
     pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator> {
-        let setup = &setup.without_tasks();
-        if let Some(scenario) = self.scenario
-            && let Some(settings) = scenario.register_settings()
-        {
-            let clients = scenario.clients_for(setup.options);
-            return Box::new(RegisterGenerator::new(settings, clients, setup.options));
-        }
         match self.custom_generator {
             Some(new_generator) => new_generator(setup),
             None => Box::new(TemplateGenerator::new(self.operations, setup)),
         }
-    }
-
-    /// Returns the servers and the adapter, if this is a server scenario.
-    #[must_use]
-    pub fn deployment(&self) -> Option<&'static Deployment> {
-        self.scenario?.deployment.as_ref()
     }
 
     /// Returns examples of the requests and responses between clients and nodes.
@@ -125,23 +126,20 @@ impl Workload {
         self.operations.init.is_some()
     }
 
-    /// Returns whether the workload uses HTTP, and therefore runs as a cluster.
+    /// Returns whether a client can choose freely between read-only operations and updates.
+    pub(crate) fn has_adjustable_reads(&self) -> bool {
+        self.custom_generator.is_none() && self.operations.has_independent_reads_and_updates()
+    }
+
+    /// Returns whether a node needs `init` fields or setup requests before its first operation.
+    pub(crate) fn needs_initialization(&self) -> bool {
+        self.has_custom_init() || !self.operations.setup.is_empty()
+    }
+
+    /// Returns whether the requests are written as HTTP requests, rather than as messages.
     #[must_use]
     pub fn is_http(&self) -> bool {
         self.operations.ops.iter().any(|op| op.exchange.is_http())
-    }
-
-    /// Returns whether the workload only describes the HTTP API of a store of registers. The
-    /// clients and checks of `quorum-kv` then apply to it.
-    pub(crate) fn is_register_api(&self) -> bool {
-        let ops = &self.operations.ops;
-        let has = |f| {
-            let is_register = |op: &&OpDef| op.model.is_some_and(|model| model.is_plain_register());
-            ops.iter()
-                .filter(is_register)
-                .any(|op| op.f == f && op.has_key())
-        };
-        has("write") && has("read") && ops.len() == 2 && self.checks.len() == 1
     }
 
     /// Returns whether the operations are transactions.
@@ -157,6 +155,30 @@ impl Workload {
         self.checks.iter().find_map(|check| match &check.kind {
             CheckKind::Guarantee(spec) if spec.guarantee.level == Level::Linearizable => Some(spec),
             _ => None,
+        })
+    }
+
+    /// Checks that the workload's model can be checked against the levels in `options`. Isolation
+    /// levels apply only to transactions, as in Maelstrom.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message about the first level that no model of the workload supports.
+    pub fn validate_levels(&self, options: &RunOptions) -> Result<(), String> {
+        let models = self.operations.models();
+        let supported = || {
+            models
+                .iter()
+                .flat_map(|it| Guarantee::supported_levels(*it))
+        };
+        let mut levels = options.consistency_models.iter().flat_map(|it| it.levels());
+        let level = levels.find(|it| !it.is_isolation() && !supported().any(|other| other == *it));
+        level.map_or(Ok(()), |level| {
+            Err(format!(
+                "{} cannot be checked against the level {}",
+                self.name,
+                level.as_str()
+            ))
         })
     }
 
@@ -221,12 +243,14 @@ pub struct Requirement {
 pub(crate) const TXN_CONFLICT: i64 = 30;
 
 /// The requests that nodes must complete, as set by `[availability]` in a workload file.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct AvailabilityRule {
     /// The fraction of the requests of each kind that a node must complete, from 0 (disabled) to 1.
     pub threshold: f64,
     /// Whether running nodes must also complete requests during faults.
     pub under_faults: bool,
+    /// The nodes that must also complete requests during the scheduled faults of a scenario.
+    pub(crate) during_scheduled_faults: Vec<String>,
     /// The error codes that are legitimate refusals, for each function in the history.
     pub(crate) refusals: BTreeMap<&'static str, Vec<i64>>,
 }

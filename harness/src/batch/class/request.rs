@@ -110,7 +110,6 @@ impl<S: SuiteSource> ClassRequest<S> {
         let (mut text, mut pending) = (options.to_string(), vec![request]);
         while let Some(request) = pending.pop() {
             text += &format!("{:?}", request.suite.items);
-            text.extend(request.scenarios.values().map(|scenario| scenario.text));
             for item in &request.suite.items {
                 if let ItemKind::Transcript(case) = &item.kind {
                     text.extend(case.peers.values().map(|peer| hash_sources(peer)));

@@ -7,7 +7,7 @@ use results::Exit;
 use results::document::{GradeDocument, ItemResult};
 use results::run_dir::{PROGRAMS_DIR, disk_usage, remove_tree, trim_to_size};
 use serde::{Deserialize, Serialize};
-use workloads::suite::Suite;
+use workloads::suite::{Item, Suite};
 
 use super::roster::RosterEntry;
 use crate::batch::error::FatalError;
@@ -64,17 +64,31 @@ impl Layout {
         };
         let (mut paths, mut pending) = (Vec::new(), vec![request]);
         while let Some(request) = pending.pop() {
-            let processes = request
-                .scenarios
-                .values()
-                .flat_map(|it| it.scenario)
-                .flat_map(|it| &it.processes);
-            paths.extend(processes.map(|process| &process.dir));
-            paths.extend(request.suite.items.iter().flat_map(|item| &item.program));
+            let scenarios = request
+                .suite
+                .items
+                .iter()
+                .filter_map(Item::network_scenario);
+            let layouts = scenarios.filter_map(|it| it.layout(&it.options).ok());
+            paths.extend(layouts.flat_map(|it| it.processes).filter_map(|it| it.dir));
+            paths.extend(
+                request
+                    .suite
+                    .items
+                    .iter()
+                    .filter_map(|item| item.program.clone()),
+            );
             pending.extend(request.sub_suites.values());
         }
-        let first =
-            |path: &&String| Some(path.trim_start_matches("./").split('/').next()?.to_owned());
+        let first = |path: &String| {
+            Some(
+                path.trim_start_matches("./")
+                    .split('/')
+                    .next()
+                    .filter(|it| *it != ".")?
+                    .to_owned(),
+            )
+        };
         Self {
             expected: paths.iter().filter_map(first).collect(),
             requires_program: !is_enough(None, Some(".".into())),

@@ -1,7 +1,7 @@
 //! Grades a program against a suite: runs every item and awards points for each result.
 //!
 //! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
-//! because they are quick and the most basic, and then runs and clusters. `points` converts results
+//! because they are quick and the most basic, and then runs. `points` converts results
 //! to points and has no side effects.
 
 mod partial;
@@ -19,11 +19,11 @@ use checker::report::AnomalyKind;
 use results::document::{GradeDocument, ItemResult, TimeMode};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
+use workloads::Event;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
 use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, RunItem, Suite};
-use workloads::{Event, Workload};
 
 use crate::driver::cancellation::Cancellation;
 use crate::run::transcript::{Termination, run_transcript};
@@ -46,8 +46,6 @@ pub struct GradeRequest {
     /// The directory that contains the cluster programs, or `None` if `program` is run in place of
     /// all of them.
     pub programs_dir: Option<PathBuf>,
-    /// Scenarios of the clusters, by item id.
-    pub scenarios: BTreeMap<String, &'static Workload>,
     /// Requests for the items that are nested suites or have their own program, by item id.
     pub sub_suites: BTreeMap<String, Self>,
     /// The seed of the first run of every item that does not list its own.
@@ -60,6 +58,27 @@ pub struct GradeRequest {
     pub replay: String,
     /// Whether to repeat every run and verify that it is deterministic (virtual time only).
     pub verify: bool,
+}
+
+impl GradeRequest {
+    /// Returns the programs of a run item, or `None` if it needs `program` and there is none.
+    fn program_for(&self, item: &Item, workload: &str) -> Option<Program> {
+        let own = self
+            .program
+            .as_ref()
+            .map(|it| it.for_item(&item.id, workload));
+        match item.network_scenario() {
+            Some(scenario) if !scenario.needs_bin() => {
+                let replacement = own.filter(|_| self.replaces_cluster_programs);
+                Some(
+                    replacement
+                        .unwrap_or_default()
+                        .with_cluster_dir(self.programs_dir.clone()),
+                )
+            }
+            _ => own,
+        }
+    }
 }
 
 /// Receives progress notifications during grading. The default methods do nothing.
@@ -251,10 +270,6 @@ impl<'a> Grader<'a> {
                     self.observer.on_item_start(item);
                     self.grade_runs(item, run_item).await
                 }
-                ItemKind::Cluster(_) => {
-                    self.observer.on_item_start(item);
-                    self.grade_cluster(item).await
-                }
             };
             self.record_result(i, result);
         }
@@ -284,12 +299,11 @@ impl<'a> Grader<'a> {
         #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
         let start_time = Instant::now();
         let seeds = run_item.seeds.expand(self.request.seed);
-        let Some(program) = &self.request.program else {
+        let Some(program) = self.request.program_for(item, &run_item.options.workload) else {
             return points::unknown_result(item, "no program given (use --bin)".to_owned());
         };
         let dir = self.request.dir.join(&item.id);
         if self.request.suite.calibrate && self.timing.is_none() {
-            let program = program.for_item(&item.id, &run_item.options.workload);
             let timing =
                 calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
             let timing = match timing {
@@ -310,7 +324,7 @@ impl<'a> Grader<'a> {
                 _ => dir.join(seed.to_string()),
             };
             let request = RunRequest {
-                program: program.for_item(&item.id, &run_item.options.workload),
+                program: program.clone(),
                 seed: *seed,
                 options: options.clone(),
                 location: RunLocation::Exact(run_dir),
@@ -334,38 +348,6 @@ impl<'a> Grader<'a> {
         ItemResult {
             time_s: start_time.elapsed().as_secs_f64(),
             ..points::score_runs(item, run_item.expect, runs)
-        }
-    }
-
-    /// Runs a cluster of programs.
-    async fn grade_cluster(&mut self, item: &Item) -> ItemResult {
-        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
-        let start_time = Instant::now();
-        let request = self.request;
-        let scenario = request.scenarios.get(&item.id);
-        let Some(scenario) = scenario else {
-            return points::unknown_result(item, "the scenario was not loaded".to_owned());
-        };
-        let program = request
-            .program
-            .clone()
-            .filter(|_| request.replaces_cluster_programs);
-        let cluster = RunRequest {
-            program: program
-                .unwrap_or_default()
-                .with_cluster_dir(request.programs_dir.clone()),
-            seed: request.seed,
-            options: scenario.options.clone(),
-            location: RunLocation::Exact(request.dir.join(&item.id)),
-            verify: request.verify,
-            clock: request.clock,
-        };
-        let observer = &mut *self.observer;
-        let result = run(&cluster, &mut |event| observer.on_event(event), self.stop).await;
-        self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
-        ItemResult {
-            time_s: start_time.elapsed().as_secs_f64(),
-            ..points::score_cluster(item, result.map_err(|error| error.to_string()))
         }
     }
 

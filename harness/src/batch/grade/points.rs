@@ -1,7 +1,7 @@
 //! Converts results to rows of the grade table: verdict, points and a note.
 
 use checker::Verdict;
-use checker::report::{AnomalyKind, CheckCategory};
+use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch, NodeReport};
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
@@ -10,7 +10,6 @@ use workloads::suite::{Item, Suite, transcript};
 use crate::run::transcript::{Termination, TranscriptRun};
 use crate::supervisor::CrashInfo;
 use crate::supervisor::prepare::PrepareError;
-use workloads::checks::cluster_score;
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
@@ -116,7 +115,8 @@ fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
     }
 }
 
-/// Scores a run item. It passes only if every run has the expected verdict.
+/// Scores a run item. It passes only if every run has the expected verdict. Otherwise it earns the
+/// partial credit of its worst run.
 pub(super) fn score_runs(
     item: &Item,
     expect: Verdict,
@@ -140,14 +140,20 @@ pub(super) fn score_runs(
     let has_machine_failure = *verdict == Verdict::Unknown
         && (runs.iter()).any(|run| !run.as_ref().is_ok_and(|run| !run.machine_failed));
     let run = run.filter(|_| expect != Verdict::Invalid);
+    let credit = |run: &Result<_, _>| run.as_ref().map_or(0, |run| partial_credit(item, run));
+    let base = base_result(item, *verdict);
     ItemResult {
+        points: match expect {
+            Verdict::Valid => runs.iter().map(credit).min().unwrap_or(0),
+            _ => base.points,
+        },
         cause: match has_machine_failure {
             true => MACHINE_FAILED.to_owned(),
             false => run.map_or(String::new(), failure_cause),
         },
         note,
         runs: runs.into_iter().filter_map(Result::ok).collect(),
-        ..base_result(item, *verdict)
+        ..base
     }
 }
 
@@ -194,30 +200,15 @@ fn valid_run_note(run: &VerdictDocument) -> String {
     summaries.join(" ")
 }
 
-/// Scores a cluster item in proportion to the points of the checks that passed.
-pub(super) fn score_cluster(item: &Item, run: Result<VerdictDocument, String>) -> ItemResult {
-    let run = match run {
-        Ok(run) => run,
-        Err(error) => return machine_failure(item, format!("could not be run: {error}")),
-    };
-    let (points, max_points) = cluster_score(&run.checks);
-    let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
-    let is_valid = run.verdict == Verdict::Valid;
-    let mut result = ItemResult {
-        points: match (is_valid, max_points) {
-            (true, 0) => item.points,
-            _ => u32::try_from(share).unwrap_or(item.points),
-        },
-        note: if is_valid {
-            String::new()
-        } else {
-            run.summary.clone()
-        },
-        cause: failure_cause(&run),
-        ..base_result(item, run.verdict)
-    };
-    result.runs.push(run);
-    result
+/// Returns the share of an item's points that a run earns by its scenario's checks. Only a valid
+/// run earns all of them.
+fn partial_credit(item: &Item, run: &VerdictDocument) -> u32 {
+    let (points, max_points) = Score::total(&run.checks);
+    let share = (u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1))) as u32;
+    match run.verdict {
+        Verdict::Valid => item.points,
+        _ => share.min(item.points.saturating_sub(1)),
+    }
 }
 
 /// Scores a nested suite in proportion to its own points, and copies the evidence from its first

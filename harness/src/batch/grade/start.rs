@@ -7,7 +7,7 @@ use results::run_dir::remove_tree;
 use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind, Problem};
 use workloads::suite::{Item, ItemKind};
-use workloads::{Event, RunOptions, Workload, resolve_workload};
+use workloads::{Event, RunOptions, resolve_workload};
 
 use super::Grader;
 use crate::run::{RunLocation, RunRequest, run};
@@ -21,7 +21,7 @@ impl Grader<'_> {
     pub(super) async fn check_start(&mut self) -> Option<VerdictDocument> {
         let items = &self.request.suite.items;
         let uses_other_programs =
-            |item: &Item| item.is_sub_suite() || matches!(item.kind, ItemKind::Cluster(_));
+            |item: &Item| item.is_sub_suite() || item.network_scenario().is_some();
         let program = self.request.program.as_ref();
         let has_no_placeholders = |program: &&Program| program.for_item("", "") == **program;
         let program = program.filter(|candidate| {
@@ -33,8 +33,10 @@ impl Grader<'_> {
             ItemKind::Run(run) => Some(&run.options),
             _ => None,
         });
-        let custom_init = first_run_options
-            .filter(|options| resolve_workload(options).is_ok_and(Workload::has_custom_init));
+        let workload = first_run_options.and_then(|options| resolve_workload(options).ok());
+        let custom_init = workload
+            .filter(|it| it.has_custom_init())
+            .map(|it| &it.options);
         let request = RunRequest {
             program: program.clone(),
             seed: self.request.seed,
@@ -84,6 +86,6 @@ fn sends_init(item: &Item) -> bool {
     match &item.kind {
         ItemKind::Transcript(case) => case.input.first().is_some_and(is_init),
         ItemKind::Run(_) => true,
-        ItemKind::Cluster(_) | ItemKind::Suite(_) => false,
+        ItemKind::Suite(_) => false,
     }
 }

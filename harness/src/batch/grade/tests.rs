@@ -2,7 +2,7 @@
 
 use super::*;
 use checker::Verdict;
-use checker::report::{CheckCategory, CheckResult};
+use checker::report::{CheckCategory, CheckResult, Score};
 use results::VerdictDocument;
 use results::document::{DeterminismLevel, Evidence, Stats, TimeMode};
 use tokio::sync::mpsc;
@@ -46,9 +46,9 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
 }
 
 fn item() -> Item {
-    let text = "[suite]\nname='s'\ntitle='t'\n[[item]]\nid='i'\npoints=7\nkind='cluster'\n\
-                scenario='x.toml'\n";
-    Suite::parse(text, &workloads::workload_by_name)
+    let text = "[suite]\nname='s'\ntitle='t'\n[[item]]\nid='i'\npoints=7\nkind='run'\n\
+                workload='echo'\n";
+    Suite::parse(text, &workloads::scenario_by_name)
         .unwrap()
         .items
         .remove(0)
@@ -101,12 +101,13 @@ fn untriggered_fault_scores_no_points() {
     use Verdict::{Unknown, Valid};
     let points = |faults: &[CheckResult]| {
         let mut run = document("result", Valid);
-        run.checks[0] = CheckResult::valid("result", "")
-            .with_stat("points", 2)
-            .with_stat("max_points", 2);
+        run.checks[0].score = Some(Score {
+            max_points: 2,
+            is_required: false,
+        });
         run.verdict = if faults.is_empty() { Valid } else { Unknown };
         run.checks.extend_from_slice(faults);
-        points::score_cluster(&item(), Ok(run)).points
+        points::score_runs(&item(), Valid, vec![Ok(run)]).points
     };
     assert_eq!(points(&[]), 7);
     let never = CheckResult::unknown("faults", "1 of 1 faults never began");
@@ -147,11 +148,6 @@ kind = "transcript"
 points = 2
 input = '{"type":"echo","msg_id":1,"echo":"hi"}'
 output = '{"type":"echo_ok","echo":"ho"}'
-
-[[item]]
-id = "cluster"
-kind = "cluster"
-scenario = "x.toml"
 "#;
 
 /// A node that responds to `init` and `echo`, with or without an envelope.
@@ -195,7 +191,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
     let request = GradeRequest {
         clock: crate::run::ClockMode::Auto,
         sub_suites: BTreeMap::new(),
-        suite: Suite::parse(SUITE, &workloads::workload_by_name).unwrap(),
+        suite: Suite::parse(SUITE, &workloads::scenario_by_name).unwrap(),
         program: Some(Program {
             bin,
             args: Vec::new(),
@@ -203,7 +199,6 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         }),
         replaces_cluster_programs: false,
         programs_dir: None,
-        scenarios: BTreeMap::new(),
         seed: Seed(1),
         dir: dir.path().join("grade"),
         replay: "again".to_owned(),
@@ -237,11 +232,10 @@ fn grades_suite_with_points_per_item() {
             ("run", Verdict::Valid, 3, 3),
             ("right", Verdict::Valid, 1, 1),
             ("wrong", Verdict::Invalid, 0, 2),
-            ("cluster", Verdict::Unknown, 0, 1),
         ],
         "{document:#?}"
     );
-    assert_eq!((document.points, document.max_points), (4, 7));
+    assert_eq!((document.points, document.max_points), (4, 6));
     assert_eq!(exit_code(&document), Exit::Invalid);
     assert!(document.items[1].weak);
     let wrong = &document.items[2];
@@ -251,8 +245,7 @@ fn grades_suite_with_points_per_item() {
         "echo: expected \"ho\", got \"hi\""
     );
     assert!(wrong.details[0].contains("expected line 1"));
-    insta::assert_snapshot!(document.items[3].note, @"the scenario was not loaded");
-    assert_eq!(observer.started, ["right", "wrong", "run", "cluster"]);
+    assert_eq!(observer.started, ["right", "wrong", "run"]);
     assert_eq!(observer.finished, observer.started);
     assert!(observer.events > 10);
 }
@@ -263,6 +256,6 @@ fn stopped_grading_is_marked_interrupted() {
     assert!(document.interrupted);
     let is_unknown = |item: &ItemResult| item.verdict == Verdict::Unknown;
     assert!(document.items.iter().all(is_unknown), "{document:#?}");
-    assert_eq!((document.points, document.max_points), (0, 7));
+    assert_eq!((document.points, document.max_points), (0, 6));
     assert_eq!(exit_code(&document), Exit::Unknown);
 }

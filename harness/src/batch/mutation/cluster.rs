@@ -1,6 +1,8 @@
 //! Derives variants of clusters, by adding permanent faults to the links of their scenarios.
 
-use workloads::{Variant, load_workload};
+use toml::{Table, Value};
+use workloads::suite::ItemKind;
+use workloads::{Variant, extend_scenario};
 
 use super::MutationTarget;
 use crate::batch::grade::GradeRequest;
@@ -18,31 +20,42 @@ pub(super) const VARIANTS: [Variant; 3] = [
 /// Returns the item's grade request with the variant's faults added, or `None` if no link is
 /// affected.
 pub(super) fn derive(variant: Variant, target: &MutationTarget) -> Option<GradeRequest> {
+    let scenario = target.item().network_scenario()?;
     let mut request = target.request.clone();
-    let workload = request.scenarios.get_mut(&target.item().id)?;
-    let scenario = workload.scenario?;
-    let is_peer = |name: &str| scenario.process(name).is_some_and(|p| p.is_background);
-    let last_peer = scenario.processes.iter().rfind(|p| p.is_background)?;
-    let links = scenario.links().filter(|(from, _)| match variant {
-        Variant::DropPeerMessages => *from == last_peer.name,
-        Variant::SlowPeerMessages => is_peer(from),
-        _ => !is_peer(from),
-    });
-    let links: Vec<_> = links.map(|(a, b)| (a.to_owned(), b.to_owned())).collect();
-    if links.is_empty() {
+    let ItemKind::Run(run) = &mut request.suite.items[0].kind else {
         return None;
-    }
+    };
+    let layout = scenario.layout(&run.options).ok()?;
+    let (names, nodes) = (layout.endpoint_names(), layout.node_count);
     let delay_ms = target
         .delay_ms(variant.as_str())
         .unwrap_or(DEFAULT_DELAY_MS);
-    let keys = match variant {
-        Variant::DropPeerMessages => "kind = 'cut'".to_owned(),
-        _ => format!("kind = 'delay'\nlatency_ms = {delay_ms}"),
+    let is_affected = |(from, _): &(usize, usize)| match variant {
+        Variant::DropPeerMessages => from + 1 == nodes,
+        Variant::SlowPeerMessages => *from < nodes,
+        _ => *from >= nodes,
     };
-    let mut text = scenario.text.clone();
-    for (from, to) in links {
-        text += &format!("\n[[fault]]\n{keys}\nfrom = '{from}'\nto = '{to}'\n");
+    let fault = |(from, to): (usize, usize)| {
+        let effect = match variant {
+            Variant::DropPeerMessages => vec![("kind", Value::from("cut"))],
+            _ => vec![
+                ("kind", "delay".into()),
+                ("latency_ms", (delay_ms as f64).into()),
+            ],
+        };
+        let keys = effect
+            .into_iter()
+            .chain([("from", names[from].into()), ("to", names[to].into())]);
+        Table::from_iter(keys.map(|(key, value)| (key.to_owned(), value)))
+    };
+    let faults = Vec::from_iter(layout.links().into_iter().filter(is_affected).map(fault));
+    if faults.is_empty() {
+        return None;
     }
-    *workload = load_workload(&workload.options.workload, &text).ok()?;
+    let tables = Table::from_iter([("fault".to_owned(), faults.into())]);
+    let extended = extend_scenario(scenario, None, tables).ok()?;
+    run.options
+        .workload_text
+        .clone_from(&extended.options.workload_text);
     Some(request)
 }

@@ -27,13 +27,15 @@ pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Opt
     let mut requests = Vec::new();
     let mut is_implemented = false;
     for baseline in baselines {
+        let has_network = baseline.target.item().network_scenario().is_some();
         requests.push(match baseline.target.item().kind {
-            ItemKind::Cluster(_) if cluster::VARIANTS.contains(&variant) => {
+            ItemKind::Run(_) if has_network && cluster::VARIANTS.contains(&variant) => {
                 let request = cluster::derive(variant, &baseline.target);
                 is_implemented |= request.is_some();
                 request
             }
-            ItemKind::Cluster(_) | ItemKind::Suite(_) => None,
+            ItemKind::Run(_) if has_network => None,
+            ItemKind::Suite(_) => None,
             ItemKind::Run(_) | ItemKind::Transcript(_) => {
                 is_implemented = true;
                 derive_stdio_request(variant, baseline)?

@@ -127,9 +127,10 @@ impl MutationTarget {
     /// test.
     pub(super) fn node_count(&self) -> usize {
         match &self.item().kind {
+            ItemKind::Run(_) if self.item().network_scenario().is_some() => 0,
             ItemKind::Run(run) => run.options.node_count,
             ItemKind::Transcript(case) => case.nodes.len().max(1),
-            ItemKind::Cluster(_) | ItemKind::Suite(_) => 0,
+            ItemKind::Suite(_) => 0,
         }
     }
 

@@ -11,7 +11,7 @@ use results::{Exit, render};
 use serde_json::{Value, json};
 use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
 use workloads::random::Seed;
-use workloads::{Workload, resolve_workload};
+use workloads::{Scenario, resolve_scenario};
 
 use crate::batch::campaign::{self, CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
 use crate::batch::executor::{Executor, LimitFlags};
@@ -163,7 +163,7 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, CliError>
     let text = std::fs::read_to_string(file)
         .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
     let base_dir = std::path::absolute(file)?.with_file_name("");
-    let find = |name: &str| scenario::load_runnable(&base_dir, name).map_err(|error| error.message);
+    let find = |name: &str| scenario::load(&base_dir, name).map_err(|error| error.message);
     let campaign = Campaign::parse(&text, args.seed, &find)
         .map_err(|errors| CliError::invalid_file("campaign", &name, &errors))?;
     let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
@@ -182,9 +182,9 @@ fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, CliError> {
         let program = match built.entry((&spec.bin, &spec.args, &spec.dir, workload)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                let workload = resolve_workload(&cell.options).map_err(CliError::usage)?;
-                let program = resolve_program(&plan.base_dir, spec, workload)?;
-                new.insert(prepare(program, workload.name)?)
+                let scenario = resolve_scenario(&cell.options).map_err(CliError::usage)?;
+                let program = resolve_program(&plan.base_dir, spec, scenario)?;
+                new.insert(prepare(program, &scenario.name)?)
             }
         };
         programs.push(program.clone());
@@ -195,7 +195,7 @@ fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, CliError> {
 fn resolve_program(
     base_dir: &Path,
     spec: &ProgramSpec,
-    workload: &Workload,
+    scenario: &Scenario,
 ) -> Result<Program, CliError> {
     let program = match spec.bin.as_str() {
         "" => None,
@@ -203,24 +203,13 @@ fn resolve_program(
         bin => Some(Program::new(bin, &spec.args).to_absolute(base_dir)),
     };
     let dir = spec.dir.as_ref().map(|dir| base_dir.join(dir));
-    match (workload.scenario, program) {
-        (_, program) if let Some(servers) = workload.deployment() => {
-            let file = base_dir.join(&workload.options.workload);
-            scenario::select_servers(servers, &file, program.as_ref(), dir)
-        }
-        (Some(scenario), program) => {
-            let default = || scenario.has_foreground().then(|| base_dir.to_owned());
-            scenario::select_programs(scenario, program, dir.or_else(default))
-        }
-        (None, Some(program)) => Ok(program),
-        (None, None) => {
-            let error = format!(
-                "the program {} needs `bin` for the workload {}",
-                spec.name, workload.name
-            );
-            Err(CliError::new(Exit::Config, error))
-        }
+    if program.is_none() && scenario.needs_bin() {
+        let (name, workload) = (&spec.name, &scenario.name);
+        let error = format!("the program {name} needs `bin` for the workload {workload}");
+        return Err(CliError::new(Exit::Config, error));
     }
+    let dir = dir.filter(|_| !scenario.needs_bin());
+    scenario::select_programs(scenario, base_dir, program, dir)
 }
 
 /// Prints the runs of the shard, for `--dry-run`.

@@ -50,8 +50,6 @@ pub(crate) enum SchemaName {
     Suite,
     /// A scenario file.
     Scenario,
-    /// A scenario file with an `[adapter]`.
-    ServerScenario,
     /// A workload file.
     Workload,
 }
@@ -83,7 +81,6 @@ fn schema(name: SchemaName) -> String {
         SchemaName::Campaign => to_pretty_json(&workloads::campaign::schema()),
         SchemaName::Suite => to_pretty_json(&workloads::suite::schema()),
         SchemaName::Scenario => to_pretty_json(&workloads::scenario::schema()),
-        SchemaName::ServerScenario => to_pretty_json(&workloads::scenario::deployment::schema()),
         SchemaName::Workload => to_pretty_json(&workloads::loader::schema()),
     }
 }

@@ -117,8 +117,8 @@ fn render_models(output: &Output) -> String {
 
 fn scenario_rows() -> Result<Vec<Row>, CliError> {
     let title = |built_in: &scenario::BuiltInScenario| {
-        let loaded = crate::cli::scenario::load(Path::new(""), built_in.name, "")?;
-        Ok(row(built_in.name, loaded.title))
+        let loaded = crate::cli::scenario::load(Path::new(""), built_in.name)?;
+        Ok(row(built_in.name, &loaded.title))
     };
     scenario::BUILT_IN.iter().map(title).collect()
 }

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
+use checker::report::Score;
 use clap::Args;
 use results::document::{MultiRunDocument, TimeMode};
 use results::outcome::CommandOutcome;
 use results::run_dir::DirLock;
 use results::{Exit, VerdictDocument, render};
-use workloads::checks::cluster_score;
 use workloads::event::{MessageEvent, MessageEventKind};
-use workloads::{Event, Workload};
+use workloads::{Event, Scenario};
 
 use crate::batch::executor::{Executor, ProgressLine};
 use crate::batch::rerun::crash_points;
@@ -20,8 +20,7 @@ use crate::cli::flags::program_args::{ProgramArgs, random_seed};
 use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
-use crate::cli::program::missing_bin_error;
-use crate::cli::{CliError, names, scenario, workload};
+use crate::cli::{CliError, scenario, workload};
 use crate::run::{self, RunLocation, RunRequest};
 use crate::supervisor::Program;
 
@@ -31,16 +30,16 @@ const DEFAULT_WORKLOAD: &str = "lin-kv";
 /// Arguments for `splitbrain test`.
 #[derive(Debug, Args)]
 pub(crate) struct TestArgs {
-    /// A scenario name or file, for programs that use TCP.
+    /// A scenario name or file.
     ///
     /// Run `splitbrain list scenarios` to see the built-in scenarios.
     #[arg(conflicts_with = "workload")]
     pub(crate) scenario: Option<String>,
 
-    /// Directory of the scenario's programs [default: .]
+    /// The project directory, with the scenario's programs [default: that of the scenario file]
     ///
-    /// The scenario specifies a subdirectory for each program. The programs run in a copy of DIR,
-    /// so the original is never modified. --bin replaces every background process.
+    /// Programs run in a copy of DIR or in a directory of their own, so the original is never
+    /// modified. --bin replaces every background process.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
 
@@ -83,58 +82,36 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
         Path::new(""),
     );
     let program = args.program.to_program();
-    let has_programs = program.is_some() || args.dir.is_some();
-    let workload = match &args.scenario {
-        Some(name) => scenario::load(base, name, "")?,
-        None if has_programs => scenario::load_runnable(base, name)
-            .map_err(|error| names::wrong_kind_error(name, "workload").unwrap_or(error))?,
-        None => workload::from_argument(name)?,
+    let scenario = match &args.scenario {
+        Some(name) => scenario::load(base, name)?,
+        None => scenario::load_workload(base, name)?,
     };
-    let name = &workload.options.workload;
-    let program = match (workload.scenario, program) {
-        (_, program) if let Some(servers) = workload.deployment() => {
-            scenario::select_servers(servers, name.as_ref(), program.as_ref(), args.dir.clone())?
-        }
-        (Some(scenario), program) => {
-            scenario::select_programs(scenario, program, args.dir.clone())?
-        }
-        (None, _) if args.dir.is_some() => {
-            let error = format!("--dir applies only to scenarios, but {name} is a workload");
-            return Err(
-                CliError::usage(error).with_hint("Use --bin PATH to specify the node program.")
-            );
-        }
-        (None, Some(program)) => program,
-        (None, None) if workload.options.workload_text.is_some() => {
-            return workload::print_spec(workload, output);
-        }
-        (None, None) => {
-            let hint =
-                format!("Run `splitbrain explain {name}` to see the messages that it must handle.");
-            return Err(missing_bin_error().with_hint(&hint));
-        }
-    };
+    let is_workload_file = scenario.text.is_none() && scenario.options.workload_text.is_some();
+    if is_workload_file && program.is_none() && args.dir.is_none() {
+        return workload::print_spec(scenario.workload, output);
+    }
+    let program = scenario::select_programs(scenario, base, program, args.dir.clone())?;
     if args.run.workload().is_none() && args.scenario.is_none() {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."
         ));
     }
-    run_seeds(args, workload, program, output)
+    run_seeds(args, scenario, program, output)
 }
 
 /// Runs the test with each seed. Stops at the first run that does not pass.
 fn run_seeds(
     args: &TestArgs,
-    workload: &Workload,
+    scenario: &Scenario,
     program: Program,
     output: &Output,
 ) -> Result<Exit, CliError> {
-    let mut options = args.run.to_options(&workload.options)?;
+    let mut options = args.run.to_options(&scenario.options)?;
     if args.crash_points.is_some() && options.power_at_sync.replace(0).is_some() {
         let error = "--crash-points cannot be combined with the option `power_at_sync`";
         return Err(CliError::usage(error));
     }
-    let program = crate::cli::program::prepare(program, workload.name)?;
+    let program = crate::cli::program::prepare(program, &scenario.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
     // A single run locks its own directory.
     let parent_dir = args.program.out.as_deref().filter(|_| args.test_count > 1);
@@ -229,8 +206,7 @@ fn print_result(
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.test_count > 1 => {}
         Format::Json => output.print(&render::to_json(verdict)?)?,
-        Format::Human if verdict.stats.links.is_some() && cluster_score(&verdict.checks).1 > 0 => {
-            let (points, max_points) = cluster_score(&verdict.checks);
+        Format::Human if let (points, max_points @ 1..) = Score::total(&verdict.checks) => {
             let report = output.render_run_report(verdict);
             output.print(&format!("{report}Points:   {points} of {max_points}\n"))?;
         }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::quote::{escape_control, shell_quote};
 use results::run_dir::SCENARIO_FILE;
-use workloads::resolve_workload;
+use workloads::resolve_scenario;
 
 use crate::cli::{CliError, scenario};
 use crate::run::recorded_run::RecordedRun;
@@ -50,7 +50,11 @@ impl RerunProgram {
             .as_deref()
             .map(scenario::validate_dir)
             .transpose()?;
-        let workload = resolve_workload(&recorded.plan.options).map_err(CliError::usage)?;
+        let scenario = resolve_scenario(&recorded.plan.options).map_err(CliError::usage)?;
+        let has_commands = scenario.commands(false).next().is_some();
+        if self.bin.is_some() {
+            scenario::validate_bin(scenario)?;
+        }
         let mut given = self.bin.as_ref().map(|bin| Program::new(bin, &self.args));
         if recorded.is_recorded_by_current_user() {
             // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
@@ -58,15 +62,15 @@ impl RerunProgram {
                 *program = program.to_absolute(&std::env::current_dir()?);
             }
             restore_environment(&recorded.environment.variables);
-        } else if !self.trust && (given.is_none() || workload.scenario.is_some()) {
-            confirm(recorded, workload.scenario.is_some(), command, run)?;
+        } else if !self.trust && (given.is_none() || has_commands) {
+            confirm(recorded, has_commands, command, run)?;
         }
         let program = recorded.program();
         let dir = self.dir.clone().or_else(|| program.cluster_dir.clone());
-        let dir = dir.filter(|_| workload.scenario.is_some());
+        let dir = dir.filter(|_| has_commands);
         crate::cli::program::prepare(
             given.unwrap_or(program).with_cluster_dir(dir),
-            workload.name,
+            &scenario.name,
         )
     }
 }

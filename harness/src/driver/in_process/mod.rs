@@ -11,9 +11,10 @@ use std::collections::{BTreeSet, VecDeque};
 use bytes::Bytes;
 use nodes::{Instance, InstanceConfig, Outputs};
 use vtime::LostChange;
-use workloads::{Event, Workload};
+use workloads::{Event, Scenario};
 
 use super::executor::{Driver, NodeBackend};
+use super::spec::RunFiles;
 use crate::engine::{
     Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
 };
@@ -29,7 +30,7 @@ use storage::Storage;
 /// Fails if the node or the bug is unknown.
 pub fn run(
     plan: &Plan,
-    workload: &'static Workload,
+    scenario: &'static Scenario,
     node: &str,
     bug: Option<&str>,
     sink: &mut dyn FnMut(&Event),
@@ -41,7 +42,7 @@ pub fn run(
         language: None,
         max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
     };
-    let hosts = (0..plan.node_ids.len()).map(|index| Host::new(plan, index));
+    let hosts = (0..plan.layout.ids.len()).map(|index| Host::new(plan, index));
     let simulation = Simulation {
         hosts: hosts.collect(),
         node,
@@ -50,8 +51,8 @@ pub fn run(
         inputs: VecDeque::new(),
         deadlines: BTreeSet::new(),
     };
-    let engine = Engine::new(plan, workload, limits);
-    let mut driver = Driver::start(engine, simulation, None, sink);
+    let engine = Engine::new(plan, scenario, limits);
+    let mut driver = Driver::start(engine, simulation, RunFiles::default(), sink);
     while !driver.is_done {
         let pending = driver.backend.inputs.pop_front();
         let input = match &pending {

@@ -41,7 +41,7 @@ pub(crate) async fn run(
     stop: &mut StopHandle<'_>,
 ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
     let (sender, mut events) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
-    let (ids, limits) = (&spec.plan.node_ids, spec.limits.clone());
+    let (ids, limits) = (&spec.plan.layout.ids, spec.limits.clone());
     tracing::debug!(bin = ?spec.plan.bin, cpu_limit = ?limits.max_cpu_time, "running in real time");
     let processes = ProcessBackend {
         supervisor: Supervisor::new(&spec.programs, spec.nodes_dir, ids, limits, sender)?,
@@ -54,12 +54,7 @@ pub(crate) async fn run(
     processes
         .supervisor
         .enable_stderr_timestamps(start_time.into());
-    let mut driver = Driver::start(
-        spec.engine(cpus, None),
-        processes,
-        spec.open_cluster_files()?,
-        sink,
-    );
+    let mut driver = Driver::start(spec.engine(cpus, None), processes, spec.open_files()?, sink);
     let mut batch = Vec::new();
     while !driver.is_done {
         let deadline_ns = driver.next_deadline_ns();

@@ -13,12 +13,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use vtime::{End, SocketCommand, SocketEvent};
-use workloads::scenario::Scenario;
 
 use super::ports::PortReservation;
 use super::relay::Relay;
-use crate::plan::{Plan, ipv4_address};
 use crate::supervisor::task_output;
+use workloads::scenario::{Layout, ipv4_address};
 
 /// Interval between attempts to connect to a starting server, or to accept after an error.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
@@ -45,25 +44,28 @@ pub(crate) struct Proxy {
 }
 
 impl Proxy {
-    /// Reserves ports for the processes of a plan, and listens on one port per link. A process with
-    /// `listen` in `scenario` keeps its own ports.
-    pub(crate) async fn open(plan: &Plan, scenario: Option<&Scenario>) -> io::Result<Self> {
+    /// Reserves ports for the processes, and listens on one port per link. A process with `listen`
+    /// keeps its own ports.
+    pub(crate) async fn open(layout: &Layout) -> io::Result<Self> {
         let reservation =
-            PortReservation::reserve(plan.processes.iter().map(|it| it.ports.len()).sum())?;
+            PortReservation::reserve(layout.processes.iter().map(|it| it.ports.len()).sum())?;
         let mut free = reservation.numbers.iter().copied();
-        let processes = plan
+        let ports = layout
             .processes
             .iter()
-            .zip(scenario.iter().flat_map(|it| &it.processes));
-        let ports = processes.map(|(spec, process)| match process.listen.is_empty() {
-            true => spec.ports.iter().copied().zip(&mut free).collect(),
-            false => spec.ports.iter().map(|port| (*port, *port)).collect(),
-        });
+            .map(|spec| match spec.has_fixed_ports {
+                false => spec.ports.iter().copied().zip(&mut free).collect(),
+                true => spec.ports.iter().map(|port| (*port, *port)).collect(),
+            });
         let ports: Vec<Vec<(u16, u16)>> = ports.collect();
         let (incoming_sender, incoming) = mpsc::channel(CHANNEL_CAPACITY);
         let (mut links, mut tasks) = (BTreeMap::new(), JoinSet::new());
-        for (node, process) in plan.processes.iter().enumerate() {
-            for &peer in &process.peers {
+        for node in layout.hosts().filter(|_| layout.has_network) {
+            for (_, peer) in layout
+                .peers(node)
+                .into_iter()
+                .filter(|it| !ports[it.1].is_empty())
+            {
                 let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
                 links.insert((node, peer), listener.local_addr()?.port());
                 let to = (ipv4_address(peer), ports[peer].first().map_or(0, |it| it.0));

@@ -16,13 +16,14 @@ use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
-use crate::plan::{ClockSkew, Plan, ipv4_address, ipv6_address};
+use crate::plan::ClockSkew;
 use crate::supervisor::sandbox_policy::disk_limit_bytes;
 use crate::supervisor::sandbox_policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
 use crate::supervisor::{
     BUILD_DISK_FACTOR, ExitStatus, LineSplitter, NodeLimits, OutputSegment, Program, ResourceLimit,
     StartError, StderrLog, StopReason, exceeds_disk_limit,
 };
+use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
 /// The backend that runs nodes as traced processes in virtual time.
 pub(super) struct VirtualBackend<'a> {
@@ -57,9 +58,9 @@ impl<'a> VirtualBackend<'a> {
         world: &'a mut World,
         work_dirs: &'a WorkDirs,
     ) -> io::Result<Self> {
-        let (ids, nodes_dir, limits) = (&spec.plan.node_ids, spec.nodes_dir, spec.limits.clone());
-        if spec.plan.is_cluster() {
-            world.set_hosts(hosts(spec.plan));
+        let (ids, nodes_dir, limits) = (&spec.plan.layout.ids, spec.nodes_dir, spec.limits.clone());
+        if spec.plan.layout.has_network {
+            world.set_hosts(hosts(&spec.plan.layout));
         }
         let (cwd, stubs_dir, hub) = (
             std::env::current_dir()?,
@@ -291,19 +292,16 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 }
 
-/// Returns the hosts of a cluster, with the processes on each.
-fn hosts(plan: &Plan) -> Vec<Host> {
-    let processes = plan.processes.iter().zip(&plan.node_ids).enumerate();
-    let hosts = processes
-        .take(plan.host_count())
-        .map(|(node, (process, name))| Host {
-            name: name.clone(),
-            ipv4: ipv4_address(node),
-            ipv6: ipv6_address(node),
-            forwarded_ports: process.ports.clone(),
-            nodes: plan.processes_on(node).collect(),
-        });
-    hosts.collect()
+/// Returns the hosts, with the processes on each.
+fn hosts(layout: &Layout) -> Vec<Host> {
+    let host = |host: usize| Host {
+        name: layout.ids[host].clone(),
+        ipv4: ipv4_address(host),
+        ipv6: ipv6_address(host),
+        forwarded_ports: layout.ports_on(host).collect(),
+        nodes: layout.processes_on(host).collect(),
+    };
+    layout.hosts().map(host).collect()
 }
 
 /// Makes `path` relative if it is inside the working directory, whose real path differs between

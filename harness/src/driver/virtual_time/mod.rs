@@ -38,7 +38,7 @@ pub(crate) async fn run(
     let nodes = VirtualBackend::new(spec, world, work_dirs)?;
     // Startup takes no virtual time, and a host-specific limit on starts would break determinism.
     let engine = spec.engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    let mut driver = Driver::start(engine, nodes, spec.open_cluster_files()?, sink);
+    let mut driver = Driver::start(engine, nodes, spec.open_files()?, sink);
     let compute_limits = stop.cancellation.limits.compute_limits(&spec.plan.options);
     driver.run(stop, compute_limits).await;
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();

@@ -6,8 +6,9 @@
 //!
 //! A sandbox with namespaces hides the slot number (see `policy::mount_point`). With other
 //! sandboxes the node can see it, so the preferred slot is derived from the plan. A replay then
-//! gets the same path, unless another run holds that slot. A server scenario waits for it.
+//! gets the same path, unless another run holds that slot. A scenario with an adapter waits for it.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::symlink;
@@ -26,62 +27,45 @@ const SLOT_COUNT: u32 = 100;
 /// The nodes' working directories for one run, in a locked slot.
 pub(crate) struct WorkDirs {
     slot: PathBuf,
-    /// Each node's working directory and its final path in the run directory.
+    /// Each host's working directory and its final path in the run directory. The hosts that work
+    /// in the copy of the project have the same entry.
     nodes: Vec<(PathBuf, PathBuf)>,
     _lock: Flock<File>,
 }
 
 impl WorkDirs {
-    /// Locks a free slot, creates an empty directory for each node, and links it from `nodes_dir`.
-    /// A cluster without adapters gets one directory for all programs instead, which is linked next
-    /// to `nodes_dir`.
+    /// Locks a free slot, creates an empty directory for each host, and links it from `nodes_dir`.
+    /// The directory for the copy of the project is linked next to `nodes_dir`.
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
         let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
         let preferred = hash.as_bytes()[0].into();
         let root = create_private_dir(work_root())?;
+        let layout = &plan.layout;
         // Servers such as Redis send their directory to their peers.
-        if plan.has_adapters() && !hides_working_dir() {
-            let (slot, lock) = wait_for_slot(&root, preferred)?;
-            return Self::create_in(slot, lock, nodes_dir, &plan.node_ids[..plan.host_count()]);
-        }
-        match nodes_dir
-            .parent()
-            .filter(|_| plan.is_cluster() && !plan.has_adapters())
-        {
-            Some(run_dir) => {
-                Self::acquire_in(&root, preferred, run_dir, &[PROGRAMS_DIR.to_owned()])
-            }
-            None => Self::acquire_in(
-                &root,
-                preferred,
-                nodes_dir,
-                &plan.node_ids[..plan.host_count()],
-            ),
-        }
-    }
-
-    fn acquire_in(
-        root: &Path,
-        preferred: u32,
-        nodes_dir: &Path,
-        ids: &[String],
-    ) -> io::Result<Self> {
-        let (slot, lock) = lock_free_slot(root, preferred)?;
-        Self::create_in(slot, lock, nodes_dir, ids)
-    }
-
-    fn create_in(
-        slot: PathBuf,
-        lock: Flock<File>,
-        nodes_dir: &Path,
-        ids: &[String],
-    ) -> io::Result<Self> {
+        let slot = match layout.has_adapters() && !hides_working_dir() {
+            true => wait_for_slot(&root, preferred)?,
+            false => lock_free_slot(&root, preferred)?,
+        };
+        let final_dir = |host: usize| match layout.is_in_project(host) {
+            true => nodes_dir.with_file_name(PROGRAMS_DIR),
+            false => nodes_dir.join(&layout.ids[host]),
+        };
         fs::create_dir_all(nodes_dir)?;
+        Self::create_in(slot, layout.hosts().map(final_dir))
+    }
+
+    /// Creates a directory in `slot` for each of `final_dirs`, with the same name.
+    fn create_in(
+        (slot, lock): (PathBuf, Flock<File>),
+        final_dirs: impl Iterator<Item = PathBuf>,
+    ) -> io::Result<Self> {
         let mut nodes = Vec::new();
-        for id in ids {
-            let (work_dir, final_dir) = (slot.join(id), nodes_dir.join(id));
-            fs::create_dir_all(&work_dir)?;
-            symlink(&work_dir, &final_dir)?;
+        for final_dir in final_dirs {
+            let work_dir = slot.join(final_dir.file_name().expect("a directory has a name"));
+            if !work_dir.exists() {
+                fs::create_dir_all(&work_dir)?;
+                symlink(&work_dir, &final_dir)?;
+            }
             nodes.push((work_dir, final_dir));
         }
         Ok(Self {
@@ -91,7 +75,7 @@ impl WorkDirs {
         })
     }
 
-    /// Returns a node's working directory. Index 0 of a cluster is the directory of its programs.
+    /// Returns a host's working directory.
     pub(crate) fn directory(&self, node: usize) -> &Path {
         &self.nodes[node].0
     }
@@ -108,7 +92,7 @@ impl WorkDirs {
 
     fn move_to_run_dir(&mut self) -> io::Result<()> {
         let mut first_error = Ok(());
-        for (work_dir, final_dir) in std::mem::take(&mut self.nodes) {
+        for (work_dir, final_dir) in BTreeSet::from_iter(std::mem::take(&mut self.nodes)) {
             first_error = first_error.and(move_dir(&work_dir, &final_dir));
         }
         first_error.and(remove_tree(&self.slot))
@@ -198,15 +182,19 @@ mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
 
-    fn ids() -> Vec<String> {
-        vec!["n0".to_owned(), "n1".to_owned()]
+    fn acquire_in(root: &Path, run: &Path) -> io::Result<WorkDirs> {
+        fs::create_dir_all(run)?;
+        WorkDirs::create_in(
+            lock_free_slot(root, 0)?,
+            ["n0", "n1"].map(|id| run.join(id)).into_iter(),
+        )
     }
 
     #[test]
     fn slots_are_exclusive_and_reused() {
         let temp = tempfile::tempdir().expect("a directory");
         let acquire = |run: &str| {
-            let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &temp.path().join(run), &ids());
+            let work_dirs = acquire_in(temp.path(), &temp.path().join(run));
             work_dirs.expect("a slot is free")
         };
         let (first, second) = (acquire("a"), acquire("b"));
@@ -220,7 +208,7 @@ mod tests {
     fn node_files_are_readable_during_and_after_run() {
         let temp = tempfile::tempdir().expect("a directory");
         let run = temp.path().join("run");
-        let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &run, &ids()).expect("a slot is free");
+        let work_dirs = acquire_in(temp.path(), &run).expect("a slot is free");
         fs::write(work_dirs.directory(0).join("log"), "text").expect("written");
         let read = || fs::read_to_string(run.join("n0/log")).expect("readable");
         assert_eq!(read(), "text");
@@ -239,7 +227,7 @@ mod tests {
         let temp = tempfile::tempdir().expect("a directory");
         fs::create_dir_all(temp.path().join("00/n0/old")).expect("left over");
         let run = temp.path().join("run");
-        let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &run, &ids()).expect("a slot is free");
+        let work_dirs = acquire_in(temp.path(), &run).expect("a slot is free");
         assert_eq!(
             fs::read_dir(work_dirs.directory(0))
                 .expect("readable")

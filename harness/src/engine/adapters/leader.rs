@@ -11,7 +11,8 @@ use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
 use crate::engine::phases::Phase;
 use crate::engine::recorder::{Message, ProblemDetails};
 use crate::engine::{Engine, NS_PER_MS, TimeNs, Timer};
-use crate::plan::{Plan, ipv4_address};
+use crate::plan::Plan;
+use workloads::scenario::ipv4_address;
 
 /// The type of a successful response.
 pub(super) const REPLY_KIND: &str = "leader_ok";
@@ -46,11 +47,11 @@ impl LeaderTracker {
         Self {
             current: None,
             views: vec![(None, 0); plan.options.node_count],
-            support: match plan.has_adapters() {
+            support: match plan.layout.has_adapters() {
                 true => Support::Untried,
                 false => Support::No,
             },
-            is_required: plan.has_adapters()
+            is_required: plan.layout.has_adapters()
                 && plan.faults.iter().any(|fault| fault.aim.is_at_leader),
             last_refusal: None,
         }
@@ -101,7 +102,7 @@ impl Engine<'_> {
     /// Asks the adapter of an idle client for the leader, if a request about its node is due.
     pub(super) fn query_leader(&mut self, slot: usize) {
         let process = self.adapter_process(slot);
-        let node = self.plan.node_of(process);
+        let node = self.plan.layout.node_of(process);
         let is_due = match self.adapters.leader.support {
             Support::Untried => slot == 0,
             Support::Yes => self.now_ns >= self.adapters.leader.views[node].1,
@@ -119,7 +120,7 @@ impl Engine<'_> {
 
     pub(super) fn on_leader_response(&mut self, slot: usize, reply: &Reply, message: &Message) {
         let process = self.adapter_process(slot);
-        let node = self.plan.node_of(process);
+        let node = self.plan.layout.node_of(process);
         let response = message.excerpt();
         let named = reply.get("node").filter(|name| !name.is_null());
         let leader = named.and_then(|name| self.find_node(name));

@@ -12,7 +12,7 @@
 mod leader;
 
 use checker::history::Operation;
-use protocol::{Reply, init_request};
+use protocol::Reply;
 use workloads::checks::has_server_response;
 use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
 
@@ -26,7 +26,7 @@ use leader::LeaderTracker;
 /// The delay before `init` is repeated after an error.
 const INIT_RETRY_NS: TimeNs = 200 * NS_PER_MS;
 
-/// The state of all adapters of a run. Empty unless it is a server scenario.
+/// The state of all adapters of a run. Empty unless the scenario has an `[adapter]`.
 pub(super) struct Adapters {
     /// The adapter of each client.
     all: Vec<Adapter>,
@@ -47,7 +47,7 @@ struct Adapter {
 
 impl Adapters {
     pub(super) fn new(plan: &Plan) -> Self {
-        let count = (0..).map_while(|slot| plan.adapter(slot)).count();
+        let count = (0..).map_while(|slot| plan.layout.adapter(slot)).count();
         Self {
             all: vec![Adapter::default(); count],
             leader: LeaderTracker::new(plan),
@@ -68,14 +68,21 @@ impl Adapters {
 impl Engine<'_> {
     /// Returns the process that receives the requests of a client.
     pub(super) fn request_handler(&self, slot: usize, node: usize) -> usize {
-        self.plan.adapter(slot).unwrap_or(node)
+        self.plan.layout.adapter(slot).unwrap_or(node)
     }
 
     /// Returns whether `process` is an adapter that must wait until the first one has responded to
     /// `init`, and thereby created its tables.
     pub(super) fn waits_for_first_adapter(&self, process: usize) -> bool {
-        let first = &self.plan.adapter(0).map(|first| self.nodes[first].state);
-        self.plan.client_of(process).is_some_and(|slot| slot > 0)
+        let first = &self
+            .plan
+            .layout
+            .adapter(0)
+            .map(|first| self.nodes[first].state);
+        self.plan
+            .layout
+            .client_of(process)
+            .is_some_and(|slot| slot > 0)
             && *first != Some(NodeState::Initialized)
     }
 
@@ -87,10 +94,10 @@ impl Engine<'_> {
         {
             return;
         }
-        let (node, options) = (self.plan.node_of(process), &self.plan.options);
-        let mut request = init_request(&self.nodes[node].id, &options.node_ids());
-        request.body.extend(self.generator.init_fields(node));
-        if self.plan.adapter(0) == Some(process) && self.phase == Phase::Boot {
+        let layout = &self.plan.layout;
+        let mut request =
+            self.init_request(layout.node_of(process), &layout.ids[..layout.node_count]);
+        if self.plan.layout.adapter(0) == Some(process) && self.phase == Phase::Boot {
             request.body.insert("first".to_owned(), true.into());
         }
         self.send_admin_request(process, &request, true, "init_ok");
@@ -136,7 +143,7 @@ impl Engine<'_> {
     /// Returns whether a client's next operation must wait for its adapter, and if so, arranges for
     /// it to be invoked later.
     pub(super) fn defer_to_adapter(&mut self, slot: usize) -> bool {
-        if self.plan.adapter(slot).is_none() {
+        if self.plan.layout.adapter(slot).is_none() {
             return false;
         }
         self.query_leader(slot);
@@ -154,7 +161,7 @@ impl Engine<'_> {
     /// Takes note of a completed operation. Returns whether the adapter has only reported errors
     /// for so long, with no fault active, that it may have lost its connection for good.
     pub(super) fn is_adapter_stuck(&mut self, slot: usize, op: &Operation) -> bool {
-        let Some(process) = self.plan.adapter(slot) else {
+        let Some(process) = self.plan.layout.adapter(slot) else {
             return false;
         };
         let (adapter, options) = (&mut self.adapters.all[slot], &self.plan.options);
@@ -170,7 +177,7 @@ impl Engine<'_> {
     /// Kills an adapter and starts a new one. The bytes that the old one has sent stay in flight,
     /// so its last request can still take effect.
     pub(super) fn replace_adapter(&mut self, slot: usize) {
-        let Some(process) = self.plan.adapter(slot) else {
+        let Some(process) = self.plan.layout.adapter(slot) else {
             return;
         };
         if self.nodes[process].kill() {
@@ -200,7 +207,7 @@ impl Engine<'_> {
         }
         let symptom = Symptom::AdapterTimeout {
             timeout_ms: self.plan.options.init_timeout,
-            server: self.nodes[self.plan.node_of(process)].id.to_string(),
+            server: self.nodes[self.plan.layout.node_of(process)].id.to_string(),
             error: self.adapters.all[slot].init_error.clone(),
         };
         self.report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);

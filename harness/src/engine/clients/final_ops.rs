@@ -19,6 +19,15 @@ impl Engine<'_> {
         round: u32,
         slot: usize,
     ) -> Option<GeneratedOp> {
+        let layout = &self.plan.layout;
+        // An adapter stays with its node, and the layout has put the first ones in this order.
+        if let Some(&node) = layout
+            .workload_nodes
+            .get(slot)
+            .filter(|_| !layout.has_adapters())
+        {
+            self.clients[slot].node = node;
+        }
         let node = self.clients[slot].node;
         if pass > 0 && self.nodes[node].is_dead() || self.plan.is_left_broken(node) {
             return None;
@@ -26,7 +35,7 @@ impl Engine<'_> {
         let process = self.client_context(slot);
         match round.checked_sub(self.plan.options.liveness.is_some().into()) {
             Some(round) => self.generator.next_final_op(pass, round, process),
-            None if slot >= self.plan.options.node_count => None,
+            None if slot >= layout.workload_nodes.len() => None,
             None => {
                 let random = &mut self.clients[slot].op_rng;
                 let mut ops = (0..MAX_DRAWS).filter_map(|_| self.generator.next(process, random));

@@ -1,8 +1,8 @@
-//! Sends the operations of a cluster's clients as HTTP requests.
+//! Sends the operations of clients as HTTP requests.
 
 use checker::history::{ErrorCause, Invocation};
-use protocol::Reply;
-use workloads::http::decode_response;
+use protocol::{Body, Reply};
+use workloads::http::{decode_response, message_to_request, response_to_message};
 use workloads::{Event, GeneratedOp};
 
 use super::PendingOp;
@@ -22,7 +22,7 @@ impl Engine<'_> {
         invocation.message = Some(self.recorder.next_message_id());
         self.emit(Event::Invoke(Box::new(invocation.clone())));
         let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
-        let request = op.request.body.clone();
+        let request = to_http(&op, self.is_http_workload);
         self.clients[slot].pending = Some(PendingOp {
             msg_id: 1,
             connection: Some(connection),
@@ -40,7 +40,7 @@ impl Engine<'_> {
         let connection = self.open_request(Requester::Client(slot), self.clients[slot].node);
         if let Some(pending) = &mut self.clients[slot].pending {
             pending.connection = Some(connection);
-            let request = pending.op.request.body.clone();
+            let request = to_http(&pending.op, self.is_http_workload);
             self.send_request(connection, &request);
         }
     }
@@ -55,8 +55,12 @@ impl Engine<'_> {
         let StartLine::Response { status } = response.start_line else {
             return;
         };
-        let reply = Reply::new(decode_response(status, &response.headers, &response.body));
+        let body = decode_response(status, &response.headers, &response.body);
         if let Some(pending) = self.clients[slot].pending.take() {
+            let reply = Reply::new(match self.is_http_workload {
+                true => body,
+                false => response_to_message(body, pending.op.reply_kind),
+            });
             self.on_expected_reply(slot, self.clients[slot].node, message, pending, Ok(reply));
         }
     }
@@ -77,5 +81,13 @@ impl Engine<'_> {
             _ => ErrorCause::ConnectionClosed,
         };
         self.abandon_op(slot, cause.into());
+    }
+}
+
+/// Returns the HTTP request for `op`.
+fn to_http(op: &GeneratedOp, is_http_workload: bool) -> Body {
+    match is_http_workload {
+        true => op.request.body.clone(),
+        false => message_to_request(&op.request.body),
     }
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::history::{EndReason, ErrorCause, Invocation, OpError};
-use protocol::{Expected, Reply, Request};
+use protocol::{Expected, RawValue, Reply, Request};
 use tracing::debug;
 use workloads::event::{DropReason, MessageEventKind};
 use workloads::random::RandomStream;
@@ -19,7 +19,8 @@ use workloads::{ClientContext, Event, GeneratedOp, Generator, OpOutcome};
 use super::phases::Phase;
 use super::recorder::Message;
 use super::{Engine, NS_PER_MS, TimeNs, Timer};
-use crate::plan::{ClientSpec, Plan};
+use crate::plan::Plan;
+use workloads::scenario::{ClientSpec, Role, Transport};
 
 /// A client that sends operations to one node, one at a time.
 pub(super) struct Client {
@@ -74,19 +75,19 @@ const MAX_TIMEOUTS_PER_OP: u64 = 10;
 /// Backoff after a request to an unreachable node, so that the client does not spin.
 const NODE_DOWN_BACKOFF_NS: TimeNs = 50 * NS_PER_MS;
 
-/// Creates the clients of a plan and assigns them to nodes round-robin.
-pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Client> {
-    let client = |slot: usize| Client {
-        id: plan
-            .clients
-            .get(slot)
-            .map_or_else(|| generator.client_name(slot), |it| it.name.clone())
-            .into(),
-        node: plan
-            .clients
-            .get(slot)
-            .map_or(slot % plan.options.node_count, |it| it.servers[0]),
-        adapter: plan.adapter(slot),
+/// Creates the clients of a plan, and passes their shares of reads to `generator`.
+pub(super) fn create_clients(plan: &Plan, generator: &mut dyn Generator) -> Vec<Client> {
+    let specs = plan.layout.clients.iter().enumerate();
+    for (slot, share) in specs
+        .clone()
+        .filter_map(|(slot, it)| Some((slot, it.reads?)))
+    {
+        generator.set_read_share(slot, share);
+    }
+    let client = |(slot, spec): (usize, &ClientSpec)| Client {
+        id: spec.name.as_str().into(),
+        node: spec.nodes[0],
+        adapter: plan.layout.adapter(slot),
         next_msg_id: 1,
         pending: None,
         lease_release: None,
@@ -97,11 +98,17 @@ pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Clie
         pace_rng: plan.seed.stream(&format!("process/{slot}/pace")),
         op_rng: plan.seed.stream(&format!("process/{slot}/ops")),
     };
-    let count = match plan.is_cluster() && !plan.has_adapters() {
-        true => plan.clients.len(),
-        false => plan.options.client_count(),
-    };
-    (0..count).map(client).collect()
+    specs.map(client).collect()
+}
+
+/// Returns the body of the message for `request`. An HTTP request gets the type `request`.
+fn encode_message(request: &Request, msg_id: u64) -> Arc<RawValue> {
+    if request.body.contains_key("type") {
+        return request.to_raw(msg_id).into();
+    }
+    let mut typed = Request::new("request");
+    typed.body.extend(request.body.clone());
+    typed.to_raw(msg_id).into()
 }
 
 impl Engine<'_> {
@@ -131,10 +138,8 @@ impl Engine<'_> {
         if !is_open || !self.clients[slot].is_idle() || self.defer_to_adapter(slot) {
             return;
         }
-        if let Some(ClientSpec { servers, .. }) = self.plan.clients.get(slot) {
-            let turn = self.clients[slot].generated_ops as usize;
-            self.clients[slot].node = servers[turn % servers.len()];
-        }
+        let nodes = &self.plan.layout.clients[slot].nodes;
+        self.clients[slot].node = nodes[self.clients[slot].generated_ops as usize % nodes.len()];
         let process = self.client_context(slot);
         let gap_ns = self.sample_interval_ns(slot);
         let client = &mut self.clients[slot];
@@ -156,16 +161,21 @@ impl Engine<'_> {
     }
 
     fn client_context(&self, slot: usize) -> ClientContext {
+        let position = self.plan.layout.workload_position(self.clients[slot].node);
         let has_peer_messages = self.recorder.peer_message_count > 0;
         ClientContext {
             slot,
-            node: self.clients[slot].node,
+            node: position.expect("a client uses only the nodes of the workload"),
             nodes_communicate: has_peer_messages,
         }
     }
 
     fn schedule_next_op(&mut self, slot: usize) {
-        let is_gone = !self.plan.is_cluster() && self.nodes[self.clients[slot].node].is_dead();
+        let mut nodes = self.plan.layout.clients[slot]
+            .nodes
+            .iter()
+            .map(|it| &self.nodes[*it]);
+        let is_gone = nodes.all(|node| node.role == Role::Node && node.is_dead());
         if matches!(self.phase, Phase::Main { .. })
             && !is_gone
             && self.clients[slot].lease_release.is_none()
@@ -207,7 +217,7 @@ impl Engine<'_> {
             self.fail_unreachable(slot, &op, invocation, reason);
             return;
         }
-        if !self.plan.clients.is_empty() {
+        if self.plan.layout.transport == Some(Transport::Http) {
             return self.invoke_over_http(slot, op, invocation);
         }
         let (src, dest) = (Arc::clone(&self.clients[slot].id), self.node_id(node));
@@ -215,7 +225,7 @@ impl Engine<'_> {
         self.clients[slot].next_msg_id += 1;
         let message =
             self.recorder
-                .new_message(&src, &dest, Arc::from(op.request.to_raw(msg_id)), false);
+                .new_message(&src, &dest, encode_message(&op.request, msg_id), false);
         invocation.message = Some(message.id);
         self.emit(Event::Invoke(Box::new(invocation.clone())));
         let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
@@ -273,7 +283,7 @@ impl Engine<'_> {
         }
         let handler = self.request_handler(slot, self.clients[slot].node);
         // A paused client does not notice the time. Its timeout starts again when it is resumed.
-        if self.plan.has_adapters() && self.nodes[handler].paused {
+        if self.plan.layout.has_adapters() && self.nodes[handler].paused {
             return;
         }
         let error = self.nodes[handler].timeout_error(self.plan.options.timeout);
@@ -420,7 +430,7 @@ impl Engine<'_> {
         if pending.connection.is_some() {
             return self.resend_over_http(slot);
         }
-        let body = Arc::from(pending.op.request.to_raw(pending.msg_id));
+        let body = encode_message(&pending.op.request, pending.msg_id);
         let dest = self.node_id(node);
         let message = self.recorder.new_message(&src, &dest, body, false);
         self.record_message(MessageEventKind::Send, &message, None);

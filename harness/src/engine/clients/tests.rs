@@ -2,7 +2,7 @@
 
 use workloads::event::{ExitStatus, ExitSummary, OutputTail};
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, workload_by_name};
+use workloads::{Event, RunOptions, scenario_by_name};
 
 use crate::driver::in_process;
 use crate::engine::{Engine, ExitInfo, HostLimits, Input, Output};
@@ -10,7 +10,7 @@ use crate::plan::{OmittedOps, Plan};
 
 /// Runs the plan and returns the client, time and text of each main-phase invocation.
 fn main_phase_invocations(plan: &Plan) -> Vec<(usize, u64, String)> {
-    let workload = workload_by_name("g-counter").expect("a workload");
+    let workload = scenario_by_name("g-counter").expect("a workload");
     let clients = plan.options.client_count();
     let mut invocations = Vec::new();
     in_process::run(plan, workload, "g-counter", None, &mut |event| {
@@ -66,7 +66,7 @@ fn dead_node_is_not_retried() {
         language: None,
         max_lines_per_second: None,
     };
-    let broadcast = workload_by_name("broadcast").expect("a workload");
+    let broadcast = scenario_by_name("broadcast").expect("a workload");
     let mut engine = Engine::new(&plan, broadcast, limits);
     let mut out = Vec::new();
     engine.start(&mut out);

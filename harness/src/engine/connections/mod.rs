@@ -16,11 +16,11 @@ use workloads::event::DropReason;
 
 use super::router::streams::{Effect, Route, Step, Streams};
 use super::{Engine, Output, Timer};
-use crate::plan::{ipv4_address, ipv6_address};
 pub(super) use http::{HttpMessage, StartLine};
 pub(super) use requests::{HttpFailure, PartialResponse, Requester};
 use traffic::Traffic;
 pub use traffic::TrafficCounts;
+use workloads::scenario::{ipv4_address, ipv6_address};
 
 /// All open connections of a run.
 #[derive(Default)]
@@ -87,7 +87,7 @@ impl Engine<'_> {
         if self.nodes[node].has_stopped() {
             return self.command(SocketCommand::Fail(id, ConnectError::Refused));
         }
-        let node = self.plan.host_of(node);
+        let node = self.plan.layout.processes[node].host;
         if let Some(peer) = self.find_peer_on_localhost(node, to) {
             let address = |node| match to.ip() {
                 IpAddr::V4(_) => IpAddr::from(ipv4_address(node)),
@@ -98,7 +98,7 @@ impl Engine<'_> {
                 (address(peer), to.port()).into(),
             );
         }
-        let server = self.plan.node_at(to.ip()).unwrap_or(node);
+        let server = self.plan.layout.host_at(to.ip()).unwrap_or(node);
         self.open_connection(id, [node, server], [from, to], Party::Program);
         self.with_streams(|streams, step| streams.connect(step, id, [node, server]));
     }
@@ -106,13 +106,15 @@ impl Engine<'_> {
     /// Returns the peer that a node means by a loopback address. Many programs take the port of a
     /// peer from their environment, but not its host.
     fn find_peer_on_localhost(&self, node: usize, to: SocketAddr) -> Option<usize> {
-        let has_port = |node: &usize| self.plan.processes[*node].ports.contains(&to.port());
-        let peers = &self.plan.processes.get(node)?.peers;
-        let mut candidates = peers.iter().copied().filter(has_port);
-        let peer = candidates
-            .next()
-            .filter(|_| to.ip().is_loopback() && !has_port(&node))?;
-        candidates.all(|other| other == peer).then_some(peer)
+        let layout = &self.plan.layout;
+        let has_port = |host: &usize| layout.ports_on(*host).any(|port| port == to.port());
+        let mut candidates = layout
+            .hosts()
+            .filter(|it| has_port(it) && layout.has_link(node, *it));
+        // A node of an installed server may probe a port on which only it is expected to listen.
+        let is_local = !to.ip().is_loopback() || has_port(&node) || layout.has_adapters();
+        let peer = candidates.next().filter(|_| !is_local)?;
+        candidates.next().is_none().then_some(peer)
     }
 
     fn open_connection(
@@ -223,16 +225,15 @@ impl Engine<'_> {
         else {
             return;
         };
-        let peers = self
-            .plan
-            .processes
-            .get(client)
-            .map(|process| &process.peers);
-        let is_linked = self.plan.has_adapters() || peers.is_none_or(|peers| peers.contains(&node));
+        let layout = &self.plan.layout;
+        let is_linked = client >= layout.processes.len()
+            || layout.has_link(client, node)
+            || layout.client_of(node).is_some();
         if client != node && !is_linked {
             self.refuse(id, DropReason::NoLink);
         } else if self
             .plan
+            .layout
             .processes_on(node)
             .all(|it| self.nodes[it].has_stopped())
         {

@@ -11,7 +11,7 @@ use super::Party;
 use super::http::HttpMessage;
 use crate::engine::Engine;
 use crate::engine::recorder::Message;
-use crate::plan::ipv4_address;
+use workloads::scenario::ipv4_address;
 
 /// The range of source ports.
 const SOURCE_PORTS: std::ops::Range<u64> = 49_152..65_536;
@@ -49,12 +49,12 @@ impl Engine<'_> {
             SOURCE_PORTS.start + *own % (SOURCE_PORTS.end - SOURCE_PORTS.start),
         );
         *own += 1;
-        let endpoint = self.nodes.len()
-            + match requester {
-                Requester::Client(slot) => slot,
-                Requester::Check => self.clients.len(),
-            };
-        let server_port = self.plan.processes[server].ports.first().copied();
+        let endpoint = match requester {
+            Requester::Client(slot) => self.nodes.len() + slot,
+            Requester::Check => self.endpoint_names.len() - 1,
+        };
+        let server_port = self.plan.layout.processes[server].ports.first().copied();
+        let server = self.plan.layout.processes[server].host;
         let addresses = [
             SocketAddr::from((ipv4_address(endpoint), port as u16)),
             SocketAddr::from((ipv4_address(server), server_port.unwrap_or(0))),

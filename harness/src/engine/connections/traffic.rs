@@ -74,7 +74,9 @@ impl Engine<'_> {
     pub(super) fn record_open(&mut self, route: Route, to: SocketAddr, client: Party) -> Traffic {
         let [src, dest] = route.map(|endpoint| Arc::clone(&self.endpoint_names[endpoint]));
         let body = json!({"type": "connection", "port": to.port()});
-        let has_adapter = route.iter().any(|it| self.plan.client_of(*it).is_some());
+        let has_adapter = route
+            .iter()
+            .any(|it| self.plan.layout.client_of(*it).is_some());
         let opening =
             self.record_traffic(&src, &dest, &body, client == Party::Program && !has_adapter);
         self.connections.counts.connections += 1;

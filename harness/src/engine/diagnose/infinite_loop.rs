@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use checker::history::EndReason;
 use workloads::event::{Problem, Symptom};
+use workloads::scenario::Role;
 
 use crate::engine::Engine;
 use crate::engine::recorder::ProblemDetails;
@@ -55,9 +56,9 @@ impl Engine<'_> {
             .map(|message| message.id);
         let cpu_ms = limit.as_millis() as u64;
         let details = ProblemDetails::message(last);
-        let problem = match self.plan.is_cluster() {
-            true => Problem::TimedOut,
-            false => Problem::EndlessLoop,
+        let problem = match self.nodes[node].role {
+            Role::Node => Problem::EndlessLoop,
+            _ => Problem::TimedOut,
         };
         self.report_problem(node, problem, Symptom::EndlessLoop { cpu_ms }, details);
         self.abort_reason = Some(EndReason::EndlessLoop);
@@ -79,7 +80,7 @@ impl Engine<'_> {
 mod tests {
     use workloads::event::{NodeEventKind, Problem, Symptom};
     use workloads::random::Seed;
-    use workloads::{Event, RunOptions, workload_by_name};
+    use workloads::{Event, RunOptions, scenario_by_name};
 
     use super::{Computation, ComputeLimits, Duration};
     use crate::engine::{Engine, HostLimits, Input, Output};
@@ -110,7 +111,7 @@ mod tests {
             language: None,
             max_lines_per_second: None,
         };
-        let echo = workload_by_name("echo").expect("a workload");
+        let echo = scenario_by_name("echo").expect("a workload");
         let mut core = Engine::new(&plan, echo, limits);
         let mut out = Vec::new();
         core.start(&mut out);

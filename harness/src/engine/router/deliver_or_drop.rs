@@ -102,15 +102,16 @@ impl Engine<'_> {
             link / self.router.endpoint_count,
             link % self.router.endpoint_count,
         );
-        match to.checked_sub(self.router.node_count) {
+        match to.checked_sub(self.router.first_service) {
             Some(service) => self.on_service_request(Service::ALL[service], from, message),
             // Bypass the `init` barrier: a node may need a service to respond to `init`.
-            None if from >= self.router.node_count && self.nodes[to].can_receive() => {
+            None if from >= self.router.first_service && self.nodes[to].can_receive() => {
                 self.write_to_node(to, message);
             }
             None => {
                 if from != to && self.nodes[to].can_receive() {
                     self.count_delivery(to);
+                    self.on_data_delivered([from, to]);
                 }
                 self.deliver_to_node(to, message);
             }

@@ -19,9 +19,10 @@ use workloads::scenario::LinkFault;
 
 use super::recorder::Message;
 use super::{NS_PER_MS, TimeNs};
-use crate::plan::{PROBE_NAME, Plan};
+use crate::plan::Plan;
 use link_table::LinkTable;
 use streams::Route;
+use workloads::scenario::PROBE_NAME;
 
 /// Maximum total size of all link queues. Further messages are dropped, so that a message storm
 /// cannot exhaust memory.
@@ -41,9 +42,12 @@ const DEFAULT_PACKET_LATENCY_MS: f64 = 0.25;
 
 /// The simulated network: all links and the messages queued on them.
 pub(super) struct Router {
+    /// Number of processes, which are the first endpoints.
     node_count: usize,
-    /// Number of link endpoints. Nodes are indexed first, then services, or the clients of a
-    /// cluster.
+    /// The endpoint of the first service.
+    first_service: usize,
+    /// Number of endpoints: the processes, the HTTP clients, the client of `get` checks, and the
+    /// services.
     endpoint_count: usize,
     /// For each endpoint, the node whose faults apply to its packets. An adapter is on the same
     /// side of a partition as the node that it calls.
@@ -142,15 +146,15 @@ struct MessageSamples {
 impl Router {
     pub(super) fn new(plan: &Plan) -> Self {
         let options = &plan.options;
-        let mut ids = plan.endpoint_names();
-        match plan.is_cluster() {
-            true => ids.push(PROBE_NAME),
-            false => ids.extend(Service::ALL.map(Service::name)),
-        }
+        let mut ids = plan.layout.endpoint_names();
+        ids.push(PROBE_NAME);
+        let first_service = ids.len();
+        ids.extend(Service::ALL.map(Service::name));
         Self {
-            node_count: plan.node_ids.len(),
+            node_count: plan.layout.ids.len(),
+            first_service,
             endpoint_count: ids.len(),
-            fault_domains: (0..ids.len()).map(|it| plan.node_of(it)).collect(),
+            fault_domains: (0..ids.len()).map(|it| plan.layout.node_of(it)).collect(),
             links: LinkTable::new(plan.seed, ids.into_iter().map(str::to_owned).collect()),
             connection_faults: BTreeMap::new(),
             is_ideal: options.latency == Some(0.0)
@@ -168,12 +172,12 @@ impl Router {
 
     /// Returns the endpoint index of a service.
     pub(super) fn service_endpoint(&self, service: Service) -> usize {
-        self.node_count + service as usize
+        self.first_service + service as usize
     }
 
     /// Returns whether a link leads to or from a service.
     fn is_service_link(&self, link: usize) -> bool {
-        (link / self.endpoint_count).max(link % self.endpoint_count) >= self.node_count
+        (link / self.endpoint_count).max(link % self.endpoint_count) >= self.first_service
     }
 
     fn sample(&mut self, link: usize, now_ns: TimeNs) -> MessageSamples {

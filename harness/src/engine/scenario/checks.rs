@@ -8,6 +8,7 @@ use workloads::scenario::{Check, CheckTarget};
 
 use super::verdicts::{self, Outcome, PROBE_TIMEOUT_S};
 use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, Requester};
+use crate::engine::node_state::Node;
 use crate::engine::phases::Phase;
 use crate::engine::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 
@@ -25,11 +26,9 @@ impl Engine<'_> {
         self.scenario.checks.get(self.scenario.outcomes.len())
     }
 
-    fn node_named(&self, name: &str) -> usize {
-        self.nodes
-            .iter()
-            .position(|node| *node.id == *name)
-            .unwrap_or(0)
+    /// Returns the process that the current check is about.
+    fn current_subject(&self) -> usize {
+        self.scenario.subjects[self.scenario.outcomes.len()]
     }
 
     /// Evaluates checks until one has to wait for a file or a response.
@@ -37,27 +36,28 @@ impl Engine<'_> {
         while let Some(check) = self.current_check() {
             let outcome = match &check.target {
                 CheckTarget::File { path, .. } => {
-                    return self.outputs.push(Output::ReadFile(path.clone()));
+                    let host = self.plan.layout.processes[self.current_subject()].host;
+                    return self.outputs.push(Output::ReadFile(host, path.clone()));
                 }
-                CheckTarget::Http { process, path, .. } => return self.send_probe(process, path),
-                CheckTarget::Exit { process, code } => {
-                    verdicts::check_exit(&self.nodes[self.node_named(process)], *code)
+                CheckTarget::Http { path, .. } => return self.send_probe(path),
+                CheckTarget::Exit(code) => {
+                    verdicts::check_exit(&self.nodes[self.current_subject()], *code)
                 }
                 CheckTarget::Traffic(all) => {
                     let missing = all.iter().position(|it| !self.is_traffic_met(it));
                     missing.map_or(Ok(()), |index| Err(CheckFailure::NoTraffic(index)))
                 }
             };
-            self.scenario
-                .outcomes
-                .push(verdicts::conclude(check, outcome));
+            let outcome = verdicts::conclude(check, outcome);
+            self.scenario.outcomes.push(outcome);
         }
         self.finish_check_round();
     }
 
-    fn complete_check(&mut self, evaluate: impl FnOnce(&Self, &'static Check) -> Outcome) {
+    fn complete_check(&mut self, evaluate: impl FnOnce(&Check, &Node) -> Outcome) {
         if let Some(check) = self.current_check() {
-            let outcome = verdicts::conclude(check, evaluate(self, check));
+            let subject = &self.nodes[self.current_subject()];
+            let outcome = verdicts::conclude(check, evaluate(check, subject));
             self.scenario.outcomes.push(outcome);
             self.evaluate_next_check();
         }
@@ -65,14 +65,12 @@ impl Engine<'_> {
 
     /// Handles the contents of the file that the current check asked for.
     pub(in crate::engine) fn on_file(&mut self, contents: &io::Result<Vec<u8>>) {
-        self.complete_check(|engine, check| {
-            verdicts::check_file(check, contents, &engine.nodes, engine.scenario.processes)
-        });
+        self.complete_check(|check, owner| verdicts::check_file(check, owner, contents));
     }
 
     /// Sends the request of a `get` check, which no fault affects.
-    fn send_probe(&mut self, process: &str, path: &str) {
-        let connection = self.open_request(Requester::Check, self.node_named(process));
+    fn send_probe(&mut self, path: &str) {
+        let connection = self.open_request(Requester::Check, self.current_subject());
         self.scenario.probe = Some(connection);
         let deadline_ns = self.now_ns + PROBE_TIMEOUT_S * 1_000 * NS_PER_MS;
         self.timers.schedule(deadline_ns, Timer::Probe(connection));
@@ -85,7 +83,7 @@ impl Engine<'_> {
 
     pub(in crate::engine) fn on_probe_response(&mut self, response: &HttpMessage) {
         self.scenario.probe = None;
-        self.complete_check(|_, check| verdicts::check_response(check, Ok(response)));
+        self.complete_check(|check, _| verdicts::check_response(check, Ok(response)));
     }
 
     pub(in crate::engine) fn on_probe_failure(
@@ -94,7 +92,7 @@ impl Engine<'_> {
         partial: &PartialResponse,
     ) {
         self.scenario.probe = None;
-        self.complete_check(|_, check| verdicts::check_response(check, Err((failure, partial))));
+        self.complete_check(|check, _| verdicts::check_response(check, Err((failure, partial))));
     }
 
     pub(in crate::engine) fn on_probe_timeout(&mut self, connection: vtime::ConnectionId) {
@@ -134,39 +132,29 @@ impl Engine<'_> {
                 name: check.name.clone(),
                 failure: outcome.err(),
             };
-            self.record_node_event(self.subject(check), NodeEventKind::Checked(Box::new(event)));
+            self.record_node_event(
+                self.scenario.subjects[index],
+                NodeEventKind::Checked(Box::new(event)),
+            );
         }
         self.scenario.is_checked = true;
     }
 
-    /// Returns the node under which the journal records the outcome of a check.
-    fn subject(&self, check: &Check) -> usize {
-        match &check.target {
-            CheckTarget::Http { process, .. } | CheckTarget::Exit { process, .. } => {
-                self.node_named(process)
-            }
-            CheckTarget::File { path, .. } => {
-                verdicts::find_owner(path, self.scenario.processes).unwrap_or(0)
-            }
-            CheckTarget::Traffic(_) => 0,
-        }
-    }
-
     fn report_unstarted_faults(&mut self) {
-        let scripted = || {
+        let scheduled = || {
             self.plan
                 .faults
                 .iter()
                 .enumerate()
-                .filter(|(_, it)| it.is_scripted())
+                .filter(|(_, it)| it.is_scheduled)
         };
-        let unstarted: Vec<_> = scripted()
+        let unstarted: Vec<_> = scheduled()
             .filter(|(index, _)| !self.nemesis.started.contains(index))
             .collect();
         if let Some((_, first)) = unstarted.first() {
             let event = NodeEventKind::FaultsNotStarted {
                 count: unstarted.len(),
-                total: scripted().count(),
+                total: scheduled().count(),
                 first: Box::new(self.plan.fault_spec(first)),
             };
             self.record_node_event(0, event);

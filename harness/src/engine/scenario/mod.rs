@@ -12,14 +12,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use workloads::event::{Problem, Symptom};
-use workloads::scenario::deployment::Deployment;
-use workloads::scenario::{Check, CheckTarget, Process, Scenario, TrafficCondition};
+use workloads::scenario::{Check, CheckTarget, Layout, Role, Scenario, TrafficCondition};
 
 use super::Engine;
 use super::router::streams::Route;
 use verdicts::Outcome;
 
-/// The result of preparing the programs of a cluster.
+/// The result of preparing the programs of a scenario.
 #[derive(Debug, Clone, Default)]
 pub enum Setup {
     /// The programs can be started.
@@ -35,9 +34,11 @@ pub enum Setup {
 #[derive(Default)]
 pub(super) struct ScenarioState {
     pub(super) setup: Setup,
-    processes: &'static [Process],
     checks: &'static [Check],
-    deployment: Option<&'static Deployment>,
+    /// The process that each check is about.
+    subjects: Vec<usize>,
+    /// The tasks, in the order in which they run.
+    tasks: Vec<usize>,
     /// Whether a program could not be built or did not become ready for the start of the run.
     pub(super) has_failed_to_start: bool,
     /// The routes over which data has been delivered.
@@ -52,26 +53,36 @@ pub(super) struct ScenarioState {
 }
 
 impl ScenarioState {
-    pub(super) fn new(scenario: Option<&'static Scenario>) -> Self {
-        let checks = scenario.map_or(&[][..], |scenario| &scenario.checks);
+    pub(super) fn new(scenario: &'static Scenario, layout: &Layout) -> Self {
+        let checks = &scenario.checks[..];
+        let subject = |check: &Check| check.subject(layout).expect("the plan has been validated");
+        let is_task = |it: &usize| layout.processes[*it].role == Role::Task;
+        let mut tasks = Vec::from_iter((0..layout.processes.len()).filter(is_task));
+        tasks.sort_by_key(|it| &layout.processes[*it].table);
         let conditions = checks.iter().flat_map(|check| match &check.target {
             CheckTarget::Traffic(all) => all.as_slice(),
             _ => &[],
         });
         Self {
-            processes: scenario.map_or(&[], |scenario| &scenario.processes),
-            deployment: scenario.and_then(|scenario| scenario.deployment.as_ref()),
+            subjects: checks.iter().map(subject).collect(),
+            tasks,
             checks,
             awaited_traffic: conditions.filter(|it| it.request.is_some()).collect(),
             ..Self::default()
         }
+    }
+
+    pub(super) fn has_checks(&self) -> bool {
+        !self.checks.is_empty()
     }
 }
 
 impl Engine<'_> {
     /// Records that data has crossed a route.
     pub(super) fn on_data_delivered(&mut self, route: Route) {
-        self.scenario.used_routes.insert(route);
+        if self.scenario.has_checks() {
+            self.scenario.used_routes.insert(route);
+        }
     }
 
     /// Handles the delivery of an HTTP response. `acknowledged` is the text of its request if it

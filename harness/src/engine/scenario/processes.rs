@@ -3,16 +3,18 @@
 use core::net::SocketAddr;
 use std::collections::BTreeSet;
 
-use checker::history::EndReason;
-use workloads::event::{NodeEventKind, Problem, ServerStage, StartError, Symptom, TaskOutcome};
-use workloads::scenario::deployment::ExitPolicy;
+use checker::history::{EndReason, ErrorCause};
+use workloads::event::{
+    DropReason, NodeEventKind, Problem, ServerStage, StartError, Symptom, TaskOutcome,
+};
+use workloads::scenario::ExitPolicy;
 
 use super::Setup;
 use crate::engine::node_state::NodeState;
 use crate::engine::phases::Phase;
 use crate::engine::recorder::ProblemDetails;
 use crate::engine::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
-use crate::plan::Role;
+use workloads::scenario::Role;
 
 /// The delay before a server with `on_exit = "restart"` is started again.
 const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
@@ -40,14 +42,6 @@ impl Engine<'_> {
         self.report_problem(node, problem, symptom, ProblemDetails::NONE);
     }
 
-    pub(in crate::engine) fn on_process_started(&mut self, node: usize) {
-        match self.nodes[node].role {
-            Role::Task => self.nodes[node].state = NodeState::Up,
-            Role::Node | Role::Server => self.update_readiness(node),
-            Role::Client => self.send_adapter_init(node),
-        }
-    }
-
     pub(in crate::engine) fn on_listening(&mut self, node: usize, address: SocketAddr) {
         if self.nodes[node].role == Role::Server
             && self.nodes[node].state == NodeState::Initializing
@@ -57,7 +51,7 @@ impl Engine<'_> {
         }
     }
 
-    fn update_readiness(&mut self, node: usize) {
+    pub(in crate::engine) fn update_readiness(&mut self, node: usize) {
         if self.first_closed_port(node).is_none() {
             self.on_node_initialized(node);
         }
@@ -71,7 +65,7 @@ impl Engine<'_> {
                 .iter()
                 .any(|it| it.port() == port)
         };
-        self.plan.processes[node]
+        self.plan.layout.processes[node]
             .ports
             .iter()
             .copied()
@@ -91,15 +85,20 @@ impl Engine<'_> {
             return self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
         }
         let is_forming =
-            self.plan.has_adapters() && matches!(self.phase, Phase::Boot | Phase::Setup);
-        let policy = self.exit_policy(node);
+            self.plan.layout.has_adapters() && matches!(self.phase, Phase::Boot | Phase::Setup);
+        let policy = self.plan.layout.processes[node].on_exit;
         if policy != ExitPolicy::Fail && !is_forming {
             if policy == ExitPolicy::Restart {
                 self.nodes[node].state = NodeState::Down;
                 self.timers
                     .schedule(self.now_ns + RESTART_DELAY_NS, Timer::Restart(node));
             }
-            return self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
+            self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
+            if self.nodes[node].role == Role::Node {
+                self.drop_held_messages(node, DropReason::NodeExited);
+                self.abandon_ops_on_node(node, &ErrorCause::ExitedWhilePending);
+            }
+            return self.start_queued_nodes();
         }
         let (problem, stage) = match state {
             _ if is_forming => (Problem::NeverReady, ServerStage::Forming),
@@ -116,25 +115,14 @@ impl Engine<'_> {
         self.report_process_problem(node, problem, symptom);
     }
 
-    fn exit_policy(&self, process: usize) -> ExitPolicy {
-        let name = self.plan.processes[process].name.as_ref();
-        let all = self
-            .scenario
-            .deployment
-            .iter()
-            .flat_map(|it| it.processes_on(self.plan.node_of(process)));
-        let mut own = all.filter(|it| Some(&it.name) == name);
-        own.next().map(|it| it.on_exit).unwrap_or_default()
-    }
-
     /// Reports a server that is not ready in time, or stops a task that has not exited.
     pub(in crate::engine) fn on_process_timeout(&mut self, node: usize) {
-        let (state, spec) = (&mut self.nodes[node], &self.plan.processes[node]);
+        let (state, spec) = (&mut self.nodes[node], &self.plan.layout.processes[node]);
         if state.role == Role::Task && state.kill() {
             (state.state, state.outcome) = (NodeState::Dead, Some(TaskOutcome::TimedOut));
             self.outputs.push(Output::Kill(node));
             self.crash_connections(node);
-            if !spec.may_time_out {
+            if spec.on_exit == ExitPolicy::Fail {
                 let symptom = Symptom::TaskTimeout {
                     timeout_ms: spec.timeout_ms,
                 };
@@ -150,18 +138,15 @@ impl Engine<'_> {
     }
 
     fn not_listening(&self, node: usize) -> Symptom {
-        let (state, spec) = (&self.nodes[node], &self.plan.processes[node]);
+        let (state, spec) = (&self.nodes[node], &self.plan.layout.processes[node]);
         // In real time, the numbers of assigned ports differ from those in the plan.
-        let has_own_ports = self
-            .scenario
-            .processes
-            .get(node)
-            .is_some_and(|it| !it.listen.is_empty());
         let listening: BTreeSet<u16> = state.listening.iter().map(SocketAddr::port).collect();
         let others = listening.into_iter().filter(|it| !spec.ports.contains(it));
         Symptom::NotListening {
             timeout_ms: spec.timeout_ms,
-            port: self.first_closed_port(node).filter(|_| has_own_ports),
+            port: self
+                .first_closed_port(node)
+                .filter(|_| spec.has_fixed_ports),
             port_count: spec.ports.len(),
             other_ports: others.collect(),
         }
@@ -171,9 +156,9 @@ impl Engine<'_> {
     pub(in crate::engine) fn advance_tasks(&mut self) -> bool {
         let is_unfinished = |node: &usize| {
             let node = &self.nodes[*node];
-            node.role == Role::Task && (node.state == NodeState::Queued || !node.has_stopped())
+            node.state == NodeState::Queued || !node.has_stopped()
         };
-        let Some(node) = (0..self.plan.processes.len()).find(is_unfinished) else {
+        let Some(node) = self.scenario.tasks.iter().copied().find(is_unfinished) else {
             return true;
         };
         if self.nodes[node].state == NodeState::Queued {

@@ -1,10 +1,9 @@
 //! Compares what the checks of a scenario found with what they expect.
 
 use std::io;
-use std::path::Path;
 
 use workloads::event::{CheckFailure, ExitStatus, TaskOutcome};
-use workloads::scenario::{Check, CheckTarget, Process};
+use workloads::scenario::{Check, CheckTarget};
 
 use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, StartLine};
 use crate::engine::node_state::{Node, NodeState};
@@ -24,33 +23,18 @@ pub(super) fn conclude(check: &Check, condition: Outcome) -> Outcome {
     }
 }
 
-/// Returns the index of the process in whose directory `path` is.
-pub(super) fn find_owner(path: &str, processes: &[Process]) -> Option<usize> {
-    processes
-        .iter()
-        .position(|process| Path::new(path).starts_with(&process.dir))
-}
-
 /// Checks the contents of a file. A missing file is attributed to a crash of its owner.
-pub(super) fn check_file(
-    check: &Check,
-    contents: &io::Result<Vec<u8>>,
-    nodes: &[Node],
-    processes: &[Process],
-) -> Outcome {
-    let CheckTarget::File { path, expected } = &check.target else {
+pub(super) fn check_file(check: &Check, owner: &Node, contents: &io::Result<Vec<u8>>) -> Outcome {
+    let CheckTarget::File { expected, .. } = &check.target else {
         return Ok(());
     };
-    let owner = find_owner(path, processes).map(|index| &nodes[index]);
-    match (contents, owner.map(|node| (&node.id, &node.outcome))) {
+    match (contents, &owner.outcome) {
         (Ok(bytes), _) => expected
             .check(&String::from_utf8_lossy(bytes))
             .map_err(CheckFailure::WrongFile),
-        (Err(_), Some((name, Some(TaskOutcome::Exited(exit)))))
-            if exit.status != ExitStatus::Code(0) =>
-        {
+        (Err(_), Some(TaskOutcome::Exited(exit))) if exit.status != ExitStatus::Code(0) => {
             Err(CheckFailure::OwnerCrashed {
-                process: name.to_string(),
+                process: owner.id.to_string(),
                 exit: exit.clone(),
             })
         }

@@ -166,9 +166,9 @@ impl Baseline {
 #[cfg(test)]
 mod tests {
     use checker::report::{Anomaly, AnomalyKind};
-    use workloads::RunOptions;
 
     use super::*;
+    use crate::plan::echo_options;
 
     fn trial(send_times_ns: &[u64], anomaly: Option<AnomalyKind>) -> Trial {
         let check = |kind| CheckResult::invalid("counter", "", vec![Anomaly::new(kind, "")]);
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn counts_only_the_same_failure_after_the_same_prefix() {
-        let plan = Plan::generate(Vec::new(), Seed(1), RunOptions::default()).expect("a plan");
+        let plan = Plan::generate(Vec::new(), Seed(1), echo_options()).expect("a plan");
         let (lost, phantom) = (Some(AnomalyKind::LostAdd), Some(AnomalyKind::PhantomAdd));
         let baseline = Baseline::new(plan, trial(&[1, 2, 3], lost), None).expect("a failure");
         let mut stopped = trial(&[1, 2, 3], None);

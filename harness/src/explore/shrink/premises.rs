@@ -4,7 +4,7 @@
 //! expect a write to fail because two links are cut. Without the cuts a correct program would fail
 //! it too, so a shrunk run must keep them.
 
-use workloads::resolve_workload;
+use workloads::resolve_scenario;
 use workloads::scenario::CheckTarget;
 
 use crate::plan::{Plan, PlannedFault, Until};
@@ -24,9 +24,7 @@ pub(super) enum Premises {
 impl Premises {
     /// Returns the premises of the check with this name.
     pub(super) fn of_check(plan: &Plan, name: &str) -> Self {
-        let scenario = resolve_workload(&plan.options)
-            .ok()
-            .and_then(|it| it.scenario);
+        let scenario = resolve_scenario(&plan.options).ok();
         match scenario.and_then(|it| it.checks.iter().find(|check| check.name == name)) {
             None => Self::None,
             Some(check) if check.is_negated || matches!(check.target, CheckTarget::Traffic(_)) => {
@@ -47,7 +45,7 @@ impl Premises {
         match self {
             Self::None => true,
             Self::PermanentFaults => keeps_load && keeps(|fault| fault.until == Until::RunEnds),
-            Self::Scenario => keeps_load && keeps(PlannedFault::is_scripted),
+            Self::Scenario => keeps_load && keeps(|fault| fault.is_scheduled),
         }
     }
 }

@@ -97,6 +97,7 @@ pub fn to_json(shrinker: &Shrinker, verdict: &VerdictDocument) -> Value {
 mod tests {
     use super::*;
     use crate::explore::shrink::TrialOutcome;
+    use crate::plan::echo_options;
     use workloads::RunOptions;
     use workloads::options::Fault;
     use workloads::random::Seed;
@@ -107,7 +108,7 @@ mod tests {
             nemesis: vec![Fault::Kill],
             time_limit: 4.0,
             nemesis_interval: 4.0,
-            ..RunOptions::default()
+            ..echo_options()
         };
         let plan =
             Plan::generate(vec!["node".to_owned()], Seed(3), options).expect("valid options");

@@ -26,10 +26,7 @@ impl PlanSize {
         Self {
             operations,
             faults: plan.faults.len(),
-            nodes: match plan.has_adapters() {
-                true => plan.options.node_count,
-                false => plan.node_ids.len(),
-            },
+            nodes: plan.options.node_count,
             time_limit_s: plan.options.time_limit,
         }
     }

@@ -3,6 +3,7 @@
 use checker::{Budget, delta_debug};
 use strum::{IntoStaticStr, VariantArray};
 use workloads::options::Liveness;
+use workloads::resolve_scenario;
 
 use super::OperationId;
 use super::size::PlanSize;
@@ -69,11 +70,11 @@ impl ShrinkStep {
             Self::Faults => shrink_list(&plan.faults, |faults| {
                 fails(&|plan| plan.with_faults(faults.to_vec()))
             }),
-            // The programs of a cluster are configured for its size.
-            Self::Nodes if plan.is_cluster() => {}
+            // The tables of a scenario refer to its nodes.
+            Self::Nodes if !resolve_scenario(&plan.options).is_ok_and(|it| it.text.is_none()) => {}
             // The nodes that stay broken must remain a minority.
             Self::Nodes if plan.options.liveness == Some(Liveness::Majority) => {}
-            Self::Nodes => shrink_number(1, plan.node_ids.len() as u64, u64::MAX, |count| {
+            Self::Nodes => shrink_number(1, plan.layout.ids.len() as u64, u64::MAX, |count| {
                 fails(&|plan| plan.with_node_count(count as usize))
             }),
             Self::TimeLimit => {

@@ -46,7 +46,7 @@ impl FailureOracle {
         };
         self.faults.iter().all(has)
             && self.operations.iter().all(|op| operations.contains(op))
-            && plan.node_ids.len() >= self.nodes
+            && plan.layout.ids.len() >= self.nodes
             && plan.options.time_limit * 1000.0 >= self.time_ms as f64
             && (!self.latency || plan.options.latency.is_some())
     }
@@ -114,8 +114,8 @@ proptest! {
         let clients = planted.operations.iter().map(|op| op.0 + 1).max().unwrap_or(1);
         let hit = best.faults.iter().flat_map(|f| f.action.nodes());
         let concerned = hit.max().map_or(1, |n| n + 1);
-        prop_assert!(best.node_ids.len() >= nodes.max(clients));
-        prop_assert!(best.node_ids.len() <= nodes.max(clients).max(concerned));
+        prop_assert!(best.layout.ids.len() >= nodes.max(clients));
+        prop_assert!(best.layout.ids.len() <= nodes.max(clients).max(concerned));
         prop_assert_eq!(best.options.loss, 0.0);
         prop_assert_eq!(best.options.latency.is_some(), latency);
         prop_assert_eq!(best.options.explore, None);

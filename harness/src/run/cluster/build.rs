@@ -1,17 +1,17 @@
-//! Builds the programs of a cluster before they start.
+//! Runs the `build` and `[[prepare]]` commands of one root directory.
 //!
-//! Builds run in the cache of built programs, so the items of a suite and the runs of a campaign
-//! share them, and a replay runs the same executables.
+//! They run in the cache of built programs, so the items of a suite and the runs of a campaign
+//! share the result, and a replay runs the same executables.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use std::{fs, io};
 
 use results::run_dir::PROGRAMS_DIR;
 use workloads::event::{OutputTail, Symptom};
-use workloads::scenario::{Process, Scenario};
 
-use super::{NOMINAL_DURATION_S, staging, to_program};
+use super::programs::Programs;
+use super::{NOMINAL_DURATION_S, Root, go, staging};
 use crate::driver::cancellation::Cancellation;
 use crate::supervisor::prepare::{CacheEntry, Upload, hash_uploads};
 use crate::supervisor::{
@@ -19,183 +19,233 @@ use crate::supervisor::{
 };
 
 /// The file that marks a cache entry as complete. It is recreated on each use.
-pub(super) const COMPLETE_FILE: &str = "complete";
-/// The directory of the build logs in a cache entry.
-const LOGS_DIR: &str = "logs";
-/// The flags of `go run` whose value may be a separate argument.
-const GO_VALUE_FLAGS: [&str; 7] = [
-    "-asmflags",
-    "-gcflags",
-    "-ldflags",
-    "-mod",
-    "-modfile",
-    "-p",
-    "-tags",
-];
+const COMPLETE_FILE: &str = "complete";
 
-/// The reason why a build did not succeed.
+/// The directory of the logs in a cache entry.
+const LOGS_DIR: &str = "logs";
+
+/// The reason why a step did not succeed.
 pub(super) enum BuildError {
-    /// The build failed.
+    /// The step failed.
     Failed(Box<Symptom>),
-    /// The run was stopped during the build.
+    /// The run was stopped during the step.
     Stopped(StopReason),
 }
 
-/// A copy of the programs in which the build steps have run.
+/// A root directory in the cache, in which its steps have run.
 pub(super) struct BuiltTree {
-    entry: CacheEntry,
-    /// The builds that did not succeed, each with the index of its process.
-    pub(super) errors: Vec<(usize, BuildError)>,
-}
-
-/// The commands that build one process.
-#[derive(Debug, PartialEq, Eq)]
-struct Job<'a> {
-    /// The directory, relative to the programs.
-    dir: &'a Path,
-    steps: Vec<Vec<String>>,
-    env: Vec<(String, String)>,
+    dir: PathBuf,
+    /// The lock of a project's entry. The directories of several nodes may share an entry, so
+    /// theirs are released at once.
+    _lock: Option<CacheEntry>,
+    /// The input files that it contains. Its steps may have changed them.
+    pub(super) files: Vec<String>,
+    /// The step that did not succeed, with its process.
+    pub(super) error: Option<(usize, BuildError)>,
 }
 
 impl BuiltTree {
     pub(super) fn programs_dir(&self) -> PathBuf {
-        self.entry.dir.join(PROGRAMS_DIR)
+        self.dir.join(PROGRAMS_DIR)
     }
 
-    /// Copies the output of the builds to the logs of a run.
-    pub(super) fn copy_logs(&self, nodes_dir: &Path) -> io::Result<()> {
-        copy_tree(&self.entry.dir.join(LOGS_DIR), nodes_dir)
+    pub(super) fn logs_dir(&self) -> PathBuf {
+        self.dir.join(LOGS_DIR)
     }
 }
 
-/// Builds `processes`, given with their indices, from the sources in `dir`. Returns `None` if none
-/// of them needs a build.
-pub(super) async fn build_all<'a>(
-    scenario: &Scenario,
-    processes: impl Iterator<Item = (usize, &'a Process)>,
-    dir: &Path,
+/// One command of a root.
+struct Step {
+    process: usize,
+    /// Whether it comes from a `[[prepare]]` table, rather than from `build` or `go run`.
+    is_prepare: bool,
+    /// The command as the scenario gives it.
+    text: String,
+    /// The program, whose `dir` is relative to the root.
+    program: Program,
+}
+
+/// Runs the steps of `root`, unless their result is in the cache. Returns `None` if it has none.
+pub(super) async fn build(
+    programs: &Programs<'_>,
+    root: Root,
     stop: &mut Cancellation,
 ) -> io::Result<Option<BuiltTree>> {
-    let mut jobs: Vec<(usize, Job<'_>)> = Vec::new();
-    for (node, process) in processes {
-        let job = Job::new(process);
-        if !job.steps.is_empty()
-            && dir.join(job.dir).is_dir()
-            && jobs.iter().all(|(_, it)| *it != job)
-        {
-            jobs.push((node, job));
-        }
-    }
-    if jobs.is_empty() {
+    let source = programs.project().filter(|_| root == Root::Project);
+    let mut steps = find_steps(programs, root);
+    steps.retain(|step| {
+        source
+            .zip(step.program.dir.as_ref())
+            .is_none_or(|(a, b)| a.join(b).is_dir())
+    });
+    if steps.is_empty() {
         return Ok(None);
     }
+    let mut files = programs.files(root);
     // Go reads no input files except sources, so scenarios with different ones share its builds.
-    let is_go = jobs.iter().all(|(_, job)| job.is_go());
-    let mut inputs = scenario.files.clone();
-    inputs.retain(|file| !is_go || file.path.ends_with(".go") || file.path.ends_with("go.mod"));
-    let key: Vec<&Job<'_>> = jobs.iter().map(|(_, job)| job).collect();
-    let entry = CacheEntry::lock(&(hash_uploads(&[Upload::new(dir)]), key, &inputs))?;
-    let mut built = BuiltTree {
-        entry,
-        errors: Vec::new(),
-    };
-    let (programs, logs) = (built.programs_dir(), built.entry.dir.join(LOGS_DIR));
-    if fs::remove_file(built.entry.dir.join(COMPLETE_FILE)).is_err() {
-        built.entry.clear()?;
-        fs::create_dir_all(&logs)?;
-        copy_tree(dir, &programs)?;
-        inputs
-            .iter()
-            .try_for_each(|file| staging::write_input_file(file, &programs, scenario))?;
-        let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
-        for (node, job) in &jobs {
-            let result = tokio::select! {
-                result = job.run(&scenario.processes[*node], &programs, &logs, cpu_limit) => result,
-                reason = stop.cancelled() => Err(BuildError::Stopped(reason)),
-            };
-            built
-                .errors
-                .extend(result.err().map(|error| (*node, error)));
-            if matches!(built.errors.last(), Some((_, BuildError::Stopped(_)))) {
-                break;
-            }
-        }
+    let is_go = steps
+        .iter()
+        .all(|step| step.program.go_cache == GoCacheAccess::Fills);
+    files.retain(|path, _| !is_go || path.ends_with(".go") || path.ends_with("go.mod"));
+    files.retain(|path, _| !staging::is_in_copy(programs.scenario, path));
+    let entry = CacheEntry::lock(&cache_key(source, &steps, &files))?;
+    let (dir, marker) = (entry.dir.clone(), entry.dir.join(COMPLETE_FILE));
+    let mut error = None;
+    if fs::remove_file(&marker).is_err() {
+        entry.clear()?;
+        fs::create_dir_all(dir.join(LOGS_DIR))?;
+        fs::create_dir_all(dir.join(PROGRAMS_DIR))?;
+        source.map_or(Ok(()), |source| copy_tree(source, &dir.join(PROGRAMS_DIR)))?;
+        staging::write_files(programs, root, &files, &dir.join(PROGRAMS_DIR))?;
+        error = run_steps(programs, &steps, &dir, stop).await.err();
     }
-    if built.errors.is_empty() {
-        fs::write(built.entry.dir.join(COMPLETE_FILE), "")?;
+    if error.is_none() {
+        fs::write(marker, "")?;
     }
-    Ok(Some(built))
+    let (files, _lock) = (files.into_keys().collect(), source.map(|_| entry));
+    Ok(Some(BuiltTree {
+        dir,
+        _lock,
+        files,
+        error,
+    }))
 }
 
-impl<'a> Job<'a> {
-    fn new(process: &'a Process) -> Self {
-        let mut steps = vec![process.build.clone()];
-        if let Some((build, _)) = split_go_run(&process.command) {
-            // A build that discards its output only serves to report compile errors.
-            steps.retain(|step| {
-                !is_go_command(step, "build") || step.iter().all(|arg| arg != "/dev/null")
-            });
-            steps.push(build);
+/// Returns everything that the result of `steps` depends on.
+fn cache_key(source: Option<&Path>, steps: &[Step], files: &BTreeMap<String, String>) -> String {
+    let programs = Vec::from_iter(steps.iter().map(|step| &step.program));
+    // An upgraded server or an edited script invalidates the entry.
+    let words = programs
+        .iter()
+        .flat_map(|it| it.args.iter().map(Path::new).chain([it.bin.as_path()]));
+    let version = |path: &Path| {
+        let metadata = path.metadata().ok().filter(fs::Metadata::is_file)?;
+        Some((metadata.len(), metadata.modified().ok()?))
+    };
+    let versions = Vec::from_iter(words.filter(|it| it.is_absolute()).map(version));
+    let sources = source.map(|dir| hash_uploads(&[Upload::new(dir)]));
+    format!("{:?}", (sources, programs, files, versions))
+}
+
+/// Returns the builds of the processes in `root`, followed by the `[[prepare]]` steps of its nodes.
+fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
+    let (layout, mut all) = (programs.layout, Vec::new());
+    let processes = root
+        .hosts(layout)
+        .flat_map(|host| layout.processes_on(host));
+    for process in processes.filter(|it| !programs.is_replaced(*it)) {
+        all.extend(build_steps(programs, process));
+    }
+    for node in root
+        .hosts(layout)
+        .filter(|host| *host < layout.node_count.max(1))
+    {
+        let steps = programs.scenario.prepare.iter();
+        all.extend(
+            steps
+                .filter(|it| it.on.contains(&layout.ids[node]))
+                .map(|step| Step {
+                    process: node,
+                    is_prepare: true,
+                    text: step.command.join(" "),
+                    program: Program {
+                        is_unprivileged: root != Root::Project,
+                        ..programs.expand(node, &step.command, &BTreeMap::new())
+                    },
+                }),
+        );
+    }
+    let mut distinct: Vec<Step> = Vec::new();
+    for step in all {
+        if distinct
+            .iter()
+            .all(|it| it.program != step.program || it.process == step.process)
+        {
+            distinct.push(step);
         }
-        steps.retain(|step| !step.is_empty());
-        // Copies are made after the build.
-        let dir = Path::new(&process.dir);
-        let original = process
-            .copy
-            .as_ref()
-            .and_then(|copy| dir.strip_prefix(copy).ok());
-        let mut job = Self {
-            dir: original.unwrap_or(dir),
-            steps,
-            env: process.environment(&[], &[]),
-        };
-        if job.is_go() {
-            job.env
+    }
+    distinct
+}
+
+fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
+    let Some(table) = programs.table(process) else {
+        return Vec::new();
+    };
+    // Copies are made after the build.
+    let dir = programs.layout.processes[process]
+        .dir
+        .as_deref()
+        .map(|dir| {
+            let original = table
+                .copy
+                .as_ref()
+                .and_then(|copy| Path::new(dir).strip_prefix(copy).ok());
+            original.unwrap_or(Path::new(dir)).to_owned()
+        });
+    let step = |command: Vec<String>| {
+        let mut program = programs.expand(process, &command, &table.env);
+        program.dir.clone_from(&dir);
+        if go::is_build(&command) {
+            program.go_cache = GoCacheAccess::Fills;
+            program
+                .env
                 .retain(|(name, _)| name.starts_with("GO") || name.starts_with("CGO"));
         }
-        job
-    }
-
-    fn is_go(&self) -> bool {
-        self.steps.iter().all(|step| is_go_command(step, "build"))
-    }
-
-    /// Runs the steps, each with the given CPU time limit.
-    async fn run(
-        &self,
-        process: &Process,
-        programs: &Path,
-        logs: &Path,
-        cpu_limit: Duration,
-    ) -> Result<(), BuildError> {
-        for step in &self.steps {
-            let program = Program {
-                env: self.env.clone(),
-                dir: Some(programs.join(self.dir)),
-                folder: Some(programs.to_owned()),
-                go_cache: if is_go_command(step, "build") {
-                    GoCacheAccess::Fills
-                } else {
-                    GoCacheAccess::Own
-                },
-                ..to_program(step)
-            };
-            let name = format!("{}.build", process.name);
-            let result = run_to_completion(&program, &name, logs, cpu_limit).await;
-            let command = if process.build.is_empty() {
-                &process.command
-            } else {
-                &process.build
-            };
-            result.map_err(|error| BuildError::new(command.join(" "), false, error))?;
+        let written = if table.build.is_empty() {
+            &table.command
+        } else {
+            &table.build
+        };
+        Step {
+            process,
+            is_prepare: false,
+            text: written.join(" "),
+            program,
         }
-        Ok(())
+    };
+    let commands = go::build_commands(&table.build, &table.command);
+    commands.into_iter().map(step).collect()
+}
+
+/// Runs `steps` in the cache entry `entry`, until one does not succeed.
+async fn run_steps(
+    programs: &Programs<'_>,
+    steps: &[Step],
+    entry: &Path,
+    stop: &mut Cancellation,
+) -> Result<(), (usize, BuildError)> {
+    let (root, logs) = (entry.join(PROGRAMS_DIR), entry.join(LOGS_DIR));
+    let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
+    for step in steps {
+        let program = Program {
+            dir: Some(
+                step.program
+                    .dir
+                    .as_ref()
+                    .map_or(root.clone(), |dir| root.join(dir)),
+            ),
+            folder: Some(root.clone()),
+            ..step.program.clone()
+        };
+        let id = &programs.layout.ids[step.process];
+        let name = match step.is_prepare {
+            true => format!("{id}.prepare"),
+            false => format!("{id}.build"),
+        };
+        let result = tokio::select! {
+            result = run_to_completion(&program, &name, &logs, cpu_limit) => {
+                result.map_err(|error| BuildError::new(step.text.clone(), step.is_prepare, error))
+            }
+            reason = stop.cancelled() => Err(BuildError::Stopped(reason)),
+        };
+        result.map_err(|error| (step.process, error))?;
     }
+    Ok(())
 }
 
 impl BuildError {
     /// Classifies the failure of `command`, which either builds a program or prepares a directory.
-    pub(super) fn new(command: String, is_preparation: bool, error: CommandError) -> Self {
+    fn new(command: String, is_preparation: bool, error: CommandError) -> Self {
         let stopped = |text| Self::Stopped(StopReason::Limit(text));
         match error.failure {
             CommandFailure::Host(cause) => Self::Stopped(cause),
@@ -211,67 +261,5 @@ impl BuildError {
                 output: OutputTail::new(&error.output),
             })),
         }
-    }
-}
-
-/// Returns the command that starts a process after its build.
-pub(super) fn run_command(process: &Process) -> Vec<String> {
-    split_go_run(&process.command).map_or_else(|| process.command.clone(), |(_, run)| run)
-}
-
-/// Splits `go run` into a build command and the command that runs its result. Otherwise the
-/// compiler would run under the tracer at every start.
-fn split_go_run(command: &[String]) -> Option<(Vec<String>, Vec<String>)> {
-    let words = command.get(2..).filter(|_| is_go_command(command, "run"))?;
-    let mut end = 0;
-    while words.get(end)?.starts_with('-') {
-        end += 1 + usize::from(GO_VALUE_FLAGS.contains(&words[end].as_str()));
-    }
-    end += words[end..]
-        .iter()
-        .take_while(|word| word.ends_with(".go"))
-        .count()
-        .max(1);
-    let (sources, args) = words.split_at(end);
-    let bin = format!(
-        "./.go-run-{}",
-        &blake3::hash(sources.join(" ").as_bytes()).to_hex()[..8]
-    );
-    let build = [
-        "go",
-        "build",
-        "-buildvcs=false",
-        "-ldflags=-s -w",
-        "-o",
-        &bin,
-    ]
-    .map(str::to_owned);
-    Some(([&build, sources].concat(), [&[bin], args].concat()))
-}
-
-/// Returns whether `command` starts with `go <subcommand>`.
-fn is_go_command(command: &[String], subcommand: &str) -> bool {
-    command.iter().take(2).eq(["go", subcommand])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn go_run_is_split_between_sources_and_arguments() {
-        let split = |command: &str| {
-            let words: Vec<String> = command.split(' ').map(str::to_owned).collect();
-            split_go_run(&words).map(|(build, run)| (build[6..].join(" "), run[1..].join(" ")))
-        };
-        let parts = |sources: &str, args: &str| Some((sources.to_owned(), args.to_owned()));
-        assert_eq!(split("go run ."), parts(".", ""));
-        assert_eq!(
-            split("go run -tags x -race ./cmd -v"),
-            parts("-tags x -race ./cmd", "-v")
-        );
-        assert_eq!(split("go run a.go b.go 7"), parts("a.go b.go", "7"));
-        assert_eq!(split("go run -tags"), None);
-        assert_eq!(split("python3 main.py"), None);
     }
 }

@@ -1,8 +1,8 @@
-//! Finds the installed programs that a server scenario needs.
+//! Finds the installed programs that a scenario needs.
 
 use std::path::{Path, PathBuf};
 
-use workloads::scenario::deployment::Deployment;
+use workloads::Scenario;
 
 use crate::supervisor::find_in_path;
 
@@ -25,11 +25,10 @@ pub struct MissingPackages {
 /// # Errors
 ///
 /// Returns the packages whose command or file does not exist.
-pub fn check_packages(deployment: &Deployment) -> Result<(), MissingPackages> {
-    let exists = |file: &Path| {
-        file.is_absolute() && file.exists() || find_command(file, deployment).is_some()
-    };
-    let all = deployment.packages.clone().into_iter();
+pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
+    let exists =
+        |file: &Path| file.is_absolute() && file.exists() || find_command(file, scenario).is_some();
+    let all = scenario.packages.clone().into_iter();
     let (packages, files): (Vec<_>, _) = all.filter(|(_, it)| !exists(Path::new(it))).unzip();
     match packages.is_empty() {
         true => Ok(()),
@@ -38,16 +37,14 @@ pub fn check_packages(deployment: &Deployment) -> Result<(), MissingPackages> {
 }
 
 /// Returns the executables of a scenario, and the files in `dir` that their arguments name.
-pub(in crate::run) fn program_files(deployment: &Deployment, dir: Option<&Path>) -> Vec<PathBuf> {
+pub(in crate::run) fn program_files(scenario: &Scenario, dir: Option<&Path>) -> Vec<PathBuf> {
     let dir = dir.and_then(|dir| std::path::absolute(dir).ok());
-    let servers = deployment.processes.iter().map(|it| &it.command);
-    let steps = deployment.prepare.iter().map(|it| &it.command);
     let mut files = Vec::new();
-    for command in servers.chain(steps).chain([&deployment.adapter.command]) {
+    for command in scenario.commands(false) {
         files.extend(
             command
                 .first()
-                .and_then(|it| find_command(it.as_ref(), deployment)),
+                .and_then(|it| find_command(it.as_ref(), scenario)),
         );
         let named = command
             .iter()
@@ -60,11 +57,11 @@ pub(in crate::run) fn program_files(deployment: &Deployment, dir: Option<&Path>)
 }
 
 /// Looks up a command without a directory in `PATH`, and then in the scenario's `path`.
-pub(super) fn find_command(name: &Path, deployment: &Deployment) -> Option<PathBuf> {
+pub(super) fn find_command(name: &Path, scenario: &Scenario) -> Option<PathBuf> {
     if name.to_string_lossy().contains('/') {
         return None;
     }
-    let dirs = deployment.search_path.iter().flat_map(|it| expand_star(it));
+    let dirs = scenario.search_path.iter().flat_map(|it| expand_star(it));
     // Debian installs many servers here, and leaves it out of the `PATH` of ordinary users.
     let mut files = dirs.chain(["/usr/sbin".into()]).map(|dir| dir.join(name));
     find_in_path(name, Path::new("/")).or_else(|| files.find(|file| file.is_file()))

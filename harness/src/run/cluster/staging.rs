@@ -1,51 +1,70 @@
-//! Copies the programs into the run directory, so that their output stays there and files from an
-//! earlier run are not mistaken for results.
+//! Fills the root directories of a run. The programs work in copies, so that their output stays in
+//! the run directory and files from an earlier run are not mistaken for results.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
-use workloads::scenario::{CheckTarget, FixtureFile, Scenario};
+use workloads::Scenario;
+use workloads::scenario::CheckTarget;
 
+use super::Root;
+use super::build::BuiltTree;
+use super::programs::Programs;
 use crate::supervisor::copy_tree;
 
-/// Creates the programs directory `to`, as a copy of `from` or as an empty directory.
+/// Fills `to` with the result of the root's steps, or else with the project if it is that root.
 ///
-/// If `has_program_override` is set, `--bin` replaces all background processes, and their
-/// directories are created if missing. The scenario's input files are written. Files that checks
-/// read are removed, because the programs must create them.
-pub(super) fn stage_programs(
-    from: Option<&Path>,
+/// The directories of processes that `--bin` replaces are created if they are missing. Files that
+/// checks read are removed, because the programs must create them. The input files are written.
+pub(super) fn stage(
+    programs: &Programs<'_>,
+    root: Root,
+    built: Option<&BuiltTree>,
     to: &Path,
-    scenario: &Scenario,
-    has_program_override: bool,
 ) -> io::Result<()> {
-    match from {
-        Some(from) => copy_tree(from, to)?,
-        None => fs::create_dir_all(to)?,
-    }
-    let copies = scenario.processes.iter().filter_map(|p| p.copy.as_ref());
-    for copy in copies.collect::<BTreeSet<_>>() {
-        // `create_dir` fails if the submission already has an entry with this name. That entry
-        // could be a symlink to anywhere, so it must not be reused.
-        fs::create_dir(to.join(copy))?;
-        if let Some(from) = from {
-            copy_tree(from, &to.join(copy))?;
+    let project = programs.project().filter(|_| root == Root::Project);
+    let from = built
+        .map(BuiltTree::programs_dir)
+        .or(project.map(Path::to_owned));
+    let copy_to = |to: &Path| from.as_ref().map_or(Ok(()), |from| copy_tree(from, to));
+    fs::create_dir_all(to)?;
+    copy_to(to)?;
+    let mut files = programs.files(root);
+    if root == Root::Project {
+        for copy in copies(programs.scenario) {
+            // `create_dir` fails if the submission already has an entry with this name. That entry
+            // could be a symlink to anywhere, so it must not be reused.
+            fs::create_dir(to.join(copy))?;
+            copy_to(&to.join(copy))?;
+        }
+        let processes = programs.layout.processes.iter().enumerate();
+        let replaced = processes.filter(|(index, _)| programs.is_replaced(*index));
+        for dir in replaced.filter_map(|(_, process)| process.dir.as_ref()) {
+            fs::create_dir_all(to.join(dir))?;
+        }
+        for check in &programs.scenario.checks {
+            match &check.target {
+                CheckTarget::File { path, .. } if !files.contains_key(path) => {
+                    remove_if_exists(path, to)?
+                }
+                _ => {}
+            }
         }
     }
-    let background = scenario.processes.iter().filter(|p| p.is_background);
-    for process in background.filter(|_| has_program_override) {
-        fs::create_dir_all(to.join(&process.dir))?;
-    }
-    for check in &scenario.checks {
-        if let CheckTarget::File { path, .. } = &check.target {
-            remove_if_exists(path, to)?;
-        }
-    }
-    for file in &scenario.files {
-        write_input_file(file, to, scenario)?;
-    }
-    Ok(())
+    files.retain(|path, _| built.is_none_or(|built| !built.files.contains(path)));
+    write_files(programs, root, &files, to)
+}
+
+fn copies(scenario: &Scenario) -> BTreeSet<&String> {
+    scenario.processes.iter().flat_map(|it| &it.copy).collect()
+}
+
+/// Returns whether `path` is in one of the separate copies of the project.
+pub(super) fn is_in_copy(scenario: &Scenario, path: &str) -> bool {
+    copies(scenario)
+        .iter()
+        .any(|it| Path::new(path).starts_with(it))
 }
 
 /// Removes a file if it exists. Fails if a symlink in the submission leads outside `to`.
@@ -65,41 +84,60 @@ fn remove_if_exists(file: &str, to: &Path) -> io::Result<()> {
     }
 }
 
-/// Writes an input file of the scenario. Does nothing if the directory of its program is missing,
-/// which is reported later.
-pub(super) fn write_input_file(
-    file: &FixtureFile,
+/// Writes input files to `to`, the directory of `root`. Skips a file if the directory of its
+/// program is missing, which is reported later.
+pub(super) fn write_files(
+    programs: &Programs<'_>,
+    root: Root,
+    files: &BTreeMap<String, String>,
     to: &Path,
-    scenario: &Scenario,
 ) -> io::Result<()> {
-    let mut dirs = scenario.processes.iter().map(|process| &process.dir);
-    if dirs.any(|dir| Path::new(&file.path).starts_with(dir) && !to.join(dir).is_dir()) {
-        return Ok(());
+    let dirs = programs.layout.processes.iter().flat_map(|it| &it.dir);
+    let missing =
+        Vec::from_iter(dirs.filter(|dir| root == Root::Project && !to.join(dir).is_dir()));
+    for (name, text) in files {
+        if missing.iter().all(|dir| !Path::new(name).starts_with(dir)) {
+            let path = to.join(name);
+            fs::create_dir_all(path.parent().unwrap_or(to))?;
+            remove_if_exists(name, to)?;
+            fs::write(path, text)?;
+        }
     }
-    let path = to.join(&file.path);
-    fs::create_dir_all(path.parent().unwrap_or(to))?;
-    remove_if_exists(&file.path, to)?;
-    fs::write(path, &file.text)
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::supervisor::Program;
 
-    fn copy(from: &Path, to: &Path, scenario: &Scenario) -> io::Result<()> {
-        stage_programs(Some(from), to, scenario, false)
+    fn stage_project(given: Program, to: &Path, text: &str) -> io::Result<()> {
+        let scenario = workloads::load_scenario("s.toml", text).expect("valid scenario");
+        let layout = scenario.layout(&scenario.options).expect("a layout");
+        stage(
+            &Programs::new(scenario, &layout, given),
+            Root::Project,
+            None,
+            to,
+        )
+    }
+
+    fn copy(from: &Path, to: &Path, text: &str) -> io::Result<()> {
+        stage_project(
+            Program::default().with_cluster_dir(Some(from.into())),
+            to,
+            text,
+        )
     }
 
     #[test]
     fn creates_directories_for_replaced_processes() {
         let to = tempfile::tempdir().expect("create temp dir");
-        let scenario = Scenario::parse(
-            "[scenario]\nname='s'\nworkload='quorum-kv'\n\
-             [[process]]\nname='a'\ncommand=['x']\nports=1\n\
-             [[process]]\nname='b'\ncommand=['x']\n",
-        );
+        let scenario = "[scenario]\nname='s'\nworkload='quorum-kv'\n\
+                        [[process]]\nname='a'\ncommand=['x']\nports=1\n\
+                        [[process]]\nname='b'\ncommand=['x']\n";
         let to = to.path().join("copy");
-        stage_programs(None, &to, &scenario.expect("valid scenario"), true).expect("create");
+        stage_project(Program::new("node", &[]), &to, scenario).expect("create");
         assert!(to.join("a").is_dir(), "a runs in the background");
         assert!(!to.join("b").exists(), "b runs in the foreground");
     }
@@ -119,11 +157,9 @@ mod tests {
             fs::create_dir_all(path.parent().expect("has a parent")).expect("create");
             fs::write(path, file).expect("write");
         }
-        let scenario = Scenario::parse(
-            "[scenario]\nname='s'\n[[process]]\nname='client'\ncommand=['x']\n[[check]]\n\
-             name='c'\nfile='client/result.txt'\nequals='x'\n",
-        );
-        copy(from.path(), &to, &scenario.expect("valid scenario")).expect("copy");
+        let scenario = "[scenario]\nname='s'\n[[process]]\nname='client'\ncommand=['x']\n[[check]]\n\
+             name='c'\nfile='client/result.txt'\nequals='x'\n";
+        copy(from.path(), &to, scenario).expect("copy");
         let exists = |file: &str| to.join(file).exists();
         assert!(exists("client/main.go"));
         assert!(
@@ -137,22 +173,17 @@ mod tests {
         );
     }
 
-    /// Returns a scenario with an input file for the program in `server`.
-    fn scenario_with_file() -> Scenario {
-        let scenario = Scenario::parse(
-            "[scenario]\nname='s'\n[[process]]\nname='server'\ncommand=['x']\n\
-             [[file]]\npath='server/files/a.txt'\ntext='given'\n\
-             [[check]]\nname='c'\nprocess='server'\nexit=0\n",
-        );
-        scenario.expect("valid scenario")
-    }
+    /// A scenario with an input file for the program in `server`.
+    const WITH_FILE: &str = "[scenario]\nname='s'\n[[process]]\nname='server'\ncommand=['x']\n\
+                             [[file]]\npath='server/files/a.txt'\ntext='given'\n\
+                             [[check]]\nname='c'\nprocess='server'\nexit=0\n";
 
     #[test]
     fn input_files_replace_existing_files() {
         let from = tempfile::tempdir().expect("create temp dir");
         let to = tempfile::tempdir().expect("create temp dir");
         let (empty, full) = (to.path().join("empty"), to.path().join("full"));
-        copy(from.path(), &empty, &scenario_with_file()).expect("copy");
+        copy(from.path(), &empty, WITH_FILE).expect("copy");
         assert!(
             !empty.join("server").exists(),
             "a missing program stays missing"
@@ -161,7 +192,7 @@ mod tests {
         fs::write(&other, "mine").expect("write");
         fs::create_dir_all(from.path().join("server/files")).expect("create");
         std::os::unix::fs::symlink(&other, from.path().join("server/files/a.txt")).expect("create");
-        copy(from.path(), &full, &scenario_with_file()).expect("copy");
+        copy(from.path(), &full, WITH_FILE).expect("copy");
         let read = |path: &Path| fs::read_to_string(path).expect("read file");
         assert_eq!(read(&full.join("server/files/a.txt")), "given");
         assert_eq!(read(&other), "mine", "nothing is written through a link");
@@ -175,7 +206,7 @@ mod tests {
         fs::create_dir_all(from.path().join("server")).expect("create");
         let files = from.path().join("server/files");
         std::os::unix::fs::symlink(outside.path(), files).expect("create");
-        let copied = copy(from.path(), &to.path().join("copy"), &scenario_with_file());
+        let copied = copy(from.path(), &to.path().join("copy"), WITH_FILE);
         assert!(
             copied
                 .expect_err("symlink is rejected")
@@ -186,10 +217,8 @@ mod tests {
         // A file behind the symlink must not be deleted as a stale result either.
         fs::write(outside.path().join("a.txt"), "mine").expect("write");
         let checked = "[[check]]\nname='d'\nfile='server/files/a.txt'\nequals='x'\n";
-        let scenario = format!("{}{checked}", scenario_with_file().text);
-        let scenario = Scenario::parse(&scenario).expect("valid scenario");
         let second_copy = to.path().join("again");
-        assert!(stage_programs(Some(from.path()), &second_copy, &scenario, false).is_err());
+        assert!(copy(from.path(), &second_copy, &format!("{WITH_FILE}{checked}")).is_err());
         assert!(outside.path().join("a.txt").exists());
     }
 }

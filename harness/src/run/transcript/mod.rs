@@ -14,14 +14,14 @@ use results::run_dir::remove_tree;
 use workloads::event::{Language, StartError};
 use workloads::random::Seed;
 use workloads::suite::transcript::{Case, TranscriptResult};
-use workloads::{RunOptions, resolve_workload};
+use workloads::{RunOptions, resolve_scenario};
 
 use super::clock::select_clock;
 use super::host::Host;
 use super::{ClockMode, RunError};
 use crate::driver::cancellation::Cancellation;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
-use crate::engine::ScriptEnd;
+use crate::engine::{ScriptEnd, Setup};
 use crate::plan::Plan;
 use crate::supervisor::{ExitStatus, NodeLimits, Program, StopReason};
 
@@ -75,9 +75,10 @@ pub async fn run_transcript(
     cancellation: &mut Cancellation,
 ) -> Result<TranscriptRun, RunError> {
     let (started, plan) = (Instant::now(), plan_for(case)?);
-    let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
+    let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
     // A program must not see the files of an earlier case.
-    plan.node_ids
+    plan.layout
+        .ids
         .iter()
         .try_for_each(|id| remove_tree(&dir.join(id)))?;
     let program_of = |id| {
@@ -87,18 +88,19 @@ pub async fn run_transcript(
     };
     let spec = RunSpec {
         plan: &plan,
-        workload,
-        programs: plan.node_ids.iter().map(program_of).collect(),
+        scenario,
+        programs: plan.layout.ids.iter().map(program_of).collect(),
         nodes_dir: dir,
         limits: NodeLimits {
             max_cpu_time: cancellation.limits.cpu_limit(NOMINAL_DURATION_S),
             ..NodeLimits::default()
         },
         script: Some(case),
-        cluster: None,
+        host_dirs: Vec::new(),
+        setup: Setup::Ready,
     };
     cancellation.start_run(NOMINAL_DURATION_S);
-    let mut host = Host::open(select_clock(clock, &plan)?, &plan, workload, dir).await?;
+    let mut host = Host::open(select_clock(clock, &plan, scenario)?, &plan, dir).await?;
     let mut cause = None;
     let stop = StopHandle {
         cancellation,
@@ -108,7 +110,7 @@ pub async fn run_transcript(
     let (output, end) = outcome.script.expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
     if cause.is_none() && result.verdict == Verdict::Invalid {
-        cause = StopReason::detect_full_disk(host.work_dir().unwrap_or(dir));
+        cause = StopReason::detect_full_disk(host.work_dir(0).unwrap_or(dir));
     }
     // The files only help with debugging, so the result stands without them.
     let _ = host.close();
@@ -144,7 +146,7 @@ fn plan_for(case: &Case) -> Result<Plan, RunError> {
         ..RunOptions::default()
     };
     let mut plan = Plan::generate(Vec::new(), Seed(0), options)?;
-    plan.node_ids = if case.nodes.is_empty() {
+    plan.layout.ids = if case.nodes.is_empty() {
         vec!["program".to_owned()]
     } else {
         case.nodes.clone()

@@ -9,7 +9,7 @@ use harness::plan::Plan;
 use serde_json::{Value, json};
 use workloads::checks::RunReport;
 use workloads::event::MessageEventKind;
-use workloads::{Event, resolve_workload};
+use workloads::{Event, resolve_scenario};
 
 const TIMER_INTERVAL_NS: u64 = 250_000_000;
 
@@ -76,7 +76,7 @@ impl<'a> SimulatedCluster<'a> {
         Self {
             plan,
             behavior,
-            nodes: plan.node_ids.iter().map(|_| Node::default()).collect(),
+            nodes: plan.layout.ids.iter().map(|_| Node::default()).collect(),
             lines: VecDeque::new(),
             updates_by_message: BTreeMap::new(),
             next_msg_id: 0,
@@ -86,7 +86,7 @@ impl<'a> SimulatedCluster<'a> {
     /// Returns how many times `node` has applied the update of the client request whose message ID
     /// is `request`.
     pub(super) fn apply_count(&self, node: &str, request: u64) -> usize {
-        let node = self.plan.node_ids.iter().position(|id| id == node);
+        let node = self.plan.layout.ids.iter().position(|id| id == node);
         let applied = self.nodes[node.expect("a node")].applied.iter();
         applied.filter(|update| update.0 == request).count()
     }
@@ -98,7 +98,7 @@ impl<'a> SimulatedCluster<'a> {
             language: None,
             max_lines_per_second: None,
         };
-        let workload = resolve_workload(&self.plan.options).expect("a workload");
+        let workload = resolve_scenario(&self.plan.options).expect("a workload");
         let mut engine = Engine::new(self.plan, workload, limits);
         let (mut out, mut starting, mut carried) = (Vec::new(), Vec::new(), Vec::new());
         let (mut now_ns, mut timer_ns) = (0, TIMER_INTERVAL_NS);
@@ -144,7 +144,7 @@ impl<'a> SimulatedCluster<'a> {
     }
 
     fn write(&mut self, node: usize, dest: &Value, body: &Value, updates: &[Update]) {
-        let line = json!({"src": self.plan.node_ids[node], "dest": dest, "body": body});
+        let line = json!({"src": self.plan.layout.ids[node], "dest": dest, "body": body});
         self.lines
             .push_back((node, line.to_string(), updates.to_vec()));
     }
@@ -162,7 +162,7 @@ impl<'a> SimulatedCluster<'a> {
         if self.behavior.replication == Replication::RetryOnce {
             body["update"] = json!(updates[0].0);
         }
-        self.write(node, &json!(self.plan.node_ids[peer]), &body, updates);
+        self.write(node, &json!(self.plan.layout.ids[peer]), &body, updates);
     }
 
     fn peers(&self, node: usize) -> Vec<usize> {
@@ -179,7 +179,8 @@ impl<'a> SimulatedCluster<'a> {
         let kind = body["type"].as_str().expect("a type");
         let from = self
             .plan
-            .node_ids
+            .layout
+            .ids
             .iter()
             .position(|id| message["src"] == *id);
         let mut response = json!({"type": format!("{kind}_ok"), "in_reply_to": body["msg_id"]});
@@ -261,7 +262,7 @@ impl<'a> SimulatedCluster<'a> {
             if self.behavior.is_chatty && self.nodes[node].is_up {
                 self.next_msg_id += 1;
                 let ping = json!({"type": "ping", "seq": self.next_msg_id});
-                self.write(node, &json!(self.plan.node_ids[peer]), &ping, &[]);
+                self.write(node, &json!(self.plan.layout.ids[peer]), &ping, &[]);
             }
             if !unsent.is_empty() {
                 self.send(node, peer, &unsent);

@@ -1,4 +1,4 @@
-//! The checks of a server scenario: whether the test itself worked, and what it exercised.
+//! The checks of a scenario with an adapter: whether the test itself worked, and what it exercised.
 //!
 //! A history is evidence about a server only if the adapters that recorded it work. If they do not,
 //! or if the cluster never formed, the run is `unknown` and the other checks are discarded.
@@ -19,10 +19,8 @@ use checker::report::{CheckCategory, CheckResult, Step};
 use crate::event::{
     Event, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemCategory,
 };
-use crate::options::RunOptions;
 use crate::rules::RawFields;
-use crate::workload::Workload;
-use crate::workload::scenario::deployment::Deployment;
+use crate::workload::scenario::{Layout, Scenario};
 use faults::FaultLog;
 use outcomes::Outcomes;
 
@@ -43,7 +41,7 @@ pub fn has_server_response(op: &Operation) -> bool {
 
 /// Observes the adapters and the faults of a run. Takes `O(log n)` time per event.
 pub(super) struct AdapterMonitor {
-    deployment: &'static Deployment,
+    has_prepare_steps: bool,
     /// The nodes that have not received any data over TCP.
     silent_nodes: BTreeSet<String>,
     node_count: usize,
@@ -61,18 +59,21 @@ pub(super) struct AdapterMonitor {
 }
 
 impl AdapterMonitor {
-    /// Returns the monitor for a run of `workload`, if that is a server scenario.
-    pub(super) fn new(workload: &Workload, options: &RunOptions) -> Option<Self> {
-        let clients = 1..=options.client_count();
-        Some(Self {
-            deployment: workload.deployment()?,
-            silent_nodes: options.node_ids().into_iter().collect(),
-            node_count: options.node_count,
-            last_data_ns: clients.map(|number| (format!("c{number}"), None)).collect(),
+    /// Returns the monitor for a run of `scenario`, if that has an adapter.
+    pub(super) fn new(scenario: &Scenario, layout: &Layout) -> Option<Self> {
+        scenario.adapter.as_ref().map(|_| Self {
+            has_prepare_steps: !scenario.prepare.is_empty(),
+            silent_nodes: layout.ids[..layout.node_count].iter().cloned().collect(),
+            node_count: layout.node_count,
+            last_data_ns: layout
+                .clients
+                .iter()
+                .map(|it| (it.name.clone(), None))
+                .collect(),
             responder_data_ns: None,
             failure: None,
             has_formed: false,
-            outcomes: Outcomes::new(workload),
+            outcomes: Outcomes::new(scenario.workload),
             faults: FaultLog::default(),
             leaders: Vec::new(),
             replacements: 0,
@@ -136,10 +137,9 @@ impl AdapterMonitor {
         if self.failure.is_some() {
             return self.failure.clone();
         } else if !self.has_formed {
-            let step = if self.deployment.prepare.is_empty() {
-                ""
-            } else {
-                ", possibly in [[prepare]]"
+            let step = match self.has_prepare_steps {
+                true => ", possibly in [[prepare]]",
+                false => "",
             };
             return Some(format!(
                 "The run was stopped before the cluster formed{step}."
@@ -201,15 +201,10 @@ impl AdapterMonitor {
             return;
         }
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
-            let mut explanations = self.deployment.explanations.iter();
-            let explanation = explanations.find(|(kind, _)| *kind == anomaly.kind);
             let faults = self.faults.describe_between(&anomaly.ops);
-            let texts = faults
-                .into_iter()
-                .chain(explanation.map(|(_, text)| text.clone()));
             anomaly
                 .steps
-                .extend(texts.map(|text| Step { text, edge: None }));
+                .extend(faults.map(|text| Step { text, edge: None }));
         }
         let summary = "The cluster formed, and served the adapters.";
         results.insert(

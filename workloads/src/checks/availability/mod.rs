@@ -20,7 +20,7 @@ use crate::monitor::Monitor;
 use crate::options::{Availability, RunOptions};
 use crate::workload::{AvailabilityRule, TXN_CONFLICT, Workload};
 use scope::{AvailabilityScope, FaultState};
-pub(crate) use tally::RequestTally;
+use tally::RequestTally;
 
 /// The name of the check.
 const AVAILABILITY: &str = "availability";
@@ -126,7 +126,7 @@ impl PerKindMonitor {
                 let tally = self.without_faults.entry(kind.clone()).or_default();
                 tally.record(op, is_completed);
             }
-            FaultState::Faulty if error_name(op) == Some("timeout") => {
+            FaultState::Faulty if self.rule.under_faults && error_name(op) == Some("timeout") => {
                 self.blocked.record(op, false);
             }
             FaultState::Faulty => {}

@@ -19,7 +19,7 @@ const DISCOVERY_NS: u64 = 1_000_000_000;
 pub(super) enum FaultState {
     /// No fault was active.
     Healthy,
-    /// A fault was active, and the workload requires availability under faults.
+    /// A fault was active, and the workload or the scenario requires availability during it.
     Faulty,
 }
 
@@ -51,6 +51,8 @@ impl FaultTracker {
 #[derive(Debug)]
 pub(super) struct AvailabilityScope {
     under_faults: bool,
+    /// The nodes that no fault of the run excuses.
+    always_available: Vec<String>,
     /// Whether failures of Maelstrom's services are injected. If so, every request is allowed to
     /// fail.
     has_service_failures: bool,
@@ -67,6 +69,11 @@ impl AvailabilityScope {
     pub(super) fn new(rule: &AvailabilityRule, options: &RunOptions) -> Self {
         Self {
             under_faults: rule.under_faults,
+            // Random faults can leave any node without a quorum.
+            always_available: match options.has_faults() || options.loss > 0.0 {
+                true => Vec::new(),
+                false => rule.during_scheduled_faults.clone(),
+            },
             has_service_failures: options.service_failure > 0.0,
             faults: FaultTracker {
                 // `--loss` lasts for the whole run.
@@ -103,8 +110,12 @@ impl AvailabilityScope {
         if request.is_final || self.has_service_failures {
             return None;
         }
-        if self.under_faults {
-            let own = self.node_faults.get(&request.node);
+        let is_always_available = self.always_available.contains(&request.node);
+        if self.under_faults || is_always_available {
+            let own = self
+                .node_faults
+                .get(&request.node)
+                .filter(|_| !is_always_available);
             return match self.faults.overlaps(request, 0) {
                 _ if own.is_some_and(|faults| faults.overlaps(request, GRACE_NS)) => None,
                 true => Some(FaultState::Faulty),

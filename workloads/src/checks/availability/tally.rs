@@ -15,7 +15,7 @@ const MAX_ERROR_CHARS: usize = 100;
 
 /// Completion and error counts for a group of requests.
 #[derive(Debug, Default)]
-pub(crate) struct RequestTally {
+pub(super) struct RequestTally {
     total: u64,
     /// The number of failed requests and the first error, by error name.
     errors: BTreeMap<String, (u64, OpError)>,
@@ -25,7 +25,7 @@ pub(crate) struct RequestTally {
 
 impl RequestTally {
     /// Counts a request, and records its error unless it was completed.
-    pub(crate) fn record(&mut self, op: &Operation, is_completed: bool) {
+    pub(super) fn record(&mut self, op: &Operation, is_completed: bool) {
         self.total += 1;
         let Some(error) = op.completion.error.as_ref().filter(|_| !is_completed) else {
             return;
@@ -67,7 +67,7 @@ impl RequestTally {
     /// Returns an anomaly if too many requests failed. `threshold` is the fraction that must
     /// complete. The summary names the group with `requests`, such as "read requests", and appends
     /// `conditions`, such as " with no fault active".
-    pub(crate) fn violation(
+    pub(super) fn violation(
         &self,
         threshold: f64,
         requests: &str,

@@ -5,15 +5,15 @@ use checker::formatting::format_list;
 use crate::event::{CheckFailure, ExitStatus, PartialResponse, TaskOutcome};
 use crate::workload::scenario::{Check, CheckTarget};
 
-/// Describes the failure, followed by the check's own explanation.
-pub(super) fn describe_failure(check: &Check, failure: &CheckFailure) -> String {
+/// Describes the failure of a check on `process`, followed by the check's own explanation.
+pub(super) fn describe_failure(check: &Check, process: &str, failure: &CheckFailure) -> String {
     let target = &check.target;
     let message = match failure {
         CheckFailure::Forbidden => Some(format!(
             "Forbidden outcome: {}.",
-            describe_condition(target)
+            describe_condition(target, process)
         )),
-        _ => describe_unmet_condition(target, failure),
+        _ => describe_unmet_condition(target, process, failure),
     };
     // A failure fits its check, unless the files of a recorded run were edited.
     let message = message.unwrap_or_else(|| format!("Failed with {}.", failure.kind()));
@@ -23,12 +23,11 @@ pub(super) fn describe_failure(check: &Check, failure: &CheckFailure) -> String 
     }
 }
 
-fn describe_condition(target: &CheckTarget) -> String {
+fn describe_condition(target: &CheckTarget, process: &str) -> String {
     match target {
         CheckTarget::File { path, expected } => format!("{path} has {}", expected.describe()),
-        CheckTarget::Exit { process, code } => format!("{process} exited with code {code}"),
+        CheckTarget::Exit(code) => format!("{process} exited with code {code}"),
         CheckTarget::Http {
-            process,
             path,
             status,
             expected,
@@ -47,13 +46,17 @@ fn describe_condition(target: &CheckTarget) -> String {
     }
 }
 
-fn describe_unmet_condition(target: &CheckTarget, failure: &CheckFailure) -> Option<String> {
+fn describe_unmet_condition(
+    target: &CheckTarget,
+    process: &str,
+    failure: &CheckFailure,
+) -> Option<String> {
     Some(match (target, failure) {
         (CheckTarget::File { path, expected }, CheckFailure::WrongFile(mismatch)) => {
             format!("{path}: {}.", expected.describe_mismatch(mismatch))
         }
         (CheckTarget::File { path, .. }, _) => describe_missing_file(path, failure)?,
-        (CheckTarget::Exit { process, code }, CheckFailure::WrongExit(outcome)) => {
+        (CheckTarget::Exit(code), CheckFailure::WrongExit(outcome)) => {
             format!("{process} {}.", describe_task(outcome, *code))
         }
         (CheckTarget::Traffic(all), CheckFailure::NoTraffic(index)) => {
@@ -61,7 +64,6 @@ fn describe_unmet_condition(target: &CheckTarget, failure: &CheckFailure) -> Opt
         }
         (
             CheckTarget::Http {
-                process,
                 path,
                 status,
                 expected,

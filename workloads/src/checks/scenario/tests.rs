@@ -1,5 +1,6 @@
-//! Tests that load a scenario as a workload, and run its checks on handwritten events.
+//! Tests that run the checks of a scenario on handwritten events.
 
+use checker::Verdict;
 use checker::testing::{TestEvent, TestHistory};
 use protocol::Reply;
 use serde_json::{Value, json};
@@ -9,10 +10,9 @@ use crate::checks::RunChecks;
 use crate::client::generator::{ClientContext, OpOutcome, RunSetup};
 use crate::client::http::decode_response;
 use crate::event::{CheckFailure, FaultSpec, MessageEvent, MessageEventKind, NodeEvent};
-use crate::loader::registry::load_workload;
+use crate::loader::scenarios::load_scenario;
 use crate::options::{Fault, RunOptions};
 use crate::random::Seed;
-use crate::workload::Workload;
 
 const PROCESSES: &str = "[[process]]\nname='n0'\ncommand=['x']\nlisten=[80]\n\
                          [[process]]\nname='n1'\ncommand=['x']\nlisten=[80]\n";
@@ -35,24 +35,31 @@ invoke = { method = "GET", path = "/total" }
 ok = { status = 200, body = { total = "{value}" } }
 "#;
 
-fn load(rest: &str) -> &'static Workload {
+fn load(rest: &str) -> &'static Scenario {
     let text = format!("[scenario]\nname='s'\n{rest}{PROCESSES}");
-    load_workload("s.toml", &text).unwrap_or_else(|errors| panic!("{errors}"))
+    load_scenario("s.toml", &text).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 fn with_counter(workload: &str) -> String {
     format!("workload='counter.toml'\n[embedded]\nworkload='''{workload}'''\n")
 }
 
-fn check_with(workload: &Workload, options: &RunOptions, events: &[Event]) -> Vec<CheckResult> {
-    let node_ids = &["n0", "n1"].map(String::from);
-    let mut checks = RunChecks::new(workload, &RunSetup { options, node_ids });
+fn check_with(
+    scenario: &'static Scenario,
+    options: &RunOptions,
+    events: &[Event],
+) -> Vec<CheckResult> {
+    let mut checks = RunChecks::new(
+        scenario,
+        options,
+        &scenario.layout(options).expect("a layout"),
+    );
     events.iter().for_each(|event| checks.on_event(event));
     checks.finish().checks
 }
 
-fn check(workload: &Workload, events: &[Event]) -> Vec<CheckResult> {
-    check_with(workload, &workload.options, events)
+fn check(scenario: &'static Scenario, events: &[Event]) -> Vec<CheckResult> {
+    check_with(scenario, &scenario.options, events)
 }
 
 fn checked(index: usize, has_passed: bool) -> Event {
@@ -71,13 +78,33 @@ fn node_event(kind: NodeEventKind) -> Event {
     })
 }
 
+fn to_events(history: TestHistory) -> impl Iterator<Item = Event> {
+    history.into_events().into_iter().map(|event| match event {
+        TestEvent::Invoke(invocation) => Event::Invoke(Box::new(invocation)),
+        TestEvent::Complete(op) => Event::Complete(Box::new(op)),
+    })
+}
+
+fn response(id: u64, kind: MessageEventKind, body: &Value) -> Event {
+    Event::Message(MessageEvent {
+        time_ns: 0,
+        id,
+        kind,
+        src: "n0".into(),
+        dest: "c1".into(),
+        is_internal: false,
+        body: serde_json::value::to_raw_value(body).unwrap().into(),
+        note: None,
+    })
+}
+
 fn names(checks: &[CheckResult]) -> Vec<&str> {
     checks.iter().map(|check| check.name.as_str()).collect()
 }
 
 #[test]
 fn score_sums_passed_checks_unless_the_run_is_void() {
-    let score = |events: &[Event]| cluster_score(&check(load(CHECKS), events));
+    let score = |events: &[Event]| Score::total(&check(load(CHECKS), events));
     let [a, b] = [0, 1].map(|index| move |has_passed| checked(index, has_passed));
     assert_eq!(score(&[a(true), b(true)]), (5, 5));
     assert_eq!(score(&[a(true), b(false)]), (2, 5));
@@ -110,30 +137,13 @@ fn checks_follow_start_and_crash_even_if_one_is_skipped() {
 }
 
 #[test]
-fn processes_without_needs_are_fully_connected() {
-    let scenario = load(CHECKS).scenario.expect("the workload is a scenario");
-    assert!(scenario.links().eq([("n0", "n1"), ("n1", "n0")]));
-}
-
-#[test]
 fn rule_applies_to_http_messages() {
     let workload = load(&format!(
         "{CHECKS}[rule.ok]\ntitle='No errors'\nwhen={{status=500}}\nat_most=0\n"
     ));
     let verdict = |status: u16| {
-        let response = Event::Message(MessageEvent {
-            time_ns: 0,
-            id: 0,
-            kind: MessageEventKind::Send,
-            src: "n0".into(),
-            dest: "n1".into(),
-            is_internal: true,
-            body: serde_json::value::to_raw_value(&decode_response(status, &[], b""))
-                .unwrap()
-                .into(),
-            note: None,
-        });
-        let checks = check(workload, &[response]);
+        let body = decode_response(status, &[], b"").into();
+        let checks = check(workload, &[response(0, MessageEventKind::Send, &body)]);
         assert_eq!(names(&checks), ["start", "crash", "a", "b", "ok"]);
         checks[4].verdict
     };
@@ -142,7 +152,7 @@ fn rule_applies_to_http_messages() {
 
 #[test]
 fn http_workload_file_generates_and_interprets_operations() {
-    let workload = load(&with_counter(COUNTER));
+    let workload = load(&with_counter(COUNTER)).workload;
     let (options, node_ids) = (&workload.options, &["n0", "n1"].map(String::from));
     let mut generator = workload.generator(&RunSetup { options, node_ids });
     let mut random = Seed(1).stream("clients");
@@ -172,40 +182,90 @@ fn http_workload_file_generates_and_interprets_operations() {
 }
 
 #[test]
-fn model_of_http_workload_file_decides_the_points() {
+fn failed_check_of_the_workload_voids_the_points() {
     let score = |total: i64| {
         let mut history = TestHistory::new();
         history.ok("n0", "add", 2, 2);
         history.ok("n0", "read", Value::Null, total);
-        let events = history.into_events().into_iter().map(|event| match event {
-            TestEvent::Invoke(invocation) => Event::Invoke(Box::new(invocation)),
-            TestEvent::Complete(op) => Event::Complete(Box::new(op)),
-        });
-        cluster_score(&check(
-            load(&with_counter(COUNTER)),
+        let outcomes = [checked(0, true), checked(1, true)];
+        let events = to_events(history).chain(outcomes);
+        Score::total(&check(
+            load(&(with_counter(COUNTER) + CHECKS)),
             &events.collect::<Vec<_>>(),
         ))
     };
-    assert_eq!([2, 3].map(score), [(10, 10), (0, 10)]);
+    assert_eq!([2, 3].map(score), [(5, 5), (0, 5)]);
+}
+
+/// Returns the outcome of a `quorum-kv` operation `f` that gets this response.
+fn quorum_outcome(f: &str, status: u16, body: &str) -> OpOutcome {
+    let workload = load("workload='quorum-kv'\n").workload;
+    let (options, node_ids) = (&workload.options, &["n0".to_owned()]);
+    let mut generator = workload.generator(&RunSetup { options, node_ids });
+    generator.set_read_share(0, f64::from(f == "read"));
+    let client = ClientContext {
+        slot: 0,
+        node: 0,
+        nodes_communicate: true,
+    };
+    let op = generator
+        .next(client, &mut Seed(1).stream("ops"))
+        .expect("an operation");
+    assert_eq!(op.f, f);
+    let reply = Reply::new(decode_response(status, &[], body.as_bytes()));
+    generator.interpret_response(client, &op, &reply)
 }
 
 #[test]
-fn rejects_unusable_workload_files() {
-    let mixed = COUNTER.replace(r#"method = "GET", path = "/total""#, r#"type = "read""#);
-    for (rest, expected) in [
-        (
-            "workload='counter.toml'\n".to_owned(),
-            "no such workload file",
-        ),
-        (with_counter("[scenario]\n"), "is a scenario"),
-        (with_counter(&mixed), "this workload uses HTTP"),
-        (
-            with_counter(COUNTER) + "[workload]\nread_share=1\n",
-            "applies only to quorum-kv",
-        ),
+fn quorum_responses_are_classified() {
+    use checker::EventKind::{Fail, Info, Ok};
+    for (status, kind) in [
+        (200, Ok),
+        (204, Ok),
+        (404, Fail),
+        (408, Info),
+        (503, Info),
+        (302, Info),
     ] {
-        let text = format!("[scenario]\nname='s'\n{rest}{PROCESSES}");
-        let errors = load_workload("s.toml", &text).expect_err(&rest).to_string();
-        assert!(errors.contains(expected), "{errors}\nlacks {expected}");
+        assert_eq!(quorum_outcome("write", status, "").kind(), kind, "{status}");
     }
+    for (status, body, value) in [
+        (200, r#"{"value":"a","version":{"n":1}}"#, json!("a")),
+        (200, r#"{"value":null}"#, Value::Null),
+        (200, r#"{"value":"","version":""}"#, Value::Null),
+        (404, "", Value::Null),
+    ] {
+        assert_eq!(
+            quorum_outcome("read", status, body),
+            OpOutcome::Ok(value),
+            "{body}"
+        );
+    }
+    for (status, body) in [(200, "a"), (200, r#"{"v":"a"}"#), (503, "")] {
+        assert_ne!(quorum_outcome("read", status, body).kind(), Ok, "{body}");
+    }
+}
+
+#[test]
+fn two_values_with_one_version_are_a_tie() {
+    let anomalies = |versions: [u64; 2]| {
+        let mut history = TestHistory::new();
+        history.ok("n0", "write", "a", "a");
+        history.ok("n1", "write", "b", "b");
+        let (mut events, mut versions) = (Vec::new(), (0..).zip(versions));
+        for mut event in to_events(history) {
+            if let Event::Complete(op) = &mut event {
+                let (id, version) = versions.next().expect("two operations");
+                let body = json!({"status": 200, "body": {"version": version}});
+                op.completion.message = Some(id);
+                events.push(response(id, MessageEventKind::Deliver, &body));
+            }
+            events.push(event);
+        }
+        let checks = check(load("workload='quorum-kv'\n"), &events);
+        let check = checks.into_iter().find(|it| it.name == "versions");
+        check.expect("the workload has versions").anomalies
+    };
+    assert_eq!(anomalies([1, 2]), []);
+    insta::assert_snapshot!(anomalies([1, 1])[0].summary, @r#"Version conflict: two values have version 1. n0 assigned that version to "a" (op 1), and n1 assigned that version to "b" (op 3)."#);
 }

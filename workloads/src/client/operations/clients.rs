@@ -42,6 +42,8 @@ type BoundOp = (usize, OwnedBindings);
 #[derive(Default)]
 struct ClientState {
     name: String,
+    /// The fraction of read-only operations, if it overrides the shares of the workload.
+    read_share: Option<f64>,
     pending: Option<BoundOp>,
     /// Whether the pending request should be sent again after it succeeds.
     should_resend: bool,
@@ -101,16 +103,6 @@ impl TemplateGenerator {
         ops.filter(move |(_, op)| op.after == after && op.share > 0.0 && is_allowed(op))
     }
 
-    /// Picks the candidate whose interval contains `point`, when the shares of all candidates are
-    /// laid end to end. Returns `None` if `point` is beyond their sum.
-    fn choose(&self, after: Option<usize>, slot: usize, mut point: f64) -> Option<usize> {
-        let chosen = self.candidates(after, slot).find(|(_, op)| {
-            point -= op.share;
-            point < 0.0
-        });
-        Some(chosen?.0)
-    }
-
     /// Starts an operation, sampling the variables that are not yet bound. Returns `None` if it
     /// needs a value that no response has provided yet.
     fn start_op(
@@ -125,7 +117,7 @@ impl TemplateGenerator {
             bindings.set(
                 name,
                 match *name {
-                    "client" => self.client_name(process.slot).into(),
+                    "client" => self.slots[process.slot].name.as_str().into(),
                     "node" => self.node_ids[process.node].as_str().into(),
                     other => self.builtins.get_or_null(other).clone(),
                 },
@@ -185,7 +177,7 @@ impl TemplateGenerator {
         let (first, _) = self.candidates(Some(last), process.slot).next()?;
         let index = match self.slots[process.slot].final_ops {
             Some(_) => first,
-            None => self.choose(Some(last), process.slot, random.next_f64())?,
+            None => choose(self.candidates(Some(last), process.slot), random.next_f64())?,
         };
         self.start_op(
             (index, OwnedBindings::default()),
@@ -282,6 +274,19 @@ impl TemplateGenerator {
     }
 }
 
+/// Picks the operation whose interval contains `point`, when the shares of all `candidates` are
+/// laid end to end. Returns `None` if `point` is beyond their sum.
+fn choose<'a>(
+    mut candidates: impl Iterator<Item = (usize, &'a OpDef)>,
+    mut point: f64,
+) -> Option<usize> {
+    let chosen = candidates.find(|(_, op)| {
+        point -= op.share;
+        point < 0.0
+    });
+    Some(chosen?.0)
+}
+
 fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
     match template.fill(bindings) {
         Value::Object(body) => Request { body },
@@ -290,10 +295,6 @@ fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
 }
 
 impl Generator for TemplateGenerator {
-    fn client_name(&self, slot: usize) -> String {
-        self.slots[slot].name.clone()
-    }
-
     fn init_fields(&self, node: usize) -> Body {
         let init = self.operations.init.as_ref();
         let mut body = init.map_or_else(Body::new, |init| {
@@ -320,16 +321,26 @@ impl Generator for TemplateGenerator {
             .collect()
     }
 
+    fn set_read_share(&mut self, slot: usize, share: f64) {
+        self.slots[slot].read_share = Some(share);
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         self.drain_budget += 1;
         self.start_follow_up(process, random).or_else(|| {
-            let shares = || self.candidates(None, process.slot).map(|(_, op)| op.share);
+            let is_read = self.slots[process.slot]
+                .read_share
+                .map(|it| random.random_bool(it));
+            let is_wanted =
+                move |(_, op): &(usize, &OpDef)| is_read.is_none_or(|it| op.is_read_only == it);
+            let candidates = || self.candidates(None, process.slot).filter(is_wanted);
+            let shares = || candidates().map(|(_, op)| op.share);
             let fraction = if shares().count() > 1 {
                 random.next_f64()
             } else {
                 0.0
             };
-            let index = self.choose(None, process.slot, fraction * shares().sum::<f64>())?;
+            let index = choose(candidates(), fraction * shares().sum::<f64>())?;
             self.start_op(
                 (index, OwnedBindings::default()),
                 OwnedBindings::default(),
@@ -429,7 +440,8 @@ impl Generator for TemplateGenerator {
             cause: None,
         };
         let definition = &self.operations.ops[index];
-        if definition.exchange.is_http() {
+        // A node or an adapter may also respond to an HTTP request with an error message.
+        if definition.exchange.is_http() && reply.error_code().is_none() {
             return self.interpret_http(process.slot, (index, bindings), reply);
         }
         let matched = definition.match_response(reply, &bindings);

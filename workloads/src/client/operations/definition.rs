@@ -15,12 +15,12 @@ use crate::syntax::toml_file::leak_single_line;
 pub(super) const BUILTIN_VARIABLES: [VarName; 4] = ["client", "node", "nodes", "topology"];
 
 /// All requests that the clients of a workload send.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Operations {
     /// Additional fields for the `init` message.
     pub(crate) init: Option<Pattern>,
     /// Requests that every node must respond to after `init`.
-    pub(super) setup: Vec<Exchange>,
+    pub(crate) setup: Vec<Exchange>,
     /// The names of the clients that act as peer nodes.
     pub(crate) peer_clients: Vec<String>,
     /// The path of the program that implements the model, if it is not built in.
@@ -156,12 +156,20 @@ impl OpDef {
             .map_or(ValueShape::Any, |function| function.shape)
     }
 
-    pub(super) fn is_function(&self, f: &str) -> bool {
+    pub(crate) fn is_function(&self, f: &str) -> bool {
         self.function.is_some_and(|function| function.f == f)
     }
 }
 
 impl Operations {
+    /// Returns whether there are reads and updates, and every client can invoke each at any time.
+    pub(crate) fn has_independent_reads_and_updates(&self) -> bool {
+        let ops = || self.ops.iter().filter(|op| op.share > 0.0);
+        ops().all(|op| op.after.is_none() && op.client_names.is_empty())
+            && ops().any(|op| op.is_read_only)
+            && ops().any(|op| !op.is_read_only)
+    }
+
     /// Returns the models that the operations act on.
     pub(crate) fn models(&self) -> BTreeSet<ModelKind> {
         self.ops.iter().filter_map(|op| op.model).collect()

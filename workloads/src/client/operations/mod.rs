@@ -24,6 +24,6 @@ pub(crate) use clients::TemplateGenerator;
 pub use definition::RequiredOp;
 pub(crate) use definition::{OpDef, Operations};
 pub use examples::RpcExample;
-pub(crate) use exchange::{Exchange, RawExchange, ResponseKind};
+pub(crate) use exchange::{Exchange, ResponseKind};
 pub(crate) use parse::is_model_path;
 pub(crate) use raw::{RawOp, RawOpSettings};

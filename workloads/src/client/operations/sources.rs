@@ -21,6 +21,8 @@ pub(super) enum ValueSource {
     Number,
     /// Unique strings, including quotes, spaces, non-ASCII letters and the empty string.
     Text,
+    /// Unique strings of ASCII letters and digits, which no format needs to escape.
+    Word,
     /// Longer strings that may repeat. Some contain line breaks, backslashes and markup.
     Phrase,
     /// A per-client counter that starts at 1.
@@ -84,6 +86,7 @@ impl ValueSource {
         match (text, range) {
             ("int", _) => Ok(Self::Number),
             ("text", _) => Ok(Self::Text),
+            ("word", _) => Ok(Self::Word),
             ("phrase", _) => Ok(Self::Phrase),
             ("count", _) => Ok(Self::Count),
             ("seen", _) => Ok(Self::Seen),
@@ -133,7 +136,7 @@ impl ValueSource {
         Some(match self {
             Self::Seen | Self::Inherited => return None,
             Self::Number => json!(17),
-            Self::Text => json!("v17"),
+            Self::Text | Self::Word => json!("v17"),
             Self::Phrase => json!("Please echo 35"),
             Self::Count => json!(1),
             Self::Key => json!("a"),
@@ -188,6 +191,7 @@ impl ValueSampler {
             ValueSource::Seen | ValueSource::Inherited => return None,
             ValueSource::Number => self.values.next_number(slot).into(),
             ValueSource::Text => self.values.next_string(slot, &key_string(bindings)).into(),
+            ValueSource::Word => format!("v{}", self.values.next_number(slot)).into(),
             ValueSource::Phrase => random_phrase(random).into(),
             ValueSource::Count => self.next_count(slot, name).into(),
             ValueSource::Cycle(values, repeat) => {

@@ -6,6 +6,7 @@
 
 mod error;
 mod recover;
+mod removed;
 mod schema;
 mod validate;
 
@@ -19,6 +20,7 @@ use toml::de::{DeTable, DeValue, ValueDeserializer};
 
 use crate::options::{RunOptions, unknown_name_message};
 pub use error::{FileError, FileErrors};
+pub(crate) use removed::reject_removed_keys;
 pub(crate) use schema::strict_schema;
 
 /// Returns `N` as a `T`. Provides numeric defaults for `#[serde(default = "...")]`.
@@ -30,6 +32,11 @@ pub(crate) fn number<const N: u16, T: From<u16>>() -> T {
 /// give it a `'static` lifetime.
 pub(crate) fn leak_single_line(text: &str) -> &'static str {
     text.split_whitespace().collect::<Vec<_>>().join(" ").leak()
+}
+
+/// Returns whether `path` is relative and has no `..`.
+pub(crate) fn is_relative_path(path: &str) -> bool {
+    !path.starts_with('/') && path.split('/').all(|part| part != "..")
 }
 
 /// A TOML value with its byte range in the file.
@@ -177,11 +184,32 @@ impl TableCursor<'_, '_> {
         Some(found?.1)
     }
 
-    /// Serializes `key` and its value as a standalone TOML document.
-    pub(crate) fn extract_toml(&self, key: &str) -> Option<String> {
-        let value = ValueDeserializer::from(self.table.get_ref().get(key)?.clone());
-        let value: toml::Value = serde::Deserialize::deserialize(value).ok()?;
-        toml::to_string(&BTreeMap::from([(key, value)])).ok()
+    /// Returns the valid keys of the table with their values.
+    pub(crate) fn to_table(&self) -> toml::Table {
+        let table = serde::Deserialize::deserialize(ValueDeserializer::from(self.table.clone()));
+        table.expect("a table that was deserialized once can be deserialized again")
+    }
+
+    /// Reports an error for each of `keys` that is set, because it does not apply to `subject`.
+    pub(crate) fn reject_keys(&mut self, keys: &[&str], subject: &str) {
+        for key in keys {
+            if self.contains_key(key) {
+                self.error(
+                    key,
+                    format!("`{key}` does not apply to {subject}: remove it"),
+                );
+            }
+        }
+    }
+
+    /// Reports an error at `key` if `path` could leave the directory that it is relative to.
+    pub(crate) fn validate_relative_path(&mut self, key: &str, path: &str) {
+        if !is_relative_path(path) {
+            self.error(
+                key,
+                format!("path `{path}` must be relative, and must not contain `..`"),
+            );
+        }
     }
 
     /// Reports an error at the value of `key`, or at the whole table if the key is absent.

@@ -85,7 +85,6 @@ mod tests {
         for (name, schema) in [
             ("campaign", campaign::schema()),
             ("scenario", scenario::schema()),
-            ("server-scenario", scenario::deployment::schema()),
             ("suite", suite::schema()),
             ("workload", loader::schema()),
         ] {

@@ -11,25 +11,6 @@ pub struct BuiltInScenario {
     pub files: &'static [(&'static str, &'static str)],
 }
 
-impl BuiltInScenario {
-    /// Returns the TOML source with its files in an `[embedded]` table, so that it runs anywhere.
-    #[must_use]
-    pub fn self_contained_text(&self) -> String {
-        let quoted = |text: &str| serde_json::Value::from(text);
-        let lines = self
-            .files
-            .iter()
-            .map(|(name, text)| match name.ends_with(".toml") {
-                true => format!("workload = {}\n", quoted(text)),
-                false => format!("files.{} = {}\n", quoted(name), quoted(text)),
-            });
-        match self.files {
-            [] => self.text.to_owned(),
-            _ => format!("{}\n[embedded]\n{}", self.text, lines.collect::<String>()),
-        }
-    }
-}
-
 macro_rules! built_in {
     ($($dir:literal $name:literal $(+ $file:literal)*,)+) => {
         /// All built-in scenarios.
@@ -46,6 +27,7 @@ built_in! {
     "" "gossip-max-split",
     "" "quorum-kv",
     "" "quorum-kv-http",
+    "" "quorum-kv-http-split",
     "" "quorum-kv-no-quorum",
     "" "quorum-kv-open",
     "" "quorum-kv-split",
@@ -77,11 +59,9 @@ mod tests {
     #[test]
     fn built_in_scenarios_parse_with_matching_names() {
         for built_in in BUILT_IN {
-            let loaded = crate::load_workload(built_in.name, &built_in.self_contained_text());
-            let loaded = loaded.unwrap_or_else(|errors| panic!("{}: {errors}", built_in.name));
-            let scenario = loaded.scenario.expect("a scenario");
+            let scenario = crate::scenario_by_name(built_in.name);
+            let scenario = scenario.unwrap_or_else(|errors| panic!("{}: {errors}", built_in.name));
             assert_eq!(scenario.name, built_in.name);
-            assert!(scenario.max_points() > 0 || scenario.deployment.is_some());
         }
     }
 }

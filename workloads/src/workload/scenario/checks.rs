@@ -1,24 +1,106 @@
-//! Deserialization and validation of `[[check]]` tables.
+//! The `[[check]]` tables: conditions that must hold at the end of a run.
 
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::names::{validate_process_name, validate_relative_path};
-use super::traffic::RawTraffic;
-use super::{Check, CheckTarget, ExpectedText, FixtureFile, Scenario};
+use super::expected::ExpectedText;
+use super::layout::{Layout, Role, Target};
+use super::tables::NodeFile;
+use super::template::{Variables, variable_names};
+use super::traffic::{RawTraffic, TrafficCondition};
 use crate::options::{MAX_DURATION_S, MAX_POINTS, unknown_name_message};
 use crate::syntax::toml_file::{TableCursor, number};
+
+/// The keys that give the expected text.
+const TEXT_KEYS: [&str; 5] = ["equals", "contains", "matches", "lines_sorted", "same_as"];
+
+/// A condition that must hold at the end of a scenario.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Check {
+    /// A short description of the expected result.
+    pub name: String,
+    /// The points awarded if the check passes.
+    pub points: u32,
+    /// The condition to check.
+    pub target: CheckTarget,
+    /// The node or process that the condition is about. See [`Self::subject`].
+    on: Target,
+    /// Maximum time to wait for the check to pass after the last foreground process exits, in
+    /// seconds.
+    pub within_s: f64,
+    /// Whether the check is inverted, so that it passes if the condition does not hold.
+    pub is_negated: bool,
+    /// Whether the run earns no points at all when the check fails.
+    pub is_required: bool,
+    /// Text that follows the failure message.
+    pub explanation: Option<String>,
+}
+
+/// The target of a check, with its expected value.
+#[derive(Debug, Clone, PartialEq)]
+pub enum CheckTarget {
+    /// The contents of a file.
+    File {
+        /// The path, relative to the node's directory or to the copy of the project.
+        path: String,
+        /// The expected contents.
+        expected: ExpectedText,
+    },
+    /// The exit code of a foreground process.
+    Exit(i32),
+    /// The response to an HTTP GET request, which bypasses the links and their faults.
+    Http {
+        /// The request path, including the leading slash.
+        path: String,
+        /// The expected status code.
+        status: u16,
+        /// The expected body, if it is checked.
+        expected: Option<ExpectedText>,
+    },
+    /// Traffic conditions, all of which must be met.
+    Traffic(Vec<TrafficCondition>),
+}
+
+impl Check {
+    /// Returns the process that the check is about, which is the first one for a traffic check.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if `layout` has no such process or link, or if the check is ambiguous.
+    pub fn subject(&self, layout: &Layout) -> Result<usize, String> {
+        let process = match &self.target {
+            CheckTarget::File { path, .. } => return layout.find_file_owner(&self.on, path),
+            CheckTarget::Traffic(all) => {
+                return all
+                    .iter()
+                    .try_for_each(|it| it.validate(layout))
+                    .map(|()| 0);
+            }
+            CheckTarget::Exit(_) | CheckTarget::Http { .. } => layout.find_process(&self.on)?,
+        };
+        let (id, spec) = (&layout.ids[process], &layout.processes[process]);
+        match self.target {
+            CheckTarget::Exit(_) if spec.role != Role::Task => Err(format!(
+                "cannot check the exit code of background process `{id}`"
+            )),
+            CheckTarget::Http { .. } if spec.ports.is_empty() => Err(format!(
+                "`{id}` has no port for the request: set `ports = 1` or `listen` in its [[process]]"
+            )),
+            _ => Ok(process),
+        }
+    }
+}
 
 /// A check on a file, an exit code, the response to a GET request, or the traffic on links.
 #[derive(Deserialize, JsonSchema)]
 #[schemars(extend("allOf" = [{"oneOf": [
     {"required": ["file"]},
-    {"required": ["exit", "process"]},
-    {"required": ["get", "process"]},
+    {"required": ["exit"]},
+    {"required": ["get"]},
     {"required": ["traffic"]},
 ]}]))]
-pub(super) struct RawCheck {
+pub(crate) struct RawCheck {
     /// A short description of the expected result.
     #[schemars(example = "the expected result")]
     name: String,
@@ -31,8 +113,11 @@ pub(super) struct RawCheck {
     #[serde(default = "number::<5, f64>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     within_s: f64,
-    /// The file to check, relative to --dir.
+    /// The file to check, relative to the node's directory, or to the copy of the project if the
+    /// node's processes have a `dir`.
     file: Option<String>,
+    /// The node to check. It is optional if only one node runs `process`.
+    node: Option<String>,
     /// The process whose exit code or HTTP response is checked.
     process: Option<String>,
     /// The expected exit code.
@@ -68,57 +153,58 @@ pub(super) struct RawCheck {
 }
 
 impl RawCheck {
-    /// Validates the table and converts it to a check. Reports errors through `at`.
-    pub(super) fn resolve(
-        self,
-        at: &mut TableCursor<'_, '_>,
-        scenario: &Scenario,
-    ) -> Option<Check> {
-        let expected = self.expected_text(at, scenario);
-        if let Some(process) = &self.process {
-            validate_process_name(at, "process", process, scenario);
-        }
-        let check_target = match (self.file, self.exit, self.get, self.process, self.traffic) {
-            (Some(path), None, None, _, None) => {
-                validate_relative_path(at, "file", &path);
+    /// Converts the table to a check. Reports errors through `at`.
+    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>, files: &[NodeFile]) -> Option<Check> {
+        let has_text = |it: &&str| at.contains_key(it);
+        let text_key = TEXT_KEYS.into_iter().find(has_text);
+        let expected = self.expected_text(at, files);
+        let (target, unused) = match (self.file, self.exit, self.get, self.traffic) {
+            (Some(path), None, None, None) => {
+                at.validate_relative_path("file", &path);
                 let Some(expected) = expected else {
-                    let message = "a file check needs one of equals, contains, matches, \
-                                   lines_sorted or same_as";
+                    let message = format!("a file check needs one of {}", TEXT_KEYS.join(", "));
                     at.error("file", message);
                     return None;
                 };
-                CheckTarget::File { path, expected }
+                (CheckTarget::File { path, expected }, vec!["status"])
             }
-            (None, Some(code), None, Some(process), None) => {
-                if scenario.process(&process).is_some_and(|p| p.is_background) {
-                    let message =
-                        format!("cannot check the exit code of background process `{process}`");
-                    at.error("process", message);
-                }
-                CheckTarget::Exit { process, code }
+            (None, Some(code), None, None) => {
+                let unused = text_key.into_iter().chain(["status"]);
+                (CheckTarget::Exit(code), unused.collect())
             }
-            (None, None, Some(path), Some(process), None) => CheckTarget::Http {
-                process,
-                path,
-                status: self.status,
-                expected,
-            },
-            (None, None, None, None, Some(all)) => CheckTarget::Traffic(
-                all.into_iter()
-                    .map(|raw| raw.resolve(at, scenario))
-                    .collect(),
-            ),
+            (None, None, Some(path), None) => {
+                let status = self.status;
+                (
+                    CheckTarget::Http {
+                        path,
+                        status,
+                        expected,
+                    },
+                    Vec::new(),
+                )
+            }
+            (None, None, None, Some(all)) => {
+                let all = all.into_iter().map(|raw| raw.resolve(at)).collect();
+                let unused = text_key.into_iter().chain(["status", "node", "process"]);
+                (CheckTarget::Traffic(all), unused.collect())
+            }
             _ => {
-                let message = "a check needs exactly one of: `file`, `process` with `exit`, \
-                               `process` with `get`, or `traffic`";
-                at.error("", message);
+                at.error(
+                    "",
+                    "a check needs exactly one of `file`, `exit`, `get` and `traffic`",
+                );
                 return None;
             }
         };
+        at.reject_keys(&unused, "this kind of check");
         Some(Check {
             name: self.name,
             points: self.points,
-            target: check_target,
+            target,
+            on: Target {
+                node: self.node,
+                process: self.process,
+            },
             within_s: self.within_s,
             is_negated: self.not,
             is_required: self.required,
@@ -129,18 +215,17 @@ impl RawCheck {
     fn expected_text(
         &self,
         at: &mut TableCursor<'_, '_>,
-        scenario: &Scenario,
+        files: &[NodeFile],
     ) -> Option<ExpectedText> {
-        let all = [
-            ("equals", &self.equals),
-            ("contains", &self.contains),
-            ("matches", &self.matches),
-            ("lines_sorted", &self.lines_sorted),
-            ("same_as", &self.same_as),
+        let texts = [
+            &self.equals,
+            &self.contains,
+            &self.matches,
+            &self.lines_sorted,
+            &self.same_as,
         ];
-        let mut given = all
-            .into_iter()
-            .filter_map(|(key, text)| Some((key, text.as_ref()?)));
+        let all = TEXT_KEYS.into_iter().zip(texts);
+        let mut given = all.filter_map(|(key, text)| Some((key, text.as_ref()?)));
         let (key, text) = given.next()?;
         if let Some((second, _)) = given.next() {
             let message = format!("`{key}` and `{second}` cannot be used together");
@@ -153,7 +238,7 @@ impl RawCheck {
             "matches" => Regex::new(text)
                 .map(ExpectedText::Matches)
                 .map_err(|error| format!("invalid regular expression `{text}`: {error}")),
-            _ => expect_fixture(text, &scenario.files),
+            _ => expect_file(text, files),
         };
         Some(expected.unwrap_or_else(|message| {
             at.error(key, message);
@@ -163,12 +248,17 @@ impl RawCheck {
 }
 
 /// Returns an expectation that matches the `[[file]]` at `path` byte for byte.
-fn expect_fixture(path: &str, files: &[FixtureFile]) -> Result<ExpectedText, String> {
-    let fixture = files.iter().find(|file| file.path == path);
+fn expect_file(path: &str, files: &[NodeFile]) -> Result<ExpectedText, String> {
+    let file = files.iter().find(|file| file.path == path);
     let known = files.iter().map(|file| file.path.as_str());
-    let fixture = fixture.ok_or_else(|| unknown_name_message("[[file]] path", path, known))?;
+    let file = file.ok_or_else(|| unknown_name_message("[[file]] path", path, known))?;
+    if let Some(name) = variable_names(&file.text).next() {
+        return Err(format!(
+            "cannot compare with {path}, because it contains the variable {{{name}}}"
+        ));
+    }
     Ok(ExpectedText::SameAsFile {
         path: path.to_owned(),
-        text: fixture.text.clone(),
+        text: Variables::default().expand(&file.text).repeat(file.times),
     })
 }

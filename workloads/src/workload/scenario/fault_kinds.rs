@@ -3,117 +3,100 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::ExpectedText;
+use super::expected::ExpectedText;
+use super::layout::Target;
 pub use crate::event::FailureMode;
-use crate::options::{MAX_RATE, MIN_POSITIVE};
+use crate::options::{Fault, MAX_RATE};
 
-/// A fault with its trigger and duration.
+/// A fault with the conditions that start and end it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ScheduledFault {
     /// The fault to inject.
-    pub fault: ScenarioFault,
+    pub effect: FaultEffect,
     /// The condition that starts the fault.
-    pub trigger: FaultTrigger,
-    /// The time until the fault heals, in seconds, or `None` if it never heals. Healing restarts a
-    /// killed process.
-    pub duration_s: Option<f64>,
-    /// The responses, counted from its start, after which the fault heals.
-    pub until: Option<ResponseCount>,
+    pub start: FaultStart,
+    /// The condition that heals the fault.
+    pub end: FaultEnd,
+    /// The period with which the fault repeats, in seconds.
+    pub every_s: Option<f64>,
 }
 
-/// A fault on a link or a process.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[serde(untagged)]
-pub enum ScenarioFault {
-    /// A fault on the link from one process to another.
-    Link {
-        /// The process that opens the connections.
-        #[schemars(example = &"peer0")]
-        from: String,
-        /// The process that accepts the connections. It must be listed in the `needs` of `from`.
-        #[schemars(example = &"peer1")]
-        to: String,
-        /// The kind of link fault.
-        #[serde(flatten)]
-        flaw: LinkFault,
-    },
-    /// A signal sent to a process.
-    Signal {
-        /// The target process.
-        #[schemars(example = &"peer1")]
-        process: String,
-        /// The signal to send.
-        #[serde(flatten)]
-        signal: Signal,
+/// The effect of a scheduled fault.
+#[derive(Debug, Clone, PartialEq)]
+pub enum FaultEffect {
+    /// A fault that the nemesis could also draw. The seed decides whatever the target leaves open.
+    Nemesis(Fault, Target),
+    /// A fault on the links from some endpoints to others.
+    Links {
+        /// The endpoints that open the connections or send the messages.
+        from: Vec<String>,
+        /// The hosts that accept them.
+        to: Vec<String>,
+        /// The effect on each link.
+        fault: LinkFault,
     },
 }
 
-/// A process fault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(tag = "kind", rename_all = "lowercase")]
-pub enum Signal {
-    /// Kills the process with SIGKILL.
-    Kill,
-    /// Suspends the process.
-    Pause,
-}
-
-/// A link fault.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(tag = "kind", rename_all = "lowercase")]
+/// A fault on one link.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum LinkFault {
     /// Blocks all traffic.
     Cut {
-        /// How the failure appears to the client: reset, close or no response.
-        #[serde(default)]
+        /// How the failure appears to the client.
         how: FailureMode,
     },
     /// Adds latency.
     Delay {
-        /// Added latency in each direction, in milliseconds.
-        #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 100)]
+        /// The added latency in each direction, in milliseconds.
         latency_ms: f64,
     },
     /// Drops a fraction of the connections.
     Loss {
-        /// Probability that a connection is dropped, from 0 to 1.
-        #[schemars(range(min = MIN_POSITIVE, max = 1), example = 0.2)]
+        /// The probability that a connection is dropped, from 0 to 1.
         probability: f64,
-        /// How the failure appears to the client: reset, close or no response.
-        #[serde(default)]
+        /// How the failure appears to the client.
         how: FailureMode,
-        /// Number of bytes to deliver in one direction before the connection is dropped. With 0, no
-        /// data is delivered.
-        #[serde(default)]
+        /// Number of bytes that are delivered in one direction before the connection is dropped.
         after_bytes: u64,
-        /// Maximum number of connections to drop. Unlimited by default.
+        /// Maximum number of connections to drop.
         count: Option<u64>,
     },
     /// Limits bandwidth.
     Slow {
         /// Maximum bytes per second in each direction.
-        #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 1000)]
         bytes_per_s: f64,
     },
 }
 
 /// The condition that starts a fault.
 #[derive(Debug, Clone, PartialEq)]
-pub enum FaultTrigger {
+pub enum FaultStart {
     /// The fault is active before any process starts.
-    AtStart,
+    Boot,
     /// The fault starts this many seconds after all background processes are ready.
-    AfterSeconds(f64),
+    Seconds(f64),
     /// The fault starts after a number of HTTP responses on a link.
-    AfterResponses(ResponseCount),
+    Responses(ResponseCount),
+}
+
+/// The condition that heals a fault.
+#[derive(Debug, Clone, PartialEq)]
+pub enum FaultEnd {
+    /// The fault has no end of its own.
+    Open,
+    /// The fault lasts this many seconds.
+    Seconds(f64),
+    /// The fault ends after a number of further HTTP responses on a link.
+    Responses(ResponseCount),
 }
 
 /// A number of HTTP responses on a link.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ResponseCount {
-    /// The process that sends the requests.
+    /// The node or client that sends the requests.
     pub from: String,
-    /// The process that responds.
+    /// The node that responds.
     pub to: String,
     /// Number of responses.
     #[schemars(range(min = 1, max = MAX_RATE))]

@@ -1,139 +1,311 @@
-//! Deserialization and validation of `[[cut]]` and `[[fault]]` tables.
+//! Deserialization and validation of `[[fault]]` tables.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::names::validate_process_name;
-use super::traffic::compile_request_pattern;
-use super::{
-    FailureMode, FaultTrigger, LinkFault, ResponseCount, Scenario, ScenarioFault, ScheduledFault,
+use super::fault_kinds::{
+    FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
 };
-use crate::options::MAX_DURATION_S;
+use super::layout::{Layout, Target, Transport, Victim};
+use super::traffic::compile_request_pattern;
+use crate::options::{Fault, MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::syntax::toml_file::TableCursor;
 
-/// Blocks all traffic on a link.
+/// The keys that only some kinds of fault take.
+const OPTIONAL_KEYS: [&str; 8] = [
+    "node",
+    "process",
+    "how",
+    "latency_ms",
+    "probability",
+    "after_bytes",
+    "count",
+    "bytes_per_s",
+];
+
+/// A fault with its target, its start and its end.
 #[derive(Deserialize, JsonSchema)]
-pub(super) struct RawCut {
-    /// The process that opens the connections.
-    #[schemars(example = &"peer0")]
-    from: String,
-    /// The process that accepts the connections. It must be listed in the `needs` of `from`.
-    #[schemars(example = &"peer1")]
-    to: String,
-    /// Start time, in seconds after all background processes are ready. By default, the link is cut
-    /// from the start.
-    #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    at_s: Option<f64>,
-    /// Time at which the link is healed, measured like `at_s`. By default, it is never healed.
-    #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    heal_s: Option<f64>,
+pub(crate) struct RawFault {
+    /// The kind of fault. `cut` and `slow` need `from` and `to`, which are optional for `delay` and
+    /// `loss`.
+    #[schemars(example = &"kill", extend("enum" = kind_names()))]
+    kind: String,
+    /// The target: a node such as "n0", "leader" or "all". `pause` also takes a client such as
+    /// "c1", or "client" for a random one. By default, the target is drawn from the seed.
+    node: Option<String>,
+    /// The name of the only process to kill or pause. Defaults to all processes of the node.
+    process: Option<String>,
+    /// The nodes, foreground processes or clients at which the faulty links start.
+    from: Option<Names>,
+    /// The nodes at which the faulty links end.
+    to: Option<Names>,
+    /// How a `cut` or `loss` appears to the client of a connection.
     #[serde(default)]
     how: FailureMode,
-}
-
-#[derive(Deserialize, JsonSchema)]
-pub(super) struct RawFault {
-    #[serde(flatten)]
-    fault: ScenarioFault,
-    /// Start time, in seconds after all background processes are ready. By default, the fault is
-    /// active from the start.
+    /// The latency that a `delay` adds, in milliseconds.
+    #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE))]
+    latency_ms: Option<f64>,
+    /// The probability that a `loss` drops a connection or a message.
+    #[schemars(range(min = MIN_POSITIVE, max = 1))]
+    probability: Option<f64>,
+    /// Number of bytes that a `loss` lets through in one direction before it drops the connection.
+    #[serde(default)]
+    after_bytes: u64,
+    /// Maximum number of connections that a `loss` drops. Unlimited by default.
+    count: Option<u64>,
+    /// The bandwidth of a `slow` link in each direction.
+    #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE))]
+    bytes_per_s: Option<f64>,
+    /// The start, in seconds after all background processes are ready. By default, the fault is
+    /// active from the beginning.
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     at_s: Option<f64>,
-    /// Starts the fault after a given number of HTTP responses on a link.
+    /// Starts the fault after a number of HTTP responses on a link.
     after_responses: Option<ResponseCount>,
-    /// Heals the fault after a given number of further HTTP responses on a link.
-    until_responses: Option<ResponseCount>,
-    /// Duration in seconds, after which a killed process restarts. By default, the fault lasts
-    /// until the run ends.
+    /// The duration in seconds.
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     for_s: Option<f64>,
+    /// Heals the fault after a number of further HTTP responses on a link.
+    until_responses: Option<ResponseCount>,
+    /// The period in seconds with which the fault repeats until `time_limit`.
+    #[schemars(range(min = 0.1, max = MAX_DURATION_S))]
+    every_s: Option<f64>,
 }
 
-impl RawCut {
-    /// Validates the table and converts it to a scheduled fault. Reports errors through `at`.
-    pub(super) fn resolve(
-        self,
-        at: &mut TableCursor<'_, '_>,
-        scenario: &Scenario,
-    ) -> ScheduledFault {
-        let for_s = self.heal_s.map(|heal_s| heal_s - self.at_s.unwrap_or(0.0));
-        if for_s.is_some_and(|for_s| for_s <= 0.0) {
-            let message = "`heal_s` must be greater than `at_s` (both are measured from the \
-                           start)";
-            at.error("heal_s", message);
+/// A name, or a list of names.
+#[derive(Clone, Deserialize, JsonSchema)]
+#[serde(untagged)]
+enum Names {
+    One(String),
+    Many(#[schemars(length(min = 1))] Vec<String>),
+}
+
+impl From<Names> for Vec<String> {
+    fn from(names: Names) -> Self {
+        match names {
+            Names::One(name) => vec![name],
+            Names::Many(names) => names,
         }
-        let fault = RawFault {
-            fault: ScenarioFault::Link {
-                from: self.from,
-                to: self.to,
-                flaw: LinkFault::Cut { how: self.how },
-            },
-            at_s: self.at_s,
-            after_responses: None,
-            until_responses: None,
-            for_s,
-        };
-        fault.resolve(at, scenario)
     }
 }
 
+fn kind_names() -> Vec<&'static str> {
+    let random = Fault::ALL.iter().map(|fault| fault.as_str());
+    random.chain(["cut", "slow"]).collect()
+}
+
 impl RawFault {
-    /// Validates the table and converts it to a scheduled fault. Reports errors through `at`.
-    pub(super) fn resolve(
-        self,
-        at: &mut TableCursor<'_, '_>,
-        scenario: &Scenario,
-    ) -> ScheduledFault {
-        match &self.fault {
-            ScenarioFault::Link { from, to, .. } => validate_link(at, "from", (from, to), scenario),
-            ScenarioFault::Signal { process, .. } => {
-                validate_process_name(at, "process", process, scenario);
+    /// Converts the table to a scheduled fault. Reports errors through `at`.
+    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>) -> Option<ScheduledFault> {
+        let effect = self.effect(at)?;
+        for (first, second) in [
+            ("at_s", "after_responses"),
+            ("for_s", "until_responses"),
+            ("every_s", "after_responses"),
+        ] {
+            if at.contains_key(first) && at.contains_key(second) {
+                at.error(
+                    second,
+                    format!("`{first}` and `{second}` cannot be used together"),
+                );
             }
         }
-        if self.at_s.is_some() && self.after_responses.is_some() {
-            let message = "`at_s` and `after_responses` cannot be used together";
-            at.error("after_responses", message);
-        }
-        if self.for_s.is_some() && self.until_responses.is_some() {
-            let message = "`for_s` and `until_responses` cannot be used together";
-            at.error("until_responses", message);
+        let overlaps = |every_s| self.for_s.is_none_or(|for_s| for_s >= every_s);
+        if self.every_s.is_some_and(overlaps) {
+            at.error("every_s", "`every_s` needs a shorter `for_s`");
         }
         for (key, responses) in [
             ("after_responses", &self.after_responses),
             ("until_responses", &self.until_responses),
         ] {
-            if let Some(responses) = responses {
-                validate_link(at, key, (&responses.from, &responses.to), scenario);
-                compile_request_pattern(at, key, responses.request.as_deref());
-            }
+            compile_request_pattern(
+                at,
+                key,
+                responses.as_ref().and_then(|it| it.request.as_deref()),
+            );
         }
-        let trigger = match (self.after_responses, self.at_s) {
-            (Some(after), _) => FaultTrigger::AfterResponses(after),
-            (None, Some(at_s)) => FaultTrigger::AfterSeconds(at_s),
-            (None, None) => FaultTrigger::AtStart,
+        // A process cannot be killed or paused before it has started.
+        let is_on_links = matches!(effect, FaultEffect::Links { .. });
+        let start = match (self.after_responses, self.at_s) {
+            (Some(responses), _) => FaultStart::Responses(responses),
+            (None, None) if is_on_links && self.every_s.is_none() => FaultStart::Boot,
+            (None, at_s) => FaultStart::Seconds(at_s.unwrap_or(0.0)),
         };
-        ScheduledFault {
-            fault: self.fault,
-            trigger,
-            duration_s: self.for_s,
-            until: self.until_responses,
-        }
+        let end = match (self.until_responses, self.for_s) {
+            (Some(responses), _) => FaultEnd::Responses(responses),
+            (None, Some(for_s)) => FaultEnd::Seconds(for_s),
+            (None, None) => FaultEnd::Open,
+        };
+        let every_s = self.every_s;
+        Some(ScheduledFault {
+            effect,
+            start,
+            end,
+            every_s,
+        })
+    }
+
+    fn effect(&self, at: &mut TableCursor<'_, '_>) -> Option<FaultEffect> {
+        let kind = &self.kind;
+        let (effect, keys) = match (self.from.clone(), self.to.clone(), kind.parse::<Fault>()) {
+            // The schema has already rejected the kind.
+            _ if !kind_names().contains(&kind.as_str()) => return None,
+            (Some(from), Some(to), _) => {
+                let (fault, keys) = self.link_fault(at)?;
+                let (from, to) = (from.into(), to.into());
+                (FaultEffect::Links { from, to, fault }, keys)
+            }
+            (None, None, Ok(fault)) => {
+                let (node, process) = (self.node.clone(), self.process.clone());
+                let keys: &[&str] = match fault {
+                    Fault::Kill | Fault::Pause => &["node", "process"],
+                    _ if fault.has_target() => &["node"],
+                    _ => &[],
+                };
+                (FaultEffect::Nemesis(fault, Target { node, process }), keys)
+            }
+            _ => {
+                at.error("kind", "a fault on a link needs both `from` and `to`");
+                return None;
+            }
+        };
+        let unused = Vec::from_iter(OPTIONAL_KEYS.into_iter().filter(|it| !keys.contains(it)));
+        let is_sampled = ["delay", "loss"].contains(&kind.as_str()) && self.from.is_none();
+        let qualifier = if is_sampled {
+            " without `from` and `to`"
+        } else {
+            ""
+        };
+        at.reject_keys(&unused, &format!("`{kind}`{qualifier}"));
+        Some(effect)
+    }
+
+    /// Returns the fault on a link, and the keys that apply to it.
+    fn link_fault(
+        &self,
+        at: &mut TableCursor<'_, '_>,
+    ) -> Option<(LinkFault, &'static [&'static str])> {
+        let mut require = |key: &str, value: Option<f64>, example: f64| {
+            if value.is_none() {
+                at.error(
+                    "",
+                    format!("missing key `{key}`: for example, {key} = {example}"),
+                );
+            }
+            value
+        };
+        Some(match self.kind.as_str() {
+            "cut" => (LinkFault::Cut { how: self.how }, &["how"]),
+            "delay" => {
+                let latency_ms = require("latency_ms", self.latency_ms, 100.0)?;
+                (LinkFault::Delay { latency_ms }, &["latency_ms"])
+            }
+            "slow" => {
+                let bytes_per_s = require("bytes_per_s", self.bytes_per_s, 1000.0)?;
+                (LinkFault::Slow { bytes_per_s }, &["bytes_per_s"])
+            }
+            "loss" => {
+                let fault = LinkFault::Loss {
+                    probability: require("probability", self.probability, 0.2)?,
+                    how: self.how,
+                    after_bytes: self.after_bytes,
+                    count: self.count,
+                };
+                (fault, &["probability", "how", "after_bytes", "count"])
+            }
+            kind => {
+                let message = format!(
+                    "`{kind}` does not apply to a link: use `node`, or one of cut, delay, loss and slow"
+                );
+                at.error("from", message);
+                return None;
+            }
+        })
     }
 }
 
-fn validate_link(
-    at: &mut TableCursor<'_, '_>,
-    key: &str,
-    (from, to): (&str, &str),
-    scenario: &Scenario,
-) {
-    if !scenario.links().any(|link| link == (from, to)) {
-        let is_client = scenario.clients().iter().any(|client| client.name == from);
-        let list = if is_client { "to" } else { "needs" };
-        let message = format!(
-            "there is no link from `{from}` to `{to}`: `{from}` does not have `{to}` in its \
-             `{list}`"
-        );
-        at.error(key, message);
+impl Layout {
+    /// Resolves the target of a scheduled `fault`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the run has no such target, or the fault cannot be aimed at it.
+    pub fn find_victim(&self, fault: Fault, target: &Target) -> Result<Victim, String> {
+        if !fault.targets_nodes() && self.node_count < 2 {
+            return Err(format!(
+                "`{fault}` needs at least 2 nodes: raise `node_count`"
+            ));
+        }
+        let keyword = target
+            .node
+            .as_deref()
+            .filter(|it| self.find_endpoint(it).is_err());
+        let is_special = matches!(keyword, Some("leader" | "all" | "client"));
+        let node = target.node.clone().filter(|_| !is_special);
+        let found = self.find_processes(&Target {
+            node,
+            process: target.process.clone(),
+        });
+        let found = found.map_err(|error| match keyword {
+            Some(_) if !is_special => {
+                format!("{error} (\"leader\", \"all\" and \"client\" also work)")
+            }
+            _ => error,
+        })?;
+        let mut hosts = Vec::from_iter(found.iter().map(|it| self.processes[*it].host));
+        match keyword {
+            Some("all") => return Ok(Victim::All),
+            Some("leader") if matches!(self.transport, Some(Transport::Http) | None) => {
+                return Err("only an adapter or nodes that use stdin and stdout reveal the leader: name a node".to_owned());
+            }
+            Some("leader") => return Ok(Victim::Leader),
+            Some(_) => hosts.retain(|it| self.client_of(*it).is_some()),
+            None if *target == Target::default() => return Ok(Victim::Random),
+            None => {}
+        }
+        hosts.sort_unstable();
+        hosts.dedup();
+        match hosts.first() {
+            None => Err(
+                "only a client with an adapter can be paused, and it has no `process`".to_owned(),
+            ),
+            Some(host) if self.client_of(*host).is_some() && fault != Fault::Pause => {
+                Err("a client can only be paused".to_owned())
+            }
+            Some(host) if *host >= self.node_count && !fault.targets_nodes() => Err(format!(
+                "`{fault}` applies to nodes: use kind = \"cut\" for the links of {}",
+                self.ids[*host]
+            )),
+            Some(_) => Ok(Victim::OneOf(hosts)),
+        }
+    }
+
+    /// Returns the links from each endpoint in `from` to each other one in `to`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if a name is unknown or one of the links does not exist.
+    pub fn find_links(
+        &self,
+        from: &[String],
+        to: &[String],
+    ) -> Result<Vec<(usize, usize)>, String> {
+        let mut links = Vec::new();
+        let pairs = from.iter().flat_map(|a| to.iter().map(move |b| (a, b)));
+        for (a, b) in pairs.filter(|(a, b)| a != b || from.len() * to.len() == 1) {
+            let link = (self.find_endpoint(a)?, self.find_endpoint(b)?);
+            if !self.has_link(link.0, link.1) {
+                let list = if link.0 < self.processes.len() {
+                    "needs"
+                } else {
+                    "to"
+                };
+                return Err(format!(
+                    "there is no link from `{a}` to `{b}`: `{a}` does not have `{b}` in its `{list}`"
+                ));
+            }
+            links.push(link);
+        }
+        Ok(links)
     }
 }

@@ -2,252 +2,333 @@
 
 use std::collections::BTreeMap;
 
+use checker::report::AnomalyKind;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::checks::RawCheck;
-use super::faults::{RawCut, RawFault};
-use super::names::{validate_process_name, validate_relative_path};
-use super::workload::{
-    apply_workload_file, default_options, resolve_workload, validate_without_workload,
+use super::faults::RawFault;
+use super::layout::Transport;
+use super::tables::{
+    Adapter, Client, JoinedText, NAME_PATTERN, NodeFile, PrepareStep, Process, Redirect,
 };
-use super::{FixtureFile, Process, Scenario};
+use super::{REFERENCE_PAGE, Scenario};
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::RawRule;
-use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile};
-use crate::workload::CheckDef;
-use crate::workload::WorkloadResolver;
-use crate::workload::scenario::register::{ClientSetup, NAME, Settings};
+use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, reject_removed_keys};
+use crate::workload::{CheckDef, Workload, WorkloadResolver};
 
 /// Maximum size of a `[[file]]` after its text has been repeated.
 const MAX_FILE_BYTES: usize = 64 * 1024 * 1024;
 
-/// A scenario file: a cluster of processes, with its faults and checks.
+/// The keys that identify a file in a format that no longer exists, each with its replacement.
+const REMOVED_KEYS: [(&str, &str); 4] = [
+    ("cut", "write a [[fault]] with kind = \"cut\""),
+    ("workload", "use [options] and a workload file"),
+    ("process.ready_s", "set `init_timeout` in [options]"),
+    ("call.is", "write `from`, `name` and `to`"),
+];
+
+/// A scenario file: processes, with a workload, scheduled faults and final checks.
 #[derive(Deserialize, JsonSchema)]
 #[schemars(title = "Splitbrain scenario", extend("allOf" = [{"anyOf": [
-    {"required": ["check"]},
+    {"required": ["check", "process"]},
     {"properties": {"scenario": {"required": ["workload"]}}},
 ]}]))]
 pub(super) struct ScenarioFile {
     scenario: RawHeader,
+    #[serde(default)]
+    options: RawOptions,
+    /// The programs to run. Without any, every node runs the program of --bin.
+    #[serde(default)]
     process: Vec<Process>,
+    /// Variables that list all nodes, such as the members of a cluster.
     #[serde(default)]
-    file: Vec<FixtureFile>,
+    each: BTreeMap<String, JoinedText>,
     #[serde(default)]
-    call: Vec<RawRedirect>,
+    file: Vec<NodeFile>,
     #[serde(default)]
-    workload: Settings,
+    prepare: Vec<PrepareStep>,
+    adapter: Option<Adapter>,
     #[serde(default)]
-    client: Vec<ClientSetup>,
+    client: Vec<Client>,
     #[serde(default)]
-    cut: Vec<RawCut>,
+    call: Vec<Redirect>,
     #[serde(default)]
     fault: Vec<RawFault>,
     #[serde(default)]
     check: Vec<RawCheck>,
-    /// Default run options, such as `nemesis`, with the same keys as in suites.
-    #[serde(default)]
-    options: RunOptions,
-    /// Rules that the HTTP requests and responses between the processes must follow.
+    /// Rules that messages must follow, in addition to those of the workload.
     #[serde(default)]
     rule: BTreeMap<String, RawRule>,
-    #[expect(dead_code, reason = "the loader reads it")]
-    embedded: Option<Embedded>,
-}
-
-/// Files that Splitbrain embeds in the copy of a scenario in a run directory.
-#[derive(Default, Deserialize, JsonSchema)]
-pub(super) struct Embedded {
-    /// The contents of the workload file.
-    #[expect(dead_code, reason = "the loader reads it")]
-    workload: Option<String>,
-    /// The files of a built-in scenario's adapter, by name.
+    /// The packages that must be installed, each with a command or an absolute path that it
+    /// provides. If one is missing, the error names the package.
     #[serde(default)]
-    pub(super) files: BTreeMap<String, String>,
+    packages: BTreeMap<String, String>,
+    /// Text to add to the report of an anomaly, by the name of the anomaly. Use it to explain a
+    /// known weakness of this configuration.
+    #[serde(default)]
+    explain: BTreeMap<String, String>,
+    #[serde(default)]
+    embedded: Embedded,
 }
 
 #[derive(Deserialize, JsonSchema)]
 struct RawHeader {
     /// The scenario's name, used in tables and reports.
-    #[schemars(example = "my-cluster")]
+    #[schemars(regex(pattern = NAME_PATTERN), example = &"my-cluster")]
     name: String,
     /// A one-line description, shown in listings.
     title: Option<String>,
-    /// The workload that Splitbrain's clients run and check: "quorum-kv", or the path to a workload
-    /// file relative to this file.
-    #[schemars(regex(pattern = r"^quorum-kv$|\.toml$"), example = NAME)]
+    /// A built-in workload, or the path to a workload file relative to this file.
+    #[schemars(example = &"lin-kv")]
     workload: Option<String>,
+    /// The way in which clients send their requests. Defaults to "adapter" if there is an
+    /// [adapter], to "http" if the workload's requests have a path, and to "stdio" otherwise.
+    transport: Option<Transport>,
+    /// The nodes that must keep completing requests during the scheduled faults.
+    #[serde(default)]
+    available: Vec<String>,
+    /// Directories to search for commands after PATH. One component may be `*`, as in
+    /// "/usr/lib/postgresql/*/bin".
+    #[serde(default)]
+    path: Vec<String>,
 }
 
-/// Redirects one of a process's links to a different process.
-#[derive(Deserialize, JsonSchema)]
-struct RawRedirect {
-    /// The process whose link is redirected.
-    #[schemars(example = &"peer1")]
-    process: String,
-    /// The entry in `needs` whose `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` are redirected.
-    #[schemars(example = &"peer0")]
-    name: String,
-    /// The process that receives the connections instead.
-    #[schemars(example = &"peer2")]
-    is: String,
+/// Default run options, with the same keys as in suites. Command-line flags override them.
+#[derive(Default, Deserialize, JsonSchema)]
+struct RawOptions {
+    /// The names of the nodes, in place of `node_count`.
+    #[schemars(length(min = 1), inner(regex(pattern = NAME_PATTERN)))]
+    nodes: Option<Vec<String>>,
+    #[serde(flatten)]
+    run: RunOptions,
 }
 
-/// Parses and validates a scenario. `find` loads the workload file that it refers to, if any.
-pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, FileErrors> {
-    TomlFile::parse(text, |file, mut raw: ScenarioFile| {
-        resolve_processes(file, &mut raw.process, &raw.client);
-        expand_files(file, &mut raw.file);
+/// Files that Splitbrain embeds in the copy of a scenario in a run directory.
+#[derive(Default, Deserialize, JsonSchema)]
+struct Embedded {
+    /// The contents of the workload file.
+    #[expect(dead_code, reason = "the loader reads it")]
+    workload: Option<String>,
+    /// The files of a built-in scenario's adapter, by name.
+    #[serde(default)]
+    files: BTreeMap<String, String>,
+}
+
+/// Parses and validates a scenario. `find` loads its workload.
+///
+/// # Errors
+///
+/// Returns all errors in the file, in line order.
+pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, FileErrors> {
+    reject_removed_keys(text, &REMOVED_KEYS, REFERENCE_PAGE)?;
+    TomlFile::parse(text, |file, raw: ScenarioFile| {
+        let (workload, transport) = resolve_workload(file, &raw, find);
         let header = raw.scenario;
         let mut scenario = Scenario {
             title: header.title.unwrap_or_else(|| header.name.clone()),
             name: header.name,
-            text: text.to_owned(),
+            text: Some(text.to_owned()),
+            transport,
             processes: raw.process,
             files: raw.file,
-            ..Scenario::default()
+            prepare: raw.prepare,
+            adapter: raw.adapter,
+            packages: raw.packages,
+            search_path: header.path,
+            embedded_files: raw.embedded.files,
+            explanations: parse_explanations(&mut file.cursor("explain"), raw.explain),
+            clients: raw.client,
+            redirects: raw.call,
+            each: raw.each,
+            ..Scenario::from_workload(Box::leak(Box::new(workload)))
         };
-        raw.workload.mapping = raw.workload.written.parse(file);
-        match header
-            .workload
-            .as_deref()
-            .filter(|name| *name != NAME)
-            .map(|name| match name.contains(['.', '/']) {
-                true => find(name),
-                false => Err(crate::options::unknown_name_message(
-                    "workload",
-                    name,
-                    [NAME].into_iter(),
-                )),
-            }) {
-            Some(Ok(found)) => {
-                scenario.template = apply_workload_file(file, &mut raw.workload, found);
-            }
-            Some(Err(error)) => file.cursor("scenario").error("workload", error),
-            None => {}
+        if scenario.processes.is_empty() {
+            scenario
+                .processes
+                .push(Process::from_bin(transport.unwrap_or(Transport::Stdio)));
         }
-        scenario
-            .processes
-            .sort_by_key(|process| !process.is_background);
-        scenario.workload = match header.workload {
-            Some(_) => Some(resolve_workload(file, raw.workload, raw.client, &scenario)),
-            None => validate_without_workload(file),
-        };
-        let defaults = default_options(file, &scenario);
-        scenario.options = raw.options.resolve(&mut file.cursor("options"), &defaults);
-        if scenario.options.node_count != defaults.node_count {
-            let message = "the number of nodes is the number of background processes";
-            file.cursor("options").error("node_count", message);
-        }
-        let inherited = scenario.template.map(|workload| workload.checks.clone());
-        scenario.workload_checks = inherited.unwrap_or_default();
-        CheckDef::add_rules(file, &raw.rule, &mut scenario.workload_checks);
-        for (i, call) in raw.call.into_iter().enumerate() {
-            call.apply(&mut file.cursor(&format!("call.{i}")), &mut scenario);
-        }
-        for (i, cut) in raw.cut.into_iter().enumerate() {
-            let cut = cut.resolve(&mut file.cursor(&format!("cut.{i}")), &scenario);
-            scenario.faults.push(cut);
-        }
+        scenario.apply_defaults(file, raw.options.run, raw.options.nodes);
+        validate_tables(file, &mut scenario);
         for (i, fault) in raw.fault.into_iter().enumerate() {
-            let fault = fault.resolve(&mut file.cursor(&format!("fault.{i}")), &scenario);
-            scenario.faults.push(fault);
+            scenario
+                .faults
+                .extend(fault.resolve(&mut file.cursor(&format!("fault.{i}"))));
         }
         for (i, check) in raw.check.into_iter().enumerate() {
-            let check = check.resolve(&mut file.cursor(&format!("check.{i}")), &scenario);
-            scenario.checks.extend(check);
+            let at = &mut file.cursor(&format!("check.{i}"));
+            scenario.checks.extend(check.resolve(at, &scenario.files));
         }
+        report_conflicts(file, &scenario);
         scenario
     })
 }
 
-/// Validates the processes and fills in the defaults that depend on other tables.
-fn resolve_processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetup]) {
-    let names: Vec<String> = all.iter().map(|process| process.name.clone()).collect();
-    let targets = clients.iter().flat_map(|client| &client.to);
-    let targets = all.iter().flat_map(|process| &process.needs).chain(targets);
-    let targets: Vec<String> = targets.cloned().collect();
-    if all.is_empty() {
-        file.cursor("")
-            .error_if_first("nothing to run: add a [[process]]");
+/// Returns the workload with the scenario's additions, and the transport of its clients.
+fn resolve_workload(
+    file: &mut TomlFile<'_>,
+    raw: &ScenarioFile,
+    find: WorkloadResolver<'_>,
+) -> (Workload, Option<Transport>) {
+    let header = &raw.scenario;
+    let found = header.workload.as_deref().map(find);
+    let found = found.and_then(|it| {
+        it.map_err(|e| file.cursor("scenario").error("workload", e))
+            .ok()
+    });
+    let mut workload = found.cloned().unwrap_or_else(Workload::without_operations);
+    CheckDef::add_rules(file, &raw.rule, &mut workload.checks);
+    if header.workload.is_none() {
+        validate_without_workload(file, raw);
+        return (workload, None);
     }
-    for (i, process) in all.iter_mut().enumerate() {
-        let (at, name) = (&mut file.cursor(&format!("process.{i}")), &process.name);
-        if names[..i].contains(name) {
-            let message = format!("duplicate process name `{name}`");
-            at.error("name", message);
-        }
-        for needed in &process.needs {
-            if needed == name {
-                at.error("needs", format!("`{name}` cannot list itself in `needs`"));
-            } else if !names.contains(needed) {
-                let message =
-                    unknown_name_message("process", needed, names.iter().map(String::as_str));
-                at.error("needs", message);
-            }
-        }
-        let is_needed = targets.contains(name);
-        if !process.listen.is_empty() {
-            if at.contains_key("ports") {
-                at.error("ports", "`ports` and `listen` cannot be used together");
-            }
-            process.ports = process.listen.len();
-        } else if !at.contains_key("ports") {
-            process.ports = usize::from(is_needed);
-        } else if process.ports == 0 && is_needed {
-            let message = format!(
-                "`{name}` must listen on a port, because other processes or \
-                                   clients connect to it"
+    let at = &mut file.cursor("scenario");
+    let transport = match (header.transport, &raw.adapter) {
+        (None | Some(Transport::Adapter), Some(_)) => Transport::Adapter,
+        (None, None) => Transport::of_workload(&workload),
+        (Some(transport @ (Transport::Stdio | Transport::Http)), None) => transport,
+        (Some(transport), _) => {
+            at.error(
+                "transport",
+                "the transport is \"adapter\" exactly if there is an [adapter]",
             );
-            at.error("ports", message);
+            transport
         }
-        if !at.contains_key("background") {
-            process.is_background = process.ports > 0;
-        }
-        if process.dir.is_empty() {
-            process.dir.clone_from(name);
-        }
-        validate_relative_path(at, "dir", &process.dir);
-        if let Some(copy) = &process.copy {
-            process.dir = format!("{copy}/{}", process.dir);
-        }
+    };
+    if !workload.simulated_nodes().is_empty()
+        && (transport != Transport::Stdio || !raw.client.is_empty())
+    {
+        let message = format!(
+            "the clients of {} act as nodes, so they need stdin and stdout, and no [[client]]",
+            workload.name
+        );
+        at.error("workload", message);
+    } else if transport == Transport::Http && workload.needs_initialization() {
+        let message = format!(
+            "{} sends `init` fields or setup requests, which HTTP clients do not: use an [adapter]",
+            workload.name
+        );
+        at.error("workload", message);
+    }
+    let rule = &mut workload.availability;
+    rule.during_scheduled_faults.clone_from(&header.available);
+    if header.available.is_empty() && transport == Transport::Adapter {
+        // Servers refuse requests during elections and recovery, also after a fault has ended.
+        rule.threshold = 0.0;
+    } else if !header.available.is_empty() && found.is_some() && rule.threshold == 0.0 {
+        at.error("available", "the workload turns the availability check off");
+    }
+    if transport != Transport::Stdio {
+        // Maelstrom's rules and the workload's reference node do not apply.
+        (workload.base, workload.bugs, workload.requirements) = (None, Vec::new(), Vec::new());
+    }
+    (workload, Some(transport))
+}
+
+fn validate_without_workload(file: &mut TomlFile<'_>, raw: &ScenarioFile) {
+    file.cursor("")
+        .reject_keys(&["adapter", "client"], "a scenario without a `workload`");
+    let at = &mut file.cursor("scenario");
+    at.reject_keys(
+        &["transport", "available"],
+        "a scenario without a `workload`",
+    );
+    if raw.process.is_empty() {
+        at.error_if_first("nothing to run: add a [[process]] or a `workload`");
+    } else if raw.check.is_empty() {
+        at.error_if_first("nothing to check: add a [[check]] or a `workload`");
     }
 }
 
-/// Validates the `[[file]]` tables and repeats the text of each `times` times.
-fn expand_files(file: &mut TomlFile<'_>, all: &mut [FixtureFile]) {
-    for i in 0..all.len() {
-        let (earlier, rest) = all.split_at_mut(i);
-        let (at, fixture) = (&mut file.cursor(&format!("file.{i}")), &mut rest[0]);
-        validate_relative_path(at, "path", &fixture.path);
-        if earlier.iter().any(|other| other.path == fixture.path) {
-            at.error("path", format!("duplicate file path `{}`", fixture.path));
+fn parse_explanations(
+    at: &mut TableCursor<'_, '_>,
+    texts: BTreeMap<String, String>,
+) -> Vec<(AnomalyKind, String)> {
+    let parse = |(name, text): (String, String)| {
+        let kind = AnomalyKind::ALL.iter().find(|kind| kind.as_str() == name);
+        if kind.is_none() {
+            let known = AnomalyKind::ALL.iter().map(|kind| kind.as_str());
+            at.error(&name, unknown_name_message("anomaly", &name, known));
         }
-        let bytes = fixture.text.len().saturating_mul(fixture.times);
+        Some((
+            *kind?,
+            text.split_whitespace().collect::<Vec<_>>().join(" "),
+        ))
+    };
+    texts.into_iter().filter_map(parse).collect()
+}
+
+/// Reports the mistakes within single tables. Shortens a file that is too large.
+fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
+    for (i, process) in scenario.processes.iter().enumerate() {
+        let at = &mut file.cursor(&format!("process.{i}"));
+        validate_command(at, &process.command);
+        match &process.dir {
+            Some(dir) => at.validate_relative_path("dir", dir),
+            None => at.reject_keys(&["copy"], "a process without `dir`"),
+        }
+        match process.is_background {
+            true => at.reject_keys(&["timeout_s", "may_time_out"], "a background process"),
+            false => at.reject_keys(&["on_exit"], "a foreground process"),
+        }
+    }
+    for (i, step) in scenario.prepare.iter().enumerate() {
+        validate_command(&mut file.cursor(&format!("prepare.{i}")), &step.command);
+    }
+    if let Some(adapter) = &scenario.adapter {
+        validate_command(&mut file.cursor("adapter"), &adapter.command);
+    }
+    for (i, input) in scenario.files.iter_mut().enumerate() {
+        let bytes = input.text.len().saturating_mul(input.times);
         if bytes > MAX_FILE_BYTES {
             let message = format!("file too large: {bytes} bytes (the limit is {MAX_FILE_BYTES})");
-            at.error("times", message);
-        } else {
-            fixture.text = fixture.text.repeat(fixture.times);
+            file.cursor(&format!("file.{i}")).error("times", message);
+            input.times = 1;
         }
+    }
+    let is_numbered = |name: &str| {
+        name.strip_prefix('c')
+            .is_some_and(|it| it.parse::<u64>().is_ok())
+    };
+    for (i, client) in scenario.clients.iter().enumerate() {
+        if client.name.as_deref().is_some_and(is_numbered) {
+            let message = "names such as c1 are reserved: choose another, or remove `name`";
+            file.cursor(&format!("client.{i}")).error("name", message);
+        }
+        if client.reads.is_some() && !scenario.workload.has_adjustable_reads() && !file.has_errors()
+        {
+            let message = format!(
+                "the clients of {} cannot choose freely between reads and updates: remove `reads`",
+                scenario.workload.name
+            );
+            file.cursor(&format!("client.{i}")).error("reads", message);
+        }
+    }
+    for name in scenario.embedded_files.keys() {
+        file.cursor("embedded.files")
+            .validate_relative_path(name, name);
     }
 }
 
-impl RawRedirect {
-    fn apply(self, at: &mut TableCursor<'_, '_>, scenario: &mut Scenario) {
-        let Self { process, name, is } = self;
-        validate_process_name(at, "process", &process, scenario);
-        validate_process_name(at, "is", &is, scenario);
-        if is == process {
-            at.error("is", format!("`{is}` cannot call itself"));
-        }
-        let mut callers = scenario.processes.iter_mut().filter(|p| p.name == process);
-        if let Some(caller) = callers.next() {
-            if !caller.needs.contains(&name) {
-                let message = format!("`{process}` does not have `{name}` in its `needs`");
-                at.error("name", message);
-            }
-            caller.calls.push((name, is));
-        }
+/// Reports a whole command line in one string, which no shell would split.
+fn validate_command(at: &mut TableCursor<'_, '_>, command: &[String]) {
+    if matches!(command, [only] if only.contains(' ') && !only.starts_with(['/', '.'])) {
+        let error = "write each word as a string of its own, or use [\"sh\", \"-c\", \"...\"]";
+        at.error("command", error);
+    }
+}
+
+/// Reports the conflicts in a run with the default options, unless an earlier error may cause them.
+fn report_conflicts(file: &mut TomlFile<'_>, scenario: &Scenario) {
+    if file.has_errors() {
+        return;
+    }
+    let conflicts = match scenario.layout(&scenario.options) {
+        Ok(layout) => scenario.find_conflicts(&layout, &scenario.options),
+        Err(error) => vec![error],
+    };
+    for error in conflicts {
+        file.cursor(&error.table).error(error.key, error.message);
     }
 }

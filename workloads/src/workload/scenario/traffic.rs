@@ -1,4 +1,4 @@
-//! Conditions on the traffic that crossed the links of a cluster.
+//! Conditions on the traffic that crossed the links of a scenario.
 
 use std::fmt;
 
@@ -7,12 +7,11 @@ use regex::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::names::validate_process_name;
-use super::{ExpectedText, Scenario};
+use super::expected::ExpectedText;
+use super::layout::Layout;
 use crate::syntax::toml_file::TableCursor;
 
-/// A condition that traffic crossed at least one link from a process in `from` to a process in
-/// `to`.
+/// A condition that traffic crossed at least one link from an endpoint in `from` to one in `to`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TrafficCondition {
     from: Vec<String>,
@@ -27,6 +26,23 @@ impl TrafficCondition {
     #[must_use]
     pub fn includes(&self, (from, to): (&str, &str)) -> bool {
         self.from.iter().any(|name| name == from) && self.to.iter().any(|name| name == to)
+    }
+
+    /// Checks that a link of `layout` can carry such traffic.
+    pub(super) fn validate(&self, layout: &Layout) -> Result<(), String> {
+        let find = |names: &[String]| -> Result<Vec<usize>, String> {
+            names.iter().map(|it| layout.find_endpoint(it)).collect()
+        };
+        let (from, to) = (find(&self.from)?, find(&self.to)?);
+        // Only HTTP has acknowledged requests.
+        let can_carry =
+            |a, b| layout.has_link(a, b) && (self.request.is_none() || layout.has_network);
+        match from.iter().any(|a| to.iter().any(|b| can_carry(*a, *b))) {
+            true => Ok(()),
+            false => Err(format!(
+                "no link can carry {self}: check `needs` in [[process]]"
+            )),
+        }
     }
 }
 
@@ -47,10 +63,10 @@ impl fmt::Display for TrafficCondition {
 /// Traffic on at least one of the links from `from` to `to`.
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct RawTraffic {
-    /// The processes that open the connections.
+    /// The nodes, foreground processes or clients that open the connections.
     #[schemars(length(min = 1), extend("examples" = [["peer0"]]))]
     from: Vec<String>,
-    /// The processes that accept the connections.
+    /// The nodes that accept the connections.
     #[schemars(length(min = 1), extend("examples" = [["peer1"]]))]
     to: Vec<String>,
     /// A regular expression that must match a request with a 2xx response. It is matched against
@@ -59,28 +75,13 @@ pub(super) struct RawTraffic {
 }
 
 impl RawTraffic {
-    /// Validates the table and converts it to a traffic condition. Reports errors through `at`.
-    pub(super) fn resolve(
-        self,
-        at: &mut TableCursor<'_, '_>,
-        scenario: &Scenario,
-    ) -> TrafficCondition {
-        for name in self.from.iter().chain(&self.to) {
-            validate_process_name(at, "traffic", name, scenario);
-        }
-        let traffic = TrafficCondition {
+    /// Converts the table to a traffic condition. Reports errors through `at`.
+    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>) -> TrafficCondition {
+        TrafficCondition {
             from: self.from,
             to: self.to,
             request: compile_request_pattern(at, "traffic", self.request.as_deref()),
-        };
-        if !scenario.links().any(|link| traffic.includes(link)) {
-            let message = format!(
-                "no link can carry {traffic}: check the `needs` of these \
-                                   processes"
-            );
-            at.error("traffic", message);
         }
-        traffic
     }
 }
 

@@ -82,7 +82,7 @@ pub(in crate::engine) struct StormDetector {
 impl StormDetector {
     /// Creates a detector. `limit` is in lines per second, and defaults to the real-time threshold.
     pub(in crate::engine) fn new(plan: &Plan, limit: Option<u64>) -> Self {
-        let nodes = plan.node_ids.len();
+        let nodes = plan.layout.ids.len();
         let links = nodes * nodes.saturating_sub(1);
         Self {
             limit: limit
@@ -211,7 +211,7 @@ impl Engine<'_> {
         let links = (self.nodes.len() * others) as u64;
         let allowed = ops.max(1) * ALLOWED_MESSAGES_PER_OP
             + self.now_ns / SECOND_NS * ALLOWED_MESSAGES_PER_SECOND;
-        if self.storm.is_reported || self.plan.is_cluster() || sent <= allowed * links {
+        if self.storm.is_reported || self.plan.layout.has_network || sent <= allowed * links {
             return;
         }
         let symptom = Symptom::ExcessMessages {

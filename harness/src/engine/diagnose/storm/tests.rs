@@ -4,7 +4,7 @@ use super::*;
 
 use workloads::event::NodeEventKind;
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, workload_by_name};
+use workloads::{Event, RunOptions, scenario_by_name};
 
 use crate::engine::{Engine, HostLimits, Input, Output};
 use crate::plan::Plan;
@@ -24,7 +24,7 @@ fn plan(latency: Option<f64>) -> Plan {
 }
 
 fn new_engine(plan: &Plan, lines_per_second: Option<u64>) -> Engine<'_> {
-    let workload = workload_by_name("echo").expect("a workload");
+    let workload = scenario_by_name("echo").expect("a workload");
     let limits = HostLimits {
         max_concurrent_starts: 2,
         language: None,
@@ -224,7 +224,7 @@ fn thresholds_scale_with_op_count() {
 fn line_limit_scales_with_cluster_size() {
     let limit = |nodes| {
         let mut plan = plan(None);
-        plan.node_ids = (0..nodes).map(|n| format!("n{n}")).collect();
+        plan.layout.ids = (0..nodes).map(|n| format!("n{n}")).collect();
         StormDetector::new(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND)).limit
     };
     assert_eq!([1, 2, 5, 7].map(limit), [50_000; 4]);

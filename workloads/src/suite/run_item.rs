@@ -1,0 +1,154 @@
+//! Parses an item of kind `run`, which may extend its scenario with tables of its own.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use toml::Table;
+
+use super::RunItem;
+use crate::loader::registry::workload_by_name;
+use crate::loader::scenarios::{ScenarioResolver, extend_scenario, nested, scenario_of};
+use crate::rules::RawRule;
+use crate::syntax::toml_file::{TableCursor, TomlFile};
+use crate::workload::Workload;
+use crate::workload::scenario::{Client, RawCheck, RawFault, Redirect, Scenario};
+
+/// The tables that an item adds to its scenario.
+const SCENARIO_TABLES: [&str; 5] = ["fault", "check", "client", "call", "rule"];
+
+/// The keys of an item that are neither options nor tables of its scenario.
+const ITEM_KEYS: [&str; 11] = [
+    "id",
+    "title",
+    "points",
+    "program",
+    "visibility",
+    "kind",
+    "seeds",
+    "expect",
+    "scenario",
+    "workload",
+    "available",
+];
+
+#[derive(Deserialize, JsonSchema)]
+#[expect(
+    dead_code,
+    reason = "the tables define the schema, and are copied to the scenario as TOML"
+)]
+pub(super) struct RawRun {
+    #[serde(flatten)]
+    run: RunItem,
+    /// The name of a built-in scenario, or the path to a scenario file relative to this file. If
+    /// `workload` is also set, it replaces the scenario's own.
+    scenario: Option<String>,
+    /// The nodes that must keep completing requests during the scheduled faults.
+    #[serde(default)]
+    available: Vec<String>,
+    /// Faults to schedule, in addition to those of the scenario.
+    #[serde(default)]
+    fault: Vec<RawFault>,
+    /// Final checks, in addition to those of the scenario.
+    #[serde(default)]
+    check: Vec<RawCheck>,
+    /// Clients, in addition to those of the scenario.
+    #[serde(default)]
+    client: Vec<Client>,
+    /// Redirected links, in addition to those of the scenario.
+    #[serde(default)]
+    call: Vec<Redirect>,
+    /// Message rules to check in addition to the workload's rules.
+    #[serde(default)]
+    rule: BTreeMap<String, RawRule>,
+}
+
+impl RawRun {
+    /// Loads and extends the scenario of the item at `path`, and validates its options. Omitted
+    /// options take the scenario's defaults. `default_workload` is the one in `[suite]`.
+    pub(super) fn resolve(
+        self,
+        file: &mut TomlFile<'_>,
+        path: &str,
+        default_workload: Option<&'static Workload>,
+        find: ScenarioResolver<'_>,
+    ) -> RunItem {
+        for (name, rule) in &self.rule {
+            rule.parse(&mut file.cursor(&format!("{path}.rule.{name}")), name);
+        }
+        let is_valid = !file.has_errors();
+        let (at, mut run) = (&mut file.cursor(path), self.run);
+        let workload = match at.contains_key("workload") {
+            true => find_workload(at, &run.options.workload, find),
+            false => default_workload,
+        };
+        let (base, replacement) = match &self.scenario {
+            Some(name) => (
+                find(name).map_err(|error| at.error("scenario", error)).ok(),
+                workload,
+            ),
+            None => (workload.map(scenario_of), None),
+        };
+        if self.scenario.is_none() && workload.is_none() && !at.contains_key("workload") {
+            at.error_if_first(
+                "missing key `workload` or `scenario`: for example, workload = \"echo\"",
+            );
+        }
+        let scenario = base.and_then(|base| match is_valid {
+            true => extend(at, base, replacement),
+            false => Some(base),
+        });
+        let defaults = scenario.map(|it| it.options.clone()).unwrap_or_default();
+        run.options = run.options.resolve(at, &defaults);
+        run.options.workload = defaults.workload;
+        if let Some(Err(error)) =
+            scenario.map(|it| it.workload.validate_check_names(&run.options.without))
+        {
+            at.error("without", error);
+        }
+        run
+    }
+}
+
+/// Finds the workload that the key `workload` names. A built-in scenario may have the same name.
+pub(super) fn find_workload(
+    at: &mut TableCursor<'_, '_>,
+    name: &str,
+    find: ScenarioResolver<'_>,
+) -> Option<&'static Workload> {
+    let found = workload_by_name(name).or_else(|_| match find(name)? {
+        Scenario {
+            text: None,
+            workload,
+            ..
+        } => Ok(*workload),
+        _ => Err(format!(
+            "{name} is a scenario: write scenario = \"{name}\" in an item"
+        )),
+    });
+    found.map_err(|error| at.error("workload", error)).ok()
+}
+
+/// Returns `base` with the item's tables, so that the run directory records everything that the run
+/// was checked against. The item's options are included, because the tables may depend on them.
+fn extend(
+    at: &mut TableCursor<'_, '_>,
+    base: &'static Scenario,
+    workload: Option<&Workload>,
+) -> Option<&'static Scenario> {
+    let (mut tables, mut options) = (Table::new(), Table::new());
+    for (key, value) in at.to_table() {
+        match key.as_str() {
+            "available" => tables.extend(nested("scenario", &key, value)),
+            name if SCENARIO_TABLES.contains(&name) => drop(tables.insert(key, value)),
+            name if !ITEM_KEYS.contains(&name) => drop(options.insert(key, value)),
+            _ => {}
+        }
+    }
+    if tables.is_empty() && workload.is_none() {
+        return Some(base);
+    }
+    tables.insert("options".to_owned(), options.into());
+    let extended = extend_scenario(base, workload, tables);
+    extended.map_err(|error| at.error("", error)).ok()
+}

@@ -1,0 +1,368 @@
+//! The processes and clients of one run, with their hosts, addresses and links.
+//!
+//! A host has the index of its first process. The processes are ordered as follows:
+//!
+//! 1. The first process of each node, which has the node's name: `n0`, `n1`, ...
+//! 2. The adapter of each client, which has the client's name: `c1`, `c2`, ...
+//! 3. The foreground processes that have a host of their own.
+//! 4. The other processes of each node, such as `n0.sentinel`. They are not hosts.
+//!
+//! The endpoints of the network are the processes, followed by the HTTP clients.
+
+use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::path::Path;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::tables::ExitPolicy;
+use crate::options::unknown_name_message;
+use crate::workload::Workload;
+
+/// The name under which the `get` checks of a scenario send their requests.
+pub const PROBE_NAME: &str = "check";
+
+const FIRST_IPV4: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
+const FIRST_IPV6: Ipv6Addr = Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, 1);
+
+/// The way in which clients send their requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Transport {
+    /// JSON lines on the stdin and stdout of a node, as in Maelstrom.
+    Stdio,
+    /// HTTP requests to the first port of a node.
+    Http,
+    /// JSON lines on the stdin and stdout of the client's `[adapter]` process.
+    Adapter,
+}
+
+impl Transport {
+    /// Returns the transport for which the requests of `workload` are written.
+    pub(super) fn of_workload(workload: &Workload) -> Self {
+        match workload.is_http() {
+            true => Self::Http,
+            false => Self::Stdio,
+        }
+    }
+}
+
+/// The part that a process plays in a run, which also determines when it is ready.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    /// Exchanges messages over stdin and stdout. Ready once it has responded to `init`.
+    Node,
+    /// Runs until the run ends. Ready once it listens on all its ports.
+    Server,
+    /// Runs once, after the servers are ready and the previous task has exited.
+    Task,
+    /// Calls a server's driver for the client in this slot. Ready once `init` has succeeded.
+    Adapter(usize),
+}
+
+/// One process of a run. Its command is in the scenario.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessSpec {
+    /// The part that it plays.
+    pub role: Role,
+    /// The index and the name of its `[[process]]`. An adapter has none.
+    pub table: Option<(usize, String)>,
+    /// The process whose address and directory it uses, which may be itself.
+    pub host: usize,
+    /// The working directory in the copy of the project, if it runs there.
+    pub dir: Option<String>,
+    /// The ports on which it must listen.
+    pub ports: Vec<u16>,
+    /// Whether the program chose its ports, so that Splitbrain cannot assign others.
+    pub has_fixed_ports: bool,
+    /// The hosts that it can connect to, under the names that it uses for them. `None` means all.
+    pub peers: Option<Vec<(String, usize)>>,
+    /// The time in which it must become ready, or in which a task must exit.
+    pub timeout_ms: u64,
+    /// The policy for an unexpected exit. `Ignore` lets a task be stopped at its timeout.
+    pub on_exit: ExitPolicy,
+}
+
+impl ProcessSpec {
+    /// Returns the name of its `[[process]]`.
+    #[must_use]
+    pub fn name(&self) -> Option<&str> {
+        self.table.as_ref().map(|(_, name)| name.as_str())
+    }
+}
+
+/// One client of a run.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ClientSpec {
+    /// The name in the journal.
+    pub name: String,
+    /// The nodes that it sends requests to, in turn. Never empty.
+    pub nodes: Vec<usize>,
+    /// The fraction of its operations that are read-only, unless the workload decides.
+    pub reads: Option<f64>,
+}
+
+/// The processes and clients of a run.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Layout {
+    /// The way in which clients reach the nodes, or `None` if there are no clients.
+    pub transport: Option<Transport>,
+    /// Whether the hosts have addresses, and can connect to each other over TCP.
+    pub has_network: bool,
+    /// Number of nodes, which are the hosts with a background process.
+    pub node_count: usize,
+    /// The ID of each process.
+    pub ids: Vec<String>,
+    /// The processes.
+    pub processes: Vec<ProcessSpec>,
+    /// The clients, by slot.
+    pub clients: Vec<ClientSpec>,
+    /// The nodes that the workload addresses. The client in slot `i` does the final reads on the
+    /// `i`th of them.
+    pub workload_nodes: Vec<usize>,
+}
+
+/// The `node` and `process` keys of a fault or a check.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Target {
+    /// The name of a node, or a keyword such as `leader`.
+    pub node: Option<String>,
+    /// The name of a `[[process]]`.
+    pub process: Option<String>,
+}
+
+/// The hosts that a fault is aimed at.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Victim {
+    /// The target is drawn as for a fault of `nemesis`.
+    Random,
+    /// One of these hosts, drawn from the seed.
+    OneOf(Vec<usize>),
+    /// The node that is the leader when the fault starts.
+    Leader,
+    /// All nodes at once.
+    All,
+}
+
+impl Layout {
+    /// Returns whether the clients use adapters.
+    #[must_use]
+    pub fn has_adapters(&self) -> bool {
+        self.transport == Some(Transport::Adapter)
+    }
+
+    /// Returns the adapter process of the client in `slot`, if it has one.
+    #[must_use]
+    pub fn adapter(&self, slot: usize) -> Option<usize> {
+        (self.has_adapters() && slot < self.clients.len()).then_some(self.node_count + slot)
+    }
+
+    /// Returns the slot of the client whose adapter is `process`, if it is an adapter.
+    #[must_use]
+    pub fn client_of(&self, process: usize) -> Option<usize> {
+        match self.processes.get(process)?.role {
+            Role::Adapter(slot) => Some(slot),
+            _ => None,
+        }
+    }
+
+    /// Returns the host that an endpoint belongs to. For an adapter, this is the node that it
+    /// calls.
+    #[must_use]
+    pub fn node_of(&self, endpoint: usize) -> usize {
+        match self.client_of(endpoint) {
+            Some(slot) => self.clients[slot].nodes[0],
+            None => self.processes.get(endpoint).map_or(endpoint, |it| it.host),
+        }
+    }
+
+    /// Iterates over the hosts.
+    pub fn hosts(&self) -> impl Iterator<Item = usize> + Clone {
+        (0..self.processes.len()).take_while(|it| self.processes[*it].host == *it)
+    }
+
+    /// Iterates over the processes that run on `host`.
+    pub fn processes_on(&self, host: usize) -> impl Iterator<Item = usize> + Clone {
+        (0..self.processes.len()).filter(move |it| self.processes[*it].host == host)
+    }
+
+    /// Iterates over the ports of all processes on `host`.
+    pub fn ports_on(&self, host: usize) -> impl Iterator<Item = u16> {
+        (self.processes_on(host)).flat_map(|it| self.processes[it].ports.iter().copied())
+    }
+
+    /// Returns whether `host` works in the copy of the project, rather than in its own directory.
+    #[must_use]
+    pub fn is_in_project(&self, host: usize) -> bool {
+        (self.processes_on(host)).any(|it| self.processes[it].dir.is_some())
+    }
+
+    /// Returns the IDs of [`Self::workload_nodes`].
+    #[must_use]
+    pub fn workload_node_ids(&self) -> Vec<String> {
+        let nodes = self.workload_nodes.iter();
+        nodes.map(|node| self.ids[*node].clone()).collect()
+    }
+
+    /// Returns the position of `node` in [`Self::workload_nodes`], if it is there. Takes constant
+    /// time if all nodes serve clients.
+    #[must_use]
+    pub fn workload_position(&self, node: usize) -> Option<usize> {
+        match self.workload_nodes.get(node) {
+            Some(same) if *same == node => Some(node),
+            _ => self.workload_nodes.iter().position(|it| *it == node),
+        }
+    }
+
+    /// Returns the names of the endpoints: the processes, followed by the HTTP clients.
+    #[must_use]
+    pub fn endpoint_names(&self) -> Vec<&str> {
+        let clients = self.http_clients().iter().map(|client| &client.name);
+        self.ids.iter().chain(clients).map(String::as_str).collect()
+    }
+
+    fn http_clients(&self) -> &[ClientSpec] {
+        match self.transport {
+            Some(Transport::Http) => &self.clients,
+            _ => &[],
+        }
+    }
+
+    /// Returns the host that has the address `ip`.
+    #[must_use]
+    pub fn host_at(&self, ip: IpAddr) -> Option<usize> {
+        let mut hosts = self.hosts().filter(|_| self.has_network);
+        hosts.find(|host| ip == ipv4_address(*host) || ip == ipv6_address(*host))
+    }
+
+    /// Returns the hosts that `process` can connect to, under the names that it uses for them.
+    #[must_use]
+    pub fn peers(&self, process: usize) -> Vec<(&str, usize)> {
+        let spec = &self.processes[process];
+        match &spec.peers {
+            Some(peers) => peers.iter().map(|(name, it)| (&**name, *it)).collect(),
+            None => (self.hosts())
+                .filter(|it| *it != spec.host && self.client_of(*it).is_none())
+                .map(|host| (self.ids[host].as_str(), host))
+                .collect(),
+        }
+    }
+
+    /// Returns whether the endpoint `from` can open connections or send messages to the host `to`.
+    #[must_use]
+    pub fn has_link(&self, from: usize, to: usize) -> bool {
+        if let Some(slot) = from.checked_sub(self.processes.len()) {
+            return self.clients[slot].nodes.contains(&to);
+        }
+        let needs = |it| self.peers(it).iter().any(|(_, peer)| *peer == to);
+        from != to && (self.is_message_link(from, to) || self.processes_on(from).any(needs))
+    }
+
+    /// Returns whether two endpoints exchange messages over stdin and stdout.
+    #[must_use]
+    pub fn is_message_link(&self, from: usize, to: usize) -> bool {
+        let is_node =
+            |it| (self.processes.get(it)).is_some_and(|it: &ProcessSpec| it.role == Role::Node);
+        is_node(from) && is_node(to)
+    }
+
+    /// Returns every link to a node, as the indices of its two endpoints.
+    #[must_use]
+    pub fn links(&self) -> Vec<(usize, usize)> {
+        let clients = (0..self.http_clients().len()).map(|slot| self.processes.len() + slot);
+        let sources = self.hosts().chain(clients);
+        let pairs = sources.flat_map(|from| (0..self.node_count).map(move |to| (from, to)));
+        pairs.filter(|(a, b)| self.has_link(*a, *b)).collect()
+    }
+
+    /// Returns the index of the host or HTTP client with this name.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message with suggestions if there is none.
+    pub fn find_endpoint(&self, name: &str) -> Result<usize, String> {
+        let names = self.endpoint_names();
+        let is_endpoint = |it: &usize| self.processes.get(*it).is_none_or(|spec| spec.host == *it);
+        let mut all = (0..names.len()).filter(is_endpoint);
+        let known = all.clone().map(|it| names[it]);
+        (all.find(|it| names[*it] == name)).ok_or_else(|| unknown_name_message("node", name, known))
+    }
+
+    /// Returns the processes that `target` matches. It may name no node, or no process.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if it matches none.
+    pub(super) fn find_processes(&self, target: &Target) -> Result<Vec<usize>, String> {
+        let host = target.node.as_deref().map(|name| self.find_endpoint(name));
+        let candidates = match host.transpose()? {
+            Some(host) => Vec::from_iter(self.processes_on(host)),
+            None => Vec::from_iter(0..self.processes.len()),
+        };
+        let name_of = |it: &usize| self.processes[*it].name();
+        let wanted = target.process.as_deref();
+        let is_wanted = |it: &&usize| wanted.is_none() || name_of(it) == wanted;
+        let found = Vec::from_iter(candidates.iter().filter(is_wanted).copied());
+        match (found.is_empty(), wanted) {
+            (false, _) => Ok(found),
+            (true, Some(name)) => Err(unknown_name_message(
+                "process",
+                name,
+                std::collections::BTreeSet::from_iter(candidates.iter().filter_map(name_of))
+                    .into_iter(),
+            )),
+            (true, None) => Err("an HTTP client is not a process: name a node".to_owned()),
+        }
+    }
+
+    /// Returns the process that a check is about. A node stands for its first process.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if `target` matches no process, or processes on several nodes.
+    pub fn find_process(&self, target: &Target) -> Result<usize, String> {
+        let found = self.find_processes(target)?;
+        let host = |it: &usize| self.processes[*it].host;
+        match found.iter().all(|it| host(it) == host(&found[0])) {
+            true => Ok(found[0]),
+            false => Err(format!(
+                "the check could apply to several nodes: choose one, as in node = \"{}\"",
+                self.ids[host(&found[0])]
+            )),
+        }
+    }
+
+    /// Returns the process that is expected to write the file at `path`: the one that `target`
+    /// names, or else the one in whose directory the file is.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if several nodes have a directory in which the file could be.
+    pub fn find_file_owner(&self, target: &Target, path: &str) -> Result<usize, String> {
+        let dirs = (0..).zip(&self.processes);
+        let mut dirs = dirs.filter_map(|(index, it)| Some((index, it.dir.as_ref()?)));
+        let first = dirs.clone().next();
+        match dirs
+            .find(|(_, dir)| Path::new(path).starts_with(dir))
+            .or(first)
+        {
+            _ if *target != Target::default() => self.find_process(target),
+            Some((owner, _)) => Ok(owner),
+            None if self.node_count == 1 => Ok(0),
+            None => self.find_process(target),
+        }
+    }
+}
+
+/// Returns the IPv4 address of an endpoint.
+#[must_use]
+pub fn ipv4_address(endpoint: usize) -> Ipv4Addr {
+    Ipv4Addr::from_bits(FIRST_IPV4.to_bits() + endpoint as u32)
+}
+
+/// Returns the IPv6 address of an endpoint.
+#[must_use]
+pub fn ipv6_address(endpoint: usize) -> Ipv6Addr {
+    Ipv6Addr::from_bits(FIRST_IPV6.to_bits() + endpoint as u128)
+}
