@@ -1,23 +1,32 @@
-//! The admin client `c0` and its pending requests.
+//! The `init` and setup requests, which the harness sends as the client `c0`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::{BodyHeader, Request, init_request};
+use workloads::event::{MessageEventKind, NodeEventKind, Problem, Symptom};
+use workloads::scenario::Role;
+
+use super::Engine;
+use super::node_state::NodeState;
+use super::phases::Phase;
+use super::recorder::{Message, ProblemDetails};
+
 /// The client `c0`, through which the harness sends `init` and setup requests.
 pub(super) struct AdminClient {
-    pub(super) id: Arc<str>,
+    id: Arc<str>,
     /// The destination node of each request, indexed by `msg_id - 1`.
-    pub(super) destinations: Vec<usize>,
+    destinations: Vec<usize>,
     /// The requests that await a response, keyed by `msg_id`.
-    pub(super) pending: BTreeMap<u64, PendingRequest>,
+    pending: BTreeMap<u64, PendingRequest>,
 }
 
 /// A request that has not received a response yet.
-pub(super) struct PendingRequest {
-    pub(super) node: usize,
-    pub(super) incarnation: u32,
-    pub(super) is_init: bool,
-    pub(super) reply_kind: &'static str,
+struct PendingRequest {
+    node: usize,
+    incarnation: u32,
+    is_init: bool,
+    reply_kind: &'static str,
 }
 
 impl AdminClient {
@@ -31,7 +40,7 @@ impl AdminClient {
     }
 
     /// Returns the node to which the request `msg_id` was sent.
-    pub(super) fn destination(&self, msg_id: u64) -> Option<usize> {
+    fn destination(&self, msg_id: u64) -> Option<usize> {
         let position = usize::try_from(msg_id.checked_sub(1)?).ok()?;
         self.destinations.get(position).copied()
     }
@@ -65,5 +74,166 @@ impl AdminClient {
         requests
             .find(|(_, p)| p.node == node && p.incarnation == incarnation && !p.is_init)
             .map(|(msg_id, pending)| (*msg_id, pending.reply_kind))
+    }
+}
+
+impl Engine<'_> {
+    /// Returns the `init` request for `node`, which serves clients, in a cluster of `ids`.
+    pub(super) fn init_request(&self, node: usize, ids: &[String]) -> Request {
+        let mut request = init_request(&self.nodes[node].id, ids);
+        let position = self.plan.layout.workload_position(node);
+        request.body.extend(
+            position
+                .into_iter()
+                .flat_map(|it| self.clients.generator().init_fields(it)),
+        );
+        request
+    }
+
+    /// Sends an `init` or setup request from the admin client `c0`.
+    pub(super) fn send_admin_request(
+        &mut self,
+        node: usize,
+        request: &Request,
+        is_init: bool,
+        reply_kind: &'static str,
+    ) {
+        self.admin.destinations.push(node);
+        let msg_id = self.admin.destinations.len() as u64;
+        let incarnation = self.nodes[node].incarnation;
+        self.admin.pending.insert(
+            msg_id,
+            PendingRequest {
+                node,
+                incarnation,
+                is_init,
+                reply_kind,
+            },
+        );
+        let (src, dest) = (
+            Arc::clone(&self.admin.id),
+            self.cx.name(self.plan.layout.node_of(node)),
+        );
+        let body = Arc::from(request.to_raw(msg_id));
+        let message = self.cx.new_message(src, dest, body, false);
+        self.cx
+            .record_message(MessageEventKind::Send, &message, None);
+        self.nodes[node].write(&mut self.cx, &message);
+    }
+
+    /// Handles a node's response to an `init` or setup request.
+    pub(super) fn on_admin_reply(
+        &mut self,
+        from: usize,
+        message: &Message,
+        in_reply_to: Option<u64>,
+    ) {
+        let Some(PendingRequest {
+            node,
+            incarnation,
+            is_init,
+            reply_kind,
+        }) = self.take_admin_request(from, message, in_reply_to)
+        else {
+            return;
+        };
+        if self.nodes[node].incarnation != incarnation {
+            return;
+        }
+        if let Some(client) = self.cx.client_of(node)
+            && self.on_adapter_response(client, message, reply_kind)
+        {
+            return;
+        }
+        // A missing type becomes the empty string, which matches no expected type.
+        let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
+        if kind != reply_kind && (is_init || kind != "error") {
+            let symptom = Symptom::WrongResponseType {
+                actual: kind.into_owned(),
+                expected: reply_kind.to_owned(),
+                body: message.excerpt(),
+            };
+            let problem = if is_init {
+                Problem::InitRefused
+            } else {
+                Problem::MalformedReply
+            };
+            let details = ProblemDetails::message(Some(message.id));
+            self.cx.report_problem(node, problem, symptom, details);
+        }
+        if is_init {
+            self.on_node_initialized(node);
+        } else if self.admin.pending_setup(node, incarnation).is_none() {
+            self.mark_node_ready(node);
+        }
+    }
+
+    /// Removes and returns the admin request that a response belongs to. If `in_reply_to` is wrong
+    /// or missing, falls back to the node's only pending request, so that the node can still join.
+    fn take_admin_request(
+        &mut self,
+        from: usize,
+        message: &Message,
+        in_reply_to: Option<u64>,
+    ) -> Option<PendingRequest> {
+        if let Some(msg_id) = in_reply_to {
+            let is_own = self.admin.destination(msg_id) == Some(from);
+            if !is_own {
+                self.cx
+                    .report_unexpected_reply(from, message, Problem::UnsolicitedReply);
+            } else if let Some(pending) = self.admin.pending.remove(&msg_id) {
+                return Some(pending);
+            } else {
+                self.cx
+                    .report_unexpected_reply(from, message, Problem::DuplicateReply);
+                return None;
+            }
+        }
+        let incarnation = self.nodes[from].incarnation;
+        let only = self.admin.sole_pending_id(from, incarnation)?;
+        self.admin.pending.remove(&only)
+    }
+
+    pub(super) fn on_node_initialized(&mut self, node: usize) {
+        if matches!(
+            self.nodes[node].state,
+            NodeState::Initializing | NodeState::InitTimedOut
+        ) {
+            self.nodes[node].state = NodeState::Initialized;
+            self.start_queued_nodes();
+            if !matches!(self.cx.phase, Phase::Boot) {
+                self.set_up_node(node);
+            }
+        }
+    }
+
+    /// Sends the workload's setup requests, or marks the node as ready if there are none.
+    pub(super) fn set_up_node(&mut self, node: usize) {
+        let position = self
+            .plan
+            .layout
+            .workload_position(self.plan.layout.node_of(node));
+        let requests =
+            position.map_or(Vec::new(), |it| self.clients.generator().setup_requests(it));
+        if requests.is_empty() || matches!(self.nodes[node].role, Role::Server | Role::Task) {
+            self.mark_node_ready(node);
+            return;
+        }
+        self.nodes[node].set_ready_timeout(&mut self.cx, self.plan.options.init_timeout);
+        for (request, reply_kind) in requests {
+            self.send_admin_request(node, &request, false, reply_kind);
+        }
+    }
+
+    pub(super) fn mark_node_ready(&mut self, node: usize) {
+        if self.nodes[node].state == NodeState::Initialized {
+            self.nodes[node].state = NodeState::Up;
+            self.nodes[node].ready_ns = self.cx.now_ns;
+            self.cx.record_node_event(node, NodeEventKind::Ready);
+            self.nodes[node].release_held(&mut self.cx);
+            if let Some(client) = self.cx.client_of(node) {
+                self.on_adapter_available(client);
+            }
+        }
     }
 }

@@ -6,17 +6,18 @@ use std::time::Duration;
 use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue, Service};
 use serde_json::{Number, Value};
 use workloads::event::{DropReason, Excerpt, FormatMistake, MessageEventKind, Problem, Symptom};
-
 use workloads::scenario::Role;
 
 use super::Engine;
+use super::ids::ClientId;
 use super::recorder::{Message, ProblemDetails};
+use super::services::report_forbidden_service;
 
 /// The participant that a `src` or `dest` string refers to.
 pub(super) enum Address {
     Node(usize),
     Service(Service),
-    Client(usize),
+    Client(ClientId),
     Admin,
     Unknown,
 }
@@ -38,7 +39,9 @@ impl Engine<'_> {
             return;
         }
         self.nodes[from].record_line(line);
-        self.check_for_storm(from, line);
+        let ops = self.clients.op_count();
+        self.storm
+            .check_line(&mut self.cx, &self.router, (from, line), ops);
         match Envelope::parse(line) {
             Ok(envelope) => self.route_envelope(from, &envelope),
             Err(error) => self.report_invalid_line(from, line, error),
@@ -51,7 +54,8 @@ impl Engine<'_> {
             return line;
         };
         let symptom = Symptom::ByteOrderMark(Excerpt::new(rest));
-        self.report_problem(from, Problem::ByteOrderMark, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(from, Problem::ByteOrderMark, symptom, ProblemDetails::NONE);
         rest
     }
 
@@ -64,10 +68,10 @@ impl Engine<'_> {
         }
         let receiver = match (
             self.resolve_address(&envelope.dest),
-            self.plan.layout.client_of(from),
+            self.cx.client_of(from),
         ) {
             // An adapter can only respond.
-            (Address::Client(slot), Some(own)) if slot != own => Address::Unknown,
+            (Address::Client(client), Some(own)) if client != own => Address::Unknown,
             (Address::Node(_) | Address::Service(_), Some(_)) => Address::Unknown,
             (Address::Node(to), None) if self.nodes[to].role != Role::Node => Address::Unknown,
             (receiver, _) => receiver,
@@ -75,47 +79,50 @@ impl Engine<'_> {
         if matches!(receiver, Address::Client(_) | Address::Admin) {
             self.nodes[from].compute_time = Duration::ZERO;
         }
+        let (dest, between_nodes) = match receiver {
+            Address::Node(to) => (dest, from != to),
+            Address::Service(service) => (self.services.mark_used(service), true),
+            _ => (dest, false),
+        };
+        let message = self.cx.new_message(src, dest, body, between_nodes);
+        self.cx.record_send(from, &message);
+        self.route_message(from, receiver, &message);
+    }
+
+    fn route_message(&mut self, from: usize, receiver: Address, message: &Message) {
         match receiver {
             Address::Node(to) => {
-                let message = self.recorder.new_message(&src, &dest, body, from != to);
-                self.record_send(from, &message);
-                self.send_between_nodes(from, to, &message);
+                if !self.nemesis.intercept(&mut self.cx, (from, to), message) {
+                    self.transmit(from, to, message);
+                }
             }
             Address::Service(service) => {
-                let dest = self.services.mark_used(service);
-                let message = self.recorder.new_message(&src, &dest, body, true);
-                self.record_send(from, &message);
                 if !self.plan.options.services {
-                    self.report_forbidden_service(from, &message);
+                    report_forbidden_service(&mut self.cx, from, message);
                 }
-                self.transmit(from, self.router.service_endpoint(service), &message);
+                self.transmit(from, self.router.service_endpoint(service), message);
             }
-            Address::Client(slot) => {
-                let message = self.recorder.new_message(&src, &dest, body, false);
-                self.record_send(from, &message);
-                self.deliver_to_client(slot, from, &message);
-            }
+            Address::Client(client) => self.deliver_to_client(client, from, message),
             Address::Admin => {
-                let message = self.recorder.new_message(&src, &dest, body, false);
-                self.record_send(from, &message);
-                self.record_message(MessageEventKind::Deliver, &message, None);
-                let msg_id = self.check_in_reply_to(from, &message);
-                self.on_admin_reply(from, &message, msg_id);
+                self.cx
+                    .record_message(MessageEventKind::Deliver, message, None);
+                let msg_id = self.check_in_reply_to(from, message);
+                self.on_admin_reply(from, message, msg_id);
             }
             Address::Unknown => {
-                let message = self.recorder.new_message(&src, &dest, body, false);
-                self.record_send(from, &message);
-                self.record_drop(&message, DropReason::UnknownDestination);
-                self.report_unknown_destination(from, &message);
+                self.cx.record_drop(message, DropReason::UnknownDestination);
+                self.report_unknown_destination(from, message);
             }
         }
     }
 
     /// Delivers a message to a client. Protocol errors in it are attributed to the node `from`.
-    pub(super) fn deliver_to_client(&mut self, slot: usize, from: usize, message: &Message) {
-        self.record_message(MessageEventKind::Deliver, message, None);
+    pub(super) fn deliver_to_client(&mut self, client: ClientId, from: usize, message: &Message) {
+        self.cx
+            .record_message(MessageEventKind::Deliver, message, None);
         if let Some(msg_id) = self.check_in_reply_to(from, message) {
-            self.on_client_reply(slot, from, message, msg_id);
+            self.clients
+                .on_message(&mut self.cx, &self.nodes, (from, client), message, msg_id);
         }
     }
 
@@ -130,18 +137,19 @@ impl Engine<'_> {
                 .ok()
                 .filter(|_| is_canonical_decimal(digits))
         };
-        if let Some(slot) = id.strip_prefix('c').and_then(index) {
-            return match slot {
-                0 => Address::Admin,
-                s if self.clients.get(s - 1).is_some() => Address::Client(s - 1),
-                _ => Address::Unknown,
+        if let Some(number) = id.strip_prefix('c').and_then(index) {
+            return match number.checked_sub(1).map(ClientId) {
+                None => Address::Admin,
+                Some(client) if self.clients.name(client).is_some() => Address::Client(client),
+                Some(_) => Address::Unknown,
             };
         }
         let nodes = &self.nodes[..self.plan.layout.node_count];
         let numbered = id.strip_prefix('n').and_then(index);
         let node = numbered.filter(|it| nodes.get(*it).is_some_and(|node| *node.id == *id));
         let node = node.or_else(|| nodes.iter().position(|node| *node.id == *id));
-        let client = || self.clients.iter().position(|client| *client.id == *id);
+        let has_name = |client: &ClientId| self.clients.name(*client).is_some_and(|it| **it == *id);
+        let client = || self.clients.ids().find(has_name);
         (node
             .map(Address::Node)
             .or_else(|| client().map(Address::Client)))
@@ -151,8 +159,11 @@ impl Engine<'_> {
     /// Returns `id` as a shared string. Does not allocate for nodes and clients.
     fn intern_address(&self, id: &str) -> Arc<str> {
         match self.resolve_address(id) {
-            Address::Node(node) => self.node_id(node),
-            Address::Client(slot) => Arc::clone(&self.clients[slot].id),
+            Address::Node(node) => self.cx.name(node),
+            Address::Client(client) => self
+                .clients
+                .name(client)
+                .map_or_else(|| id.into(), Arc::clone),
             Address::Service(_) | Address::Admin | Address::Unknown => id.into(),
         }
     }
@@ -170,7 +181,8 @@ impl Engine<'_> {
             error,
             language: self.limits.language,
         };
-        self.report_problem(from, problem, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(from, problem, symptom, ProblemDetails::NONE);
     }
 
     /// Reports a line of more than `limit_bytes`, which was dropped.
@@ -179,7 +191,8 @@ impl Engine<'_> {
             prefix: Excerpt::new(&prefix[..prefix.len().min(Excerpt::MAX_BYTES)]),
             limit_bytes,
         };
-        self.report_problem(from, Problem::LineTooLong, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(from, Problem::LineTooLong, symptom, ProblemDetails::NONE);
     }
 
     /// Reports an unterminated last line of a node that exited.
@@ -187,7 +200,8 @@ impl Engine<'_> {
         // A process may be killed in the middle of a line.
         if self.nodes[from].unreachable_reason().is_none() {
             let symptom = Symptom::PartialLine(Excerpt::new(partial));
-            self.report_problem(from, Problem::PartialLine, symptom, ProblemDetails::NONE);
+            self.cx
+                .report_problem(from, Problem::PartialLine, symptom, ProblemDetails::NONE);
         }
     }
 
@@ -209,7 +223,8 @@ impl Engine<'_> {
             src: envelope.src.to_string(),
             body: Excerpt::new(envelope.body.get().as_bytes()),
         };
-        self.report_problem(from, problem, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(from, problem, symptom, ProblemDetails::NONE);
     }
 
     fn report_unknown_destination(&mut self, from: usize, message: &Message) {
@@ -218,7 +233,8 @@ impl Engine<'_> {
             body: message.excerpt(),
         };
         let details = ProblemDetails::message(Some(message.id));
-        self.report_problem(from, Problem::UnknownDestination, symptom, details);
+        self.cx
+            .report_problem(from, Problem::UnknownDestination, symptom, details);
     }
 
     /// Returns the `in_reply_to` of a message to a client, and reports it if missing or malformed.
@@ -236,7 +252,7 @@ impl Engine<'_> {
             body: message.excerpt(),
         };
         let details = ProblemDetails::message(Some(message.id));
-        self.report_problem(from, problem, symptom, details);
+        self.cx.report_problem(from, problem, symptom, details);
         match parsed {
             InReplyTo::Float(msg_id) => Some(msg_id),
             _ => None,

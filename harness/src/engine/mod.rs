@@ -2,81 +2,79 @@
 //!
 //! A driver supplies the time and the events of nodes, and executes the resulting [`Output`]s: it
 //! starts, stops and signals processes, writes lines to them, moves bytes between their sockets,
-//! and consumes [`Event`]s. The engine
-//! is deterministic. The same plan and the same inputs at the same times produce the same outputs
-//! under any driver.
+//! and consumes [`Event`]s. The engine is deterministic. The same plan and the same inputs at the
+//! same times produce the same outputs under any driver.
 //!
-//! - `admin`: the harness's own `init` and setup requests.
-//! - `nodes`: startup, initialization, exit and restart of nodes, and the startup barrier.
-//! - `node_state`: the state of one node.
-//! - `clients`: requests, timeouts and responses, with one outstanding request per client.
-//! - `adapters`: the processes through which clients call real servers.
-//! - `router`: one queue per directed link, latency, and the effect of faults on messages.
-//! - `connections`: the TCP connections of programs and clients, and their record in the journal.
-//! - `scenario`: the servers, tasks and final checks of a cluster.
-//! - `script`: transcripts.
-//! - `services`: `lin-kv` and the other services that nodes can call.
-//! - `service_memory`: the memory budget of services.
+//! The engine consists of parts. Each owns its state, uses the shared `context`, and returns
+//! actions for anything that concerns another part:
+//!
 //! - `nemesis`: starts and ends the planned faults.
-//! - `power`: power loss, and faults that wait for a sync.
-//! - `triggers`: faults that wait for a rare message.
-//! - `fork`: the switch to another seed in the middle of a run.
-//! - `phases`: boot, main, recovery, final reads.
-//! - `recorder`: numbers messages and operations and emits events.
-//! - `lines`: parses and routes the lines that nodes write.
-//! - `logging`: writes events to the debug log.
-//! - `timers`: the timer queue.
+//! - `clients`: requests, timeouts and responses, with one outstanding request per client.
+//! - `connections`: the TCP connections of programs and clients, and their record in the journal.
+//! - `router`: one queue per directed link, latency, and the effect of faults on messages.
+//! - `node_state`: one process, and the messages that wait for it.
+//! - `services`, `service_memory`: `lin-kv` and the other services that nodes can call.
+//! - `final_checks`: the `[[check]]` tables of a scenario.
+//! - `script`: transcripts.
 //! - `diagnose`: detects common mistakes in nodes, such as message storms and infinite loops.
+//!
+//! The methods of [`Engine`] connect the parts:
+//!
+//! - `actions`: carries out their actions.
+//! - `phases`: boot, main, recovery, final reads, checks.
+//! - `lines`: parses and routes the lines that nodes write.
+//! - `nodes`, `admin`, `servers`, `adapters`: the lifecycle of a process in each role.
 
+mod actions;
 mod adapters;
 mod admin;
 mod clients;
 mod connections;
+mod context;
 mod diagnose;
-mod fork;
+mod final_checks;
+mod ids;
 mod lines;
 mod logging;
 mod nemesis;
 mod node_state;
 mod nodes;
 mod phases;
-mod power;
 mod recorder;
 mod router;
-mod scenario;
 mod script;
+mod servers;
 mod service_memory;
 mod services;
 mod timers;
-mod triggers;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use checker::history::EndReason;
 use serde::{Deserialize, Serialize};
 use vtime::{LostChange, SocketCommand, SocketEvent};
-use workloads::checks::{RunChecks, RunReport};
+use workloads::checks::RunReport;
 use workloads::event::{ExitSummary, Language, OutputTail, StartError};
 use workloads::suite::transcript::Case;
-use workloads::{Event, Generator, RunSetup, Scenario};
+use workloads::{Event, Scenario, Workload};
 
 use crate::plan::{ClockSkew, Plan};
-use clients::Client;
+use clients::Clients;
 pub use connections::TrafficCounts;
+use connections::{Connections, HttpFailure};
+use context::Context;
 pub use diagnose::infinite_loop::{Computation, ComputeLimits};
 pub use diagnose::storm::MAX_LINES_PER_VIRTUAL_SECOND;
 use diagnose::storm::StormDetector;
+use final_checks::FinalChecks;
 use nemesis::Nemesis;
 use node_state::Node;
 use phases::Phase;
-use recorder::Recorder;
 use router::Router;
-pub use scenario::Setup;
 pub use script::{OutputBuffer, ScriptEnd};
-use timers::{Timer, TimerQueue};
-use workloads::scenario::PROBE_NAME;
+pub use servers::Setup;
+use timers::Timer;
 
 /// Nanoseconds since the start of the run.
 pub type TimeNs = u64;
@@ -193,7 +191,7 @@ pub struct EngineOutcome {
     pub milestones: Milestones,
     /// A description of the engine's resource limit that stopped the run early, if any.
     pub exceeded_limit: Option<String>,
-    /// The totals of a cluster's traffic.
+    /// The totals of the TCP traffic.
     pub traffic: TrafficCounts,
     /// The number of syncs in the main phase, if the plan can lose power.
     pub syncs: Option<u64>,
@@ -204,41 +202,23 @@ pub struct EngineOutcome {
 /// The state machine of a run. Performs no I/O and reads no clock.
 pub struct Engine<'a> {
     plan: &'a Plan,
+    workload: &'static Workload,
     limits: HostLimits,
-    generator: Box<dyn Generator>,
-    /// Whether the generator produces HTTP requests rather than messages.
-    is_http_workload: bool,
-    checks: RunChecks,
-    milestones: Milestones,
+    cx: Context<'a>,
+    setup: Setup,
+    /// Whether a program could not be built or did not become ready for the start of the run.
+    has_failed_to_start: bool,
     nodes: Vec<Node>,
-    clients: Vec<Client>,
     admin: admin::AdminClient,
     adapters: adapters::Adapters,
-    router: Router,
-    /// The names of the router's endpoints, except services.
-    endpoint_names: Vec<Arc<str>>,
-    connections: connections::Connections,
-    scenario: scenario::ScenarioState,
-    script: Option<script::Script<'a>>,
-    services: services::ServiceHost,
-    recorder: Recorder,
-    storm: StormDetector,
-    omitted_fields: diagnose::field_encoding::OmittedFields,
-    timers: TimerQueue,
+    clients: Clients,
     nemesis: Nemesis<'a>,
-    syncs: power::SyncCounter,
-    triggers: triggers::Triggers,
-    /// The functions of which one must succeed for a run to have tested anything.
-    required_functions: Vec<&'static str>,
-    phase: Phase,
-    /// See [`Workload::converges_without_reads`].
-    converges_without_reads: bool,
-    /// Number of operations in the latest pass of final reads that got no response.
-    unanswered_final_ops: u64,
-    /// The reason to abort the run, if a node's behaviour requires it.
-    abort_reason: Option<EndReason>,
-    now_ns: TimeNs,
-    outputs: Vec<Output>,
+    router: Router,
+    connections: Connections,
+    services: services::ServiceHost,
+    final_checks: FinalChecks,
+    script: Option<script::Script<'a>>,
+    storm: StormDetector,
 }
 
 impl<'a> Engine<'a> {
@@ -256,53 +236,26 @@ impl<'a> Engine<'a> {
         limits: HostLimits,
         launcher: workloads::ModelLauncher,
     ) -> Self {
-        let (workload, layout) = (scenario.workload, &plan.layout);
-        let mut generator = workload.generator(&RunSetup {
-            options: &plan.options,
-            node_ids: &layout.workload_node_ids(),
-        });
-        let processes = layout.ids.iter().zip(&layout.processes);
+        let cx = Context::new(plan, scenario, launcher);
+        let processes = 0..plan.layout.processes.len();
         Self {
             plan,
+            workload: scenario.workload,
             limits,
-            checks: RunChecks::with_model_launcher(scenario, &plan.options, layout, launcher),
-            milestones: Milestones::default(),
-            nodes: processes.map(|(id, it)| Node::new(id, it.role)).collect(),
-            clients: clients::create_clients(plan, &mut *generator),
-            generator,
-            is_http_workload: workload.is_http(),
+            nodes: processes.map(|index| Node::new(&cx, index)).collect(),
+            cx,
+            setup: Setup::Ready,
+            has_failed_to_start: false,
             admin: admin::AdminClient::new(),
             adapters: adapters::Adapters::new(plan),
+            clients: Clients::new(plan, scenario.workload),
+            nemesis: Nemesis::new(plan),
             router: Router::new(plan),
-            endpoint_names: plan
-                .layout
-                .endpoint_names()
-                .into_iter()
-                .chain([PROBE_NAME])
-                .map(Arc::from)
-                .collect(),
-            connections: connections::Connections::default(),
-            scenario: scenario::ScenarioState::new(scenario, layout),
-            script: None,
+            connections: Connections::default(),
             services: services::ServiceHost::new(plan),
-            recorder: Recorder::new(plan.options.client_count()),
+            final_checks: FinalChecks::new(scenario, &plan.layout),
+            script: None,
             storm: StormDetector::new(plan, limits.max_lines_per_second),
-            omitted_fields: diagnose::field_encoding::OmittedFields::new(),
-            timers: TimerQueue::default(),
-            nemesis: Nemesis::default(),
-            syncs: power::SyncCounter::default(),
-            triggers: triggers::Triggers::new(plan),
-            required_functions: workload
-                .required_functions()
-                .iter()
-                .map(|it| it.f)
-                .collect(),
-            phase: Phase::Boot,
-            converges_without_reads: workload.converges_without_reads(),
-            unanswered_final_ops: 0,
-            abort_reason: None,
-            now_ns: 0,
-            outputs: Vec::new(),
         }
     }
 
@@ -313,70 +266,74 @@ impl<'a> Engine<'a> {
         self
     }
 
-    /// Sets the result of preparing the programs of a cluster.
+    /// Sets the result of preparing the programs of a scenario.
     #[must_use]
     pub fn with_setup(mut self, setup: Setup) -> Self {
-        self.scenario.setup = setup;
+        self.setup = setup;
         self
     }
 
     /// Starts the run, and appends the actions that start the first nodes to `out`.
     pub fn start(&mut self, out: &mut Vec<Output>) {
-        self.arm_faults();
+        let actions = self.nemesis.on_boot(&mut self.cx);
+        self.apply_faults(actions);
         if self.apply_setup() {
             self.start_queued_nodes();
         }
         self.advance_phase();
-        out.append(&mut self.outputs);
+        out.append(&mut self.cx.outputs);
     }
 
     /// Fires the timers that are due at `now_ns`, handles `input`, and appends the resulting
     /// actions to `out`.
     pub fn step(&mut self, now_ns: TimeNs, input: Input<'_>, out: &mut Vec<Output>) {
         // Keep time monotonic even if the driver's clock goes backwards.
-        self.now_ns = self.now_ns.max(now_ns);
-        if self.phase != Phase::Done {
+        self.cx.now_ns = self.cx.now_ns.max(now_ns);
+        if self.cx.phase != Phase::Done {
             self.run_timers();
         }
-        if self.phase != Phase::Done {
+        if self.cx.phase != Phase::Done {
             self.on_input(input);
-            self.advance_phase();
+            self.settle();
         }
         debug_assert!(
             self.next_deadline_ns()
-                .is_none_or(|at_ns| at_ns >= self.now_ns),
+                .is_none_or(|at_ns| at_ns >= self.cx.now_ns),
             "a timer is scheduled in the past"
         );
-        out.append(&mut self.outputs);
+        out.append(&mut self.cx.outputs);
     }
 
     /// Returns the time at which the driver must send the next [`Input::Tick`], unless another
     /// input comes first.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<TimeNs> {
-        match self.phase {
+        match self.cx.phase {
             Phase::Done => None,
-            _ => self.timers.next_deadline_ns(),
+            _ => self.cx.timers.next_deadline_ns(),
         }
     }
 
     /// Returns the name of the current phase and the current time, for the progress display.
     #[must_use]
     pub fn progress(&self) -> (&'static str, TimeNs) {
-        (self.phase.as_str(), self.now_ns)
+        (self.cx.phase.as_str(), self.cx.now_ns)
     }
 
     /// Returns whether the nodes should get time to exit on EOF. That does not apply to servers
     /// and transcripts, or after a misbehaving node or `stop_on_violation` has aborted the run.
     #[must_use]
     pub fn ends_gracefully(&self) -> bool {
-        self.abort_reason.is_none() && self.script.is_none() && !self.plan.layout.has_network
+        self.cx.abort_reason.is_none() && self.script.is_none() && !self.plan.layout.has_network
     }
 
     fn on_input(&mut self, input: Input<'_>) {
-        let Some(input) = self.on_script_input(input) else {
-            return;
+        let (cx, nodes) = (&mut self.cx, &mut self.nodes[..]);
+        let input = match &mut self.script {
+            Some(script) => script.on_input(cx, nodes, &mut self.services, input),
+            None => Some(input),
         };
+        let Some(input) = input else { return };
         match input {
             Input::Started(node) => self.on_node_started(node),
             Input::StartFailed(node, error) => self.on_node_start_failed(node, error),
@@ -386,13 +343,19 @@ impl<'a> Engine<'a> {
             Input::Exited(node, exit) => self.on_node_exited(node, exit),
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
-            Input::Socket(node, event) => self.on_socket_event(node, event),
-            Input::Sync(node, end_ns) => self.on_sync(node, end_ns),
-            Input::ChangesLost(node, changes) => self.on_changes_lost(node, &changes),
-            Input::File(contents) => self.on_file(&contents),
+            Input::Socket(node, event) => {
+                self.connections
+                    .on_socket_event(cx, &mut self.router, &nodes[node], event)
+            }
+            Input::Sync(node, end_ns) => self.nemesis.on_sync(cx, node, end_ns),
+            Input::ChangesLost(node, changes) => nemesis::record_lost_changes(cx, node, &changes),
+            Input::File(contents) => {
+                let action = self.final_checks.on_file(cx, nodes, &contents);
+                self.apply_check_action(action);
+            }
             Input::Tick => {}
             Input::Interrupt => {
-                self.checks.on_interrupt();
+                self.cx.checks.on_interrupt();
                 self.interrupt(EndReason::Stopped);
             }
             // Otherwise the engine would wait forever for a node.
@@ -401,50 +364,53 @@ impl<'a> Engine<'a> {
     }
 
     fn run_timers(&mut self) {
-        while let Some(timer) = self.timers.pop_due(self.now_ns) {
-            match timer {
-                Timer::Client(slot) => self.on_client_timer(slot),
-                Timer::Timeout(slot) => self.on_client_timeout(slot),
-                Timer::Retry(slot) => self.send_retry(slot),
-                Timer::LeaseExpiry(slot) => self.on_lease_expired(slot),
-                Timer::Link(link) => self.deliver_due(link),
-                Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
-                Timer::FaultStart(index) => self.start_fault(index),
-                Timer::TriggerArmed(index) => self.arm_message_trigger(index),
-                Timer::TriggerTimeout(index) => self.on_trigger_timeout(index),
-                Timer::FaultEnd(index) => self.stop_fault(index),
-                Timer::Stream(sender) => self.on_stream_timer(sender),
-                Timer::AdapterInit(process) => self.send_adapter_init(process),
-                Timer::LeaderPoll => self.poll_leader(),
-                Timer::LeaderTimeout(slot) => self.on_leader_timeout(slot),
-                Timer::ElectionTimeout => self.on_election_timeout(),
-                Timer::Restart(process) => self.restart_unless_down(process),
-                Timer::CheckRound => self.start_check_round(),
-                Timer::Probe(connection) => self.on_probe_timeout(connection),
-                Timer::Script => drop(self.advance_script()),
-                Timer::Phase => {}
-            }
-            self.advance_phase();
-            if self.phase == Phase::Done {
-                return;
-            }
+        while self.cx.phase != Phase::Done
+            && let Some(timer) = self.cx.timers.pop_due(self.cx.now_ns)
+        {
+            self.on_timer(timer);
+            self.settle();
         }
     }
 
-    fn emit(&mut self, event: Event) {
-        // `now_ns` never decreases, so events are emitted in time order.
-        debug_assert_eq!(event.time_ns(), self.now_ns, "the event has the wrong time");
-        logging::log_event(&event);
-        self.checks.on_event(&event);
-        let ends_run =
-            self.plan.options.stop_on_violation && self.milestones.violation_ns.is_none();
-        if ends_run && self.checks.is_violated() {
-            self.milestones.violation_ns = Some(event.time_ns());
-            self.checks.on_interrupt();
-            self.abort_reason = Some(EndReason::Violation);
+    fn on_timer(&mut self, timer: Timer) {
+        let (cx, nodes) = (&mut self.cx, &mut self.nodes[..]);
+        match timer {
+            Timer::Client(client) => self.on_client_timer(client),
+            Timer::Timeout(client) => self.clients.on_timeout(cx, nodes, client),
+            Timer::Retry(client) => self.clients.send_request(cx, client),
+            Timer::LeaseExpiry(client) => self.clients.on_lease_expired(cx, nodes, client),
+            Timer::Link(from, to) => self.deliver_due(from, to),
+            Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
+            Timer::FaultStart(fault) => self.start_fault(fault),
+            Timer::TriggerArmed(fault) => self.nemesis.arm_trigger(cx, fault),
+            Timer::TriggerTimeout(fault) => {
+                let actions = self.nemesis.on_trigger_timeout(cx, fault);
+                self.apply_faults(actions);
+            }
+            Timer::FaultEnd(fault) => self.stop_fault(fault),
+            Timer::Stream(sender) => self.connections.on_timer(cx, &mut self.router, sender),
+            Timer::AdapterInit(process) => self.send_adapter_init(process),
+            Timer::LeaderPoll => self.poll_leader(),
+            Timer::LeaderTimeout(client) => self.on_leader_timeout(client),
+            Timer::ElectionTimeout => self.on_election_timeout(),
+            Timer::Restart(node) if !self.nemesis.keeps_down(node) => nodes[node].restart(cx),
+            Timer::CheckRound => self.start_check_round(),
+            Timer::Probe(id) if self.final_checks.is_waiting_on(id) => {
+                let partial = self.connections.cancel_request(cx, &mut self.router, id);
+                let result = Err((HttpFailure::TimedOut, partial));
+                let action = self.final_checks.on_probe_result(cx, nodes, &result);
+                self.apply_check_action(action);
+            }
+            Timer::Script => self.script.iter_mut().for_each(|it| it.advance(cx)),
+            Timer::Restart(_) | Timer::Probe(_) | Timer::Phase => {}
         }
-        self.apply_fork(&event);
-        self.outputs.push(Output::Event(event));
+    }
+
+    /// Carries out everything that the last input or timer has left to do.
+    fn settle(&mut self) {
+        self.apply_client_actions();
+        self.handle_connection_events();
+        self.advance_phase();
     }
 
     /// Completes the checks and returns their results. The run must have finished.
@@ -455,11 +421,11 @@ impl<'a> Engine<'a> {
             "the router miscounted messages"
         );
         EngineOutcome {
-            report: self.checks.finish(),
-            milestones: self.milestones,
+            report: self.cx.checks.finish(),
+            milestones: self.cx.milestones,
             exceeded_limit: self.services.memory.limit_error(),
-            traffic: self.connections.counts,
-            syncs: self.plan.can_lose_power().then_some(self.syncs.total),
+            traffic: self.connections.counts(),
+            syncs: self.nemesis.sync_count(),
             script: self.script.map(|script| (script.output, script.end)),
         }
     }

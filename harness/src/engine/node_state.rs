@@ -1,20 +1,27 @@
-//! The state of one node.
+//! The state of one process, and the delivery of messages to it.
 
 use core::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use checker::formatting::truncate;
 use checker::history::{ErrorCause, OpError};
-use workloads::event::{DropReason, Excerpt, InitOutput, Language, TaskOutcome};
-
+use protocol::Envelope;
+use workloads::event::{
+    DropReason, Excerpt, InitOutput, Language, MessageEventKind, NodeEventKind, TaskOutcome,
+};
 use workloads::scenario::Role;
 
-use super::TimeNs;
+use super::context::Context;
+use super::phases::Phase;
 use super::recorder::Message;
+use super::{NS_PER_MS, Output, TimeNs, Timer};
 
 /// The engine's state for one node.
 pub(super) struct Node {
+    /// The index in the layout.
+    pub(super) index: usize,
     pub(super) id: Arc<str>,
     pub(super) role: Role,
     pub(super) state: NodeState,
@@ -23,10 +30,10 @@ pub(super) struct Node {
     pub(super) incarnation: u32,
     /// The time at which the current process became ready.
     pub(super) ready_ns: TimeNs,
-    pub(super) held: Vec<Message>,
-    pub(super) held_bytes: usize,
+    held: Vec<Message>,
+    held_bytes: usize,
     /// The first line that the node wrote while `init` was pending.
-    pub(super) first_line: Option<Excerpt>,
+    first_line: Option<Excerpt>,
     /// The node's output after its last newline, if that output looks like a message.
     pub(super) unterminated: Option<Vec<u8>>,
     /// The last message delivered to the node.
@@ -63,10 +70,11 @@ pub(super) enum NodeState {
 const MAX_HELD_BYTES: usize = 16 << 20;
 
 impl Node {
-    pub(super) fn new(id: &str, role: Role) -> Self {
+    pub(super) fn new(cx: &Context<'_>, index: usize) -> Self {
         Self {
-            id: id.into(),
-            role,
+            index,
+            id: cx.name(index),
+            role: cx.plan.layout.processes[index].role,
             state: NodeState::Queued,
             paused: false,
             incarnation: 0,
@@ -124,14 +132,46 @@ impl Node {
         }
     }
 
-    /// Buffers a message for later delivery. Returns false if the buffer is full.
-    pub(super) fn try_hold(&mut self, message: &Message) -> bool {
-        if self.held_bytes >= MAX_HELD_BYTES {
-            return false;
+    /// Returns whether messages must be held: the node is paused, or the run is still booting.
+    fn should_hold(&self, cx: &Context<'_>) -> bool {
+        self.paused || cx.phase == Phase::Boot
+    }
+
+    /// Delivers a message, unless it must be held or the node is unreachable.
+    pub(super) fn deliver(&mut self, cx: &mut Context<'_>, message: &Message) {
+        if let Some(reason) = self.unreachable_reason() {
+            cx.record_drop(message, reason);
+        } else if !self.should_hold(cx) {
+            self.write(cx, message);
+        } else if self.held_bytes < MAX_HELD_BYTES {
+            self.held_bytes += message.size_bytes();
+            self.held.push(message.clone());
+        } else {
+            cx.record_drop(message, DropReason::NodeQueueFull);
         }
-        self.held_bytes += message.size_bytes();
-        self.held.push(message.clone());
-        true
+    }
+
+    /// Writes a message to stdin and records the delivery, regardless of the node's state.
+    pub(super) fn write(&mut self, cx: &mut Context<'_>, message: &Message) {
+        let line = Envelope::encode_line(message.id, &message.src, &message.dest, &message.body);
+        cx.record_message(MessageEventKind::Deliver, message, None);
+        self.last_message = Some(message.clone());
+        cx.outputs.push(Output::Send(self.index, Bytes::from(line)));
+    }
+
+    /// Delivers the held messages, unless they must still be held.
+    pub(super) fn release_held(&mut self, cx: &mut Context<'_>) {
+        if !self.should_hold(cx) {
+            self.held_bytes = 0;
+            for message in std::mem::take(&mut self.held) {
+                self.deliver(cx, &message);
+            }
+        }
+    }
+
+    pub(super) fn drop_held(&mut self, cx: &mut Context<'_>, reason: DropReason) {
+        self.held_bytes = 0;
+        (self.held.drain(..)).for_each(|message| cx.record_drop(&message, reason));
     }
 
     /// Returns whether the node is queued, starting, initializing or waiting for setup.
@@ -179,25 +219,60 @@ impl Node {
         self.is_running() && !self.paused
     }
 
-    /// Marks the node as killed by the nemesis. Returns false if it has no process.
-    pub(super) fn kill(&mut self) -> bool {
-        let alive = self.is_running() || self.state == NodeState::Starting;
-        if alive {
-            self.state = NodeState::Down;
-            self.paused = false;
+    /// Starts a new process, and the timer for it to become ready.
+    pub(super) fn start(&mut self, cx: &mut Context<'_>) {
+        debug_assert!(matches!(self.state, NodeState::Queued | NodeState::Down));
+        self.state = NodeState::Starting;
+        self.incarnation += 1;
+        self.first_line = None;
+        self.compute_time = Duration::ZERO;
+        self.unterminated = None;
+        self.last_message = None;
+        self.listening.clear();
+        cx.record_node_event(self.index, NodeEventKind::Starting(self.incarnation));
+        cx.outputs.push(Output::Start(self.index));
+        self.set_ready_timeout(cx, cx.plan.layout.processes[self.index].timeout_ms);
+    }
+
+    pub(super) fn set_ready_timeout(&self, cx: &mut Context<'_>, timeout_ms: u64) {
+        let timer = Timer::ReadyTimeout(self.index, self.incarnation);
+        cx.schedule_in(timeout_ms * NS_PER_MS, timer);
+    }
+
+    /// Starts the node again if it is down.
+    pub(super) fn restart(&mut self, cx: &mut Context<'_>) {
+        if self.state == NodeState::Down {
+            self.start(cx);
         }
-        alive
     }
 
-    /// Marks the node as paused. Returns false if it is not running or already paused.
-    pub(super) fn pause(&mut self) -> bool {
-        let can_pause = self.is_running() && !self.paused;
-        self.paused |= can_pause;
-        can_pause
+    /// Kills the process, which leaves the node down. Returns false if it has no process.
+    pub(super) fn kill(&mut self, cx: &mut Context<'_>) -> bool {
+        let is_alive = !self.has_stopped();
+        if is_alive {
+            (self.state, self.paused) = (NodeState::Down, false);
+            cx.outputs.push(Output::Kill(self.index));
+        }
+        is_alive
     }
 
-    /// Marks the node as resumed. Returns false if it was not paused.
-    pub(super) fn resume(&mut self) -> bool {
-        std::mem::take(&mut self.paused)
+    /// Pauses the process, if it is running and not paused.
+    pub(super) fn pause(&mut self, cx: &mut Context<'_>) {
+        if self.can_receive() {
+            self.paused = true;
+            cx.record_node_event(self.index, NodeEventKind::Paused);
+            cx.outputs.push(Output::Pause(self.index));
+        }
+    }
+
+    /// Resumes the process, and delivers its held messages. Returns false if it was not paused.
+    pub(super) fn resume(&mut self, cx: &mut Context<'_>) -> bool {
+        let was_paused = std::mem::take(&mut self.paused);
+        if was_paused {
+            cx.record_node_event(self.index, NodeEventKind::Resumed);
+            cx.outputs.push(Output::Resume(self.index));
+            self.release_held(cx);
+        }
+        was_paused
     }
 }

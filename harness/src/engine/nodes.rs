@@ -1,21 +1,17 @@
-//! The node lifecycle: start, `init`, setup, exit and restart.
+//! The node lifecycle: start, exit, and the effect of faults.
 //!
 //! Startup has a barrier: no client or peer message is delivered until every node has responded to
 //! `init`. The run continues without any node that fails to start or to respond.
 
-use std::sync::Arc;
-use std::time::Duration;
-
 use checker::history::ErrorCause;
-use protocol::{BodyHeader, Request, init_request};
-use workloads::event::{DropReason, MessageEventKind, NodeEventKind, Problem, StartError, Symptom};
+use workloads::event::{DropReason, NodeEventKind, Problem, StartError, Symptom};
+use workloads::scenario::{ExitPolicy, Role};
 
-use super::admin::PendingRequest;
+use super::diagnose::infinite_loop::{self, Computation};
 use super::node_state::{Node, NodeState};
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
-use super::{Engine, ExitInfo, NS_PER_MS, Output, Timer};
-use workloads::scenario::{ExitPolicy, Role};
+use super::{Engine, ExitInfo};
 
 impl Engine<'_> {
     /// Starts queued nodes, up to the limit on nodes between spawn and `init_ok`.
@@ -38,36 +34,9 @@ impl Engine<'_> {
                 && !self.waits_for_first_adapter(node)
                 && !(self.nodes[node].role == Role::Node && has_starting_server)
             {
-                self.start_node(node);
+                self.nodes[node].start(&mut self.cx);
                 starting += 1;
             }
-        }
-    }
-
-    pub(super) fn start_node(&mut self, node: usize) {
-        let state = self.nodes[node].state;
-        debug_assert!(matches!(state, NodeState::Queued | NodeState::Down));
-        self.nodes[node].state = NodeState::Starting;
-        self.nodes[node].incarnation += 1;
-        self.nodes[node].first_line = None;
-        self.nodes[node].compute_time = Duration::ZERO;
-        self.nodes[node].unterminated = None;
-        self.nodes[node].last_message = None;
-        self.nodes[node].listening.clear();
-        let incarnation = self.nodes[node].incarnation;
-        self.record_node_event(node, NodeEventKind::Starting(incarnation));
-        self.outputs.push(Output::Start(node));
-        let limit_ns = self.plan.layout.processes[node].timeout_ms * NS_PER_MS;
-        self.timers.schedule(
-            self.now_ns + limit_ns,
-            Timer::ReadyTimeout(node, incarnation),
-        );
-    }
-
-    /// Restarts a node that the nemesis killed.
-    pub(super) fn restart_node(&mut self, node: usize) {
-        if self.nodes[node].state == NodeState::Down {
-            self.start_node(node);
         }
     }
 
@@ -84,20 +53,10 @@ impl Engine<'_> {
                 Role::Adapter(_) => self.send_adapter_init(node),
             }
             // A pause may have begun while the process was down.
-            self.update_pause(node);
+            if self.nemesis.keeps_paused(node) {
+                self.nodes[node].pause(&mut self.cx);
+            }
         }
-    }
-
-    /// Returns the `init` request for `node`, which serves clients, in a cluster of `ids`.
-    pub(super) fn init_request(&self, node: usize, ids: &[String]) -> Request {
-        let mut request = init_request(&self.nodes[node].id, ids);
-        let position = self.plan.layout.workload_position(node);
-        request.body.extend(
-            position
-                .into_iter()
-                .flat_map(|it| self.generator.init_fields(it)),
-        );
-        request
     }
 
     pub(super) fn on_node_start_failed(&mut self, node: usize, error: StartError) {
@@ -106,8 +65,9 @@ impl Engine<'_> {
             return self.on_process_start_failed(node, error);
         }
         let symptom = Symptom::StartFailed(error);
-        self.report_problem(node, Problem::StartFailed, symptom, ProblemDetails::NONE);
-        self.drop_held_messages(node, DropReason::NodeStartFailed);
+        self.cx
+            .report_problem(node, Problem::StartFailed, symptom, ProblemDetails::NONE);
+        self.nodes[node].drop_held(&mut self.cx, DropReason::NodeStartFailed);
         self.start_queued_nodes();
     }
 
@@ -115,8 +75,8 @@ impl Engine<'_> {
         if self.nodes[node].has_stopped() {
             return;
         }
-        if let Some(slot) = self.plan.layout.client_of(node) {
-            return self.on_adapter_exited(slot, exit);
+        if let Some(client) = self.cx.client_of(node) {
+            return self.on_adapter_exited(client, exit);
         }
         if self.nodes[node].role != Role::Node
             || self.plan.layout.processes[node].on_exit != ExitPolicy::Fail
@@ -136,15 +96,82 @@ impl Engine<'_> {
             last_message: last.as_ref().map(Message::excerpt),
         };
         let details = ProblemDetails::message(last.map(|message| message.id));
-        self.report_problem(node, Problem::Exited, symptom, details);
-        self.drop_held_messages(node, DropReason::NodeExited);
-        self.abandon_ops_on_node(node, &ErrorCause::ExitedWhilePending);
+        self.cx
+            .report_problem(node, Problem::Exited, symptom, details);
+        self.abandon_work(
+            node,
+            DropReason::NodeExited,
+            &ErrorCause::ExitedWhilePending,
+        );
         self.start_queued_nodes();
+    }
+
+    /// Drops the messages and abandons the operations that wait for a process that has ended.
+    pub(super) fn abandon_work(&mut self, node: usize, reason: DropReason, cause: &ErrorCause) {
+        self.nodes[node].drop_held(&mut self.cx, reason);
+        self.clients
+            .abandon_ops_on(&mut self.cx, &self.nodes, node, cause);
+        self.apply_client_actions();
+    }
+
+    pub(super) fn kill_node(&mut self, node: usize) {
+        if !self.nodes[node].kill(&mut self.cx) {
+            return;
+        }
+        self.cx.record_node_event(node, NodeEventKind::Killed);
+        self.abandon_work(
+            node,
+            DropReason::NodeKilled,
+            &ErrorCause::KilledWhilePending,
+        );
+        // While a host has another process, its kernel closes the sockets of a killed one.
+        let host = self.plan.layout.processes[node].host;
+        if (self.plan.layout.processes_on(host)).all(|it| self.nodes[it].has_stopped()) {
+            self.crash_connections(host);
+        }
+    }
+
+    pub(super) fn crash_connections(&mut self, host: usize) {
+        self.connections.crash(&mut self.cx, &mut self.router, host);
+        self.handle_connection_events();
+    }
+
+    pub(super) fn resume_node(&mut self, node: usize) {
+        if self.nodes[node].resume(&mut self.cx)
+            && let Some(client) = self.cx.client_of(node)
+        {
+            self.clients.restart_timeout(&mut self.cx, client);
+            self.on_adapter_available(client);
+        }
+    }
+
+    /// Checks a process that has computed without a system call for an infinite loop.
+    pub(super) fn on_node_computing(&mut self, node: usize, computation: Computation) {
+        // The node may be busy-waiting for a message that a fault delays.
+        let may_wait = !computation.is_self_contained && self.nemesis.is_active();
+        let limit = match self
+            .admin
+            .is_waiting_for(node, self.nodes[node].incarnation)
+        {
+            _ if may_wait || !self.has_pending_request(node) => None,
+            true => Some(computation.limits.init),
+            false => Some(computation.limits.request),
+        };
+        infinite_loop::check(&mut self.cx, &mut self.nodes[node], computation.time, limit);
+    }
+
+    /// Returns whether a client, a transcript or the harness is waiting for a response from `node`.
+    pub(crate) fn has_pending_request(&self, node: usize) -> bool {
+        self.admin
+            .is_waiting_for(node, self.nodes[node].incarnation)
+            || self.clients.is_waiting_for(node)
+            || self.script.as_ref().is_some_and(|it| !it.is_complete)
     }
 
     pub(super) fn on_node_stdin_full(&mut self, node: usize) {
         let symptom = Symptom::NotReading;
-        self.report_problem(node, Problem::NotReading, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(node, Problem::NotReading, symptom, ProblemDetails::NONE);
     }
 
     /// Reports a node that has not responded to `init` or to a setup request in time.
@@ -152,18 +179,15 @@ impl Engine<'_> {
         if self.nodes[node].incarnation != incarnation || self.script.is_some() {
             return;
         }
-        if let Some(slot) = self.plan.layout.client_of(node) {
-            return self.on_adapter_timeout(slot);
+        if let Some(client) = self.cx.client_of(node) {
+            return self.on_adapter_timeout(client);
         }
         if self.nodes[node].role != Role::Node {
             return self.on_process_timeout(node);
         }
         if self.nodes[node].paused && self.nodes[node].is_starting_up() {
-            let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
-            return self.timers.schedule(
-                self.now_ns + limit_ns,
-                Timer::ReadyTimeout(node, incarnation),
-            );
+            return self.nodes[node]
+                .set_ready_timeout(&mut self.cx, self.plan.options.init_timeout);
         }
         let timeout_ms = self.plan.options.init_timeout;
         match self.nodes[node].state {
@@ -174,7 +198,8 @@ impl Engine<'_> {
                     msg_id: self.admin.sole_pending_id(node, incarnation).unwrap_or(1),
                     output: self.nodes[node].init_output(self.limits.language),
                 };
-                self.report_problem(node, Problem::NoInitOk, symptom, ProblemDetails::NONE);
+                self.cx
+                    .report_problem(node, Problem::NoInitOk, symptom, ProblemDetails::NONE);
                 self.start_queued_nodes();
             }
             NodeState::Initialized => {
@@ -187,182 +212,11 @@ impl Engine<'_> {
                     msg_id,
                     reply_kind: reply_kind.to_owned(),
                 };
-                self.report_problem(node, Problem::NoSetupOk, symptom, ProblemDetails::NONE);
+                self.cx
+                    .report_problem(node, Problem::NoSetupOk, symptom, ProblemDetails::NONE);
                 self.mark_node_ready(node);
             }
             _ => {}
-        }
-    }
-
-    /// Sends an `init` or setup request from the admin client `c0`.
-    pub(super) fn send_admin_request(
-        &mut self,
-        node: usize,
-        request: &Request,
-        is_init: bool,
-        reply_kind: &'static str,
-    ) {
-        self.admin.destinations.push(node);
-        let msg_id = self.admin.destinations.len() as u64;
-        let incarnation = self.nodes[node].incarnation;
-        self.admin.pending.insert(
-            msg_id,
-            PendingRequest {
-                node,
-                incarnation,
-                is_init,
-                reply_kind,
-            },
-        );
-        let (src, dest) = (
-            Arc::clone(&self.admin.id),
-            self.node_id(self.plan.layout.node_of(node)),
-        );
-        let body = Arc::from(request.to_raw(msg_id));
-        let message = self.recorder.new_message(&src, &dest, body, false);
-        self.record_message(MessageEventKind::Send, &message, None);
-        self.write_to_node(node, &message);
-    }
-
-    /// Handles a node's response to an `init` or setup request.
-    pub(super) fn on_admin_reply(
-        &mut self,
-        from: usize,
-        message: &Message,
-        in_reply_to: Option<u64>,
-    ) {
-        let Some(PendingRequest {
-            node,
-            incarnation,
-            is_init,
-            reply_kind,
-        }) = self.take_admin_request(from, message, in_reply_to)
-        else {
-            return;
-        };
-        if self.nodes[node].incarnation != incarnation {
-            return;
-        }
-        if let Some(slot) = self.plan.layout.client_of(node)
-            && self.on_adapter_response(slot, message, reply_kind)
-        {
-            return;
-        }
-        // A missing type becomes the empty string, which matches no expected type.
-        let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
-        if kind != reply_kind && (is_init || kind != "error") {
-            let symptom = Symptom::WrongResponseType {
-                actual: kind.into_owned(),
-                expected: reply_kind.to_owned(),
-                body: message.excerpt(),
-            };
-            let problem = if is_init {
-                Problem::InitRefused
-            } else {
-                Problem::MalformedReply
-            };
-            let details = ProblemDetails::message(Some(message.id));
-            self.report_problem(node, problem, symptom, details);
-        }
-        if is_init {
-            self.on_node_initialized(node);
-        } else if self.admin.pending_setup(node, incarnation).is_none() {
-            self.mark_node_ready(node);
-        }
-    }
-
-    /// Removes and returns the admin request that a response belongs to. If `in_reply_to` is wrong
-    /// or missing, falls back to the node's only pending request, so that the node can still join.
-    fn take_admin_request(
-        &mut self,
-        from: usize,
-        message: &Message,
-        in_reply_to: Option<u64>,
-    ) -> Option<PendingRequest> {
-        if let Some(msg_id) = in_reply_to {
-            let is_own = self.admin.destination(msg_id) == Some(from);
-            if !is_own {
-                self.report_unexpected_reply(from, message, Problem::UnsolicitedReply);
-            } else if let Some(pending) = self.admin.pending.remove(&msg_id) {
-                return Some(pending);
-            } else {
-                self.report_unexpected_reply(from, message, Problem::DuplicateReply);
-                return None;
-            }
-        }
-        let incarnation = self.nodes[from].incarnation;
-        let only = self.admin.sole_pending_id(from, incarnation)?;
-        self.admin.pending.remove(&only)
-    }
-
-    pub(super) fn on_node_initialized(&mut self, node: usize) {
-        if matches!(
-            self.nodes[node].state,
-            NodeState::Initializing | NodeState::InitTimedOut
-        ) {
-            self.nodes[node].state = NodeState::Initialized;
-            self.start_queued_nodes();
-            if !matches!(self.phase, Phase::Boot) {
-                self.set_up_node(node);
-            }
-        }
-    }
-
-    /// Sends the workload's setup requests, or marks the node as ready if there are none.
-    fn set_up_node(&mut self, node: usize) {
-        let position = self
-            .plan
-            .layout
-            .workload_position(self.plan.layout.node_of(node));
-        let requests = position.map_or(Vec::new(), |it| self.generator.setup_requests(it));
-        if requests.is_empty() || matches!(self.nodes[node].role, Role::Server | Role::Task) {
-            self.mark_node_ready(node);
-            return;
-        }
-        let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
-        let incarnation = self.nodes[node].incarnation;
-        self.timers.schedule(
-            self.now_ns + limit_ns,
-            Timer::ReadyTimeout(node, incarnation),
-        );
-        for (request, reply_kind) in requests {
-            self.send_admin_request(node, &request, false, reply_kind);
-        }
-    }
-
-    fn mark_node_ready(&mut self, node: usize) {
-        if self.nodes[node].state == NodeState::Initialized {
-            self.nodes[node].state = NodeState::Up;
-            self.nodes[node].ready_ns = self.now_ns;
-            self.record_node_event(node, NodeEventKind::Ready);
-            self.release_held_messages(node);
-            if let Some(slot) = self.plan.layout.client_of(node) {
-                self.on_adapter_available(slot);
-            }
-        }
-    }
-
-    /// Returns whether messages to `node` must be held: it is paused, or nodes are still booting.
-    pub(super) fn should_hold_messages(&self, node: usize) -> bool {
-        self.nodes[node].paused || matches!(self.phase, Phase::Boot)
-    }
-
-    /// Delivers the messages held for a node, unless they must still be held.
-    pub(super) fn release_held_messages(&mut self, node: usize) {
-        if self.should_hold_messages(node) {
-            return;
-        }
-        self.nodes[node].held_bytes = 0;
-        for message in std::mem::take(&mut self.nodes[node].held) {
-            self.deliver_to_node(node, &message);
-        }
-    }
-
-    /// Drops the messages held for a node.
-    pub(super) fn drop_held_messages(&mut self, node: usize, reason: DropReason) {
-        self.nodes[node].held_bytes = 0;
-        for message in std::mem::take(&mut self.nodes[node].held) {
-            self.record_drop(&message, reason);
         }
     }
 
@@ -378,16 +232,19 @@ impl Engine<'_> {
             Role::Node => node.is_starting_up() || node.state == NodeState::Down,
             Role::Server | Role::Task => node.is_starting_up(),
             // A new adapter becomes ready only if its server recovers.
-            Role::Adapter(_) => node.is_starting_up() && self.phase == Phase::Setup,
+            Role::Adapter(_) => node.is_starting_up() && self.cx.phase == Phase::Setup,
         };
-        let has_ended = |index| self.phase == Phase::Recovery && self.plan.is_left_broken(index);
+        let has_ended = |index| self.cx.phase == Phase::Recovery && self.plan.is_left_broken(index);
         let mut nodes = self
             .nodes
             .iter()
             .enumerate()
             .filter(|(_, it)| it.role != Role::Task);
         !nodes.any(|(index, node)| {
-            is_awaited(node) && !has_ended(index) && !self.is_held_by_fault(index)
+            is_awaited(node)
+                && !has_ended(index)
+                && !self.nemesis.keeps_down(index)
+                && !self.nemesis.keeps_paused(index)
         })
     }
 
@@ -413,7 +270,7 @@ impl Engine<'_> {
             if self.nodes[node].state == NodeState::Initialized {
                 self.set_up_node(node);
             }
-            self.release_held_messages(node);
+            self.nodes[node].release_held(&mut self.cx);
         }
     }
 }

@@ -7,14 +7,13 @@
 //! the replicas have converged, or until the recovery deadline. An idle network is not taken as a
 //! sign of convergence, because a node may gossip only every few seconds.
 
-use checker::history::{EndReason, Operation};
+use checker::history::EndReason;
 use protocol::Service;
 use tracing::debug;
-use workloads::checks::has_server_response;
+use workloads::scenario::Role;
 
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
-use crate::plan::Trigger;
-use workloads::scenario::Role;
+use crate::plan::{PlannedFault, Trigger};
 
 /// The current phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +42,8 @@ pub(super) enum Phase {
     Checks {
         /// The time at which the phase started.
         start_ns: TimeNs,
+        /// Whether a failing check is repeated. That is pointless if a program has not started.
+        can_wait: bool,
     },
     /// The run has finished.
     Done,
@@ -102,36 +103,36 @@ impl Engine<'_> {
     }
 
     fn set_phase(&mut self, next: Phase) {
-        let phase = self.phase;
+        let phase = self.cx.phase;
         debug_assert!(phase.can_precede(next), "{next:?} cannot follow {phase:?}");
-        debug!(time_ns = self.now_ns, phase = ?next, "phase changed");
-        self.phase = next;
+        debug!(time_ns = self.cx.now_ns, phase = ?next, "phase changed");
+        self.cx.phase = next;
     }
 
     /// Returns the next phase, if the current one has finished.
     fn next_phase(&mut self) -> Option<Phase> {
-        if self.abort_reason.is_some() && self.phase != Phase::Done {
+        if self.cx.abort_reason.is_some() && self.cx.phase != Phase::Done {
             return Some(Phase::Done);
         }
         if let Some(script) = &self.script {
-            return (script.end.is_some() && self.phase != Phase::Done).then_some(Phase::Done);
+            return (script.end.is_some() && self.cx.phase != Phase::Done).then_some(Phase::Done);
         }
-        match self.phase {
-            Phase::Boot if self.scenario.has_failed_to_start => Some(self.phase_after_workload()),
+        match self.cx.phase {
+            Phase::Boot if self.has_failed_to_start => Some(self.phase_after_workload()),
             Phase::Boot => self
                 .all_nodes_initialized_or_failed()
                 .then_some(Phase::Setup),
             Phase::Setup if !self.adapters.leader.is_settled() || !self.adapters.are_idle() => None,
             Phase::Setup => self.is_startup_complete().then(|| Phase::Main {
-                end_ns: self.now_ns + self.main_phase_ns(),
+                end_ns: self.cx.now_ns + self.main_phase_ns(),
             }),
             // With no working node left, there is nothing more to test.
             Phase::Main { .. } if self.all_nodes_failed() => Some(self.phase_after_workload()),
             Phase::Main { end_ns } => {
-                (self.advance_tasks() && self.now_ns >= end_ns).then_some(Phase::Recovery)
+                (self.advance_tasks() && self.cx.now_ns >= end_ns).then_some(Phase::Recovery)
             }
             Phase::Recovery => (self.all_clients_idle() && self.is_startup_complete()).then(|| {
-                let deadline_ns = self.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
+                let deadline_ns = self.cx.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
                 let next = FinalPass {
                     pass: 0,
                     round: 0,
@@ -147,8 +148,8 @@ impl Engine<'_> {
                 }
             }),
             Phase::Final(pass) if self.all_clients_idle() => Some(self.start_next_round(pass)),
-            Phase::Wait { next, at_ns } => (self.now_ns >= at_ns).then_some(Phase::Final(next)),
-            Phase::Checks { .. } => self.scenario.is_checked.then_some(Phase::Done),
+            Phase::Wait { next, at_ns } => (self.cx.now_ns >= at_ns).then_some(Phase::Final(next)),
+            Phase::Checks { .. } => self.final_checks.is_reported().then_some(Phase::Done),
             Phase::Final(_) | Phase::Done => None,
         }
     }
@@ -157,7 +158,7 @@ impl Engine<'_> {
     /// runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
         let plan = self.plan;
-        if !self.clients.is_empty() || plan.options.has_faults() {
+        if !plan.layout.clients.is_empty() || plan.options.has_faults() {
             return (plan.options.time_limit * 1e9) as TimeNs;
         }
         let has_tasks = plan
@@ -174,34 +175,35 @@ impl Engine<'_> {
 
     fn phase_after_workload(&self) -> Phase {
         Phase::Checks {
-            start_ns: self.now_ns,
+            start_ns: self.cx.now_ns,
+            can_wait: !self.has_failed_to_start,
         }
     }
 
     fn enter_phase(&mut self) {
-        match self.phase {
+        match self.cx.phase {
             Phase::Setup => {
                 self.set_up_all_nodes();
                 self.start_tracking_leader();
             }
             Phase::Main { end_ns } => {
-                self.milestones.main_phase_ns = Some(self.now_ns);
-                self.timers.schedule(end_ns, Timer::Phase);
-                self.schedule_faults();
-                self.start_clients();
+                self.cx.milestones.main_phase_ns = Some(self.cx.now_ns);
+                self.cx.timers.schedule(end_ns, Timer::Phase);
+                self.nemesis.on_main_phase(&mut self.cx);
+                self.clients.on_main_phase(&mut self.cx);
             }
-            Phase::Recovery => self.heal_all_faults(),
-            Phase::Wait { at_ns, .. } => self.timers.schedule(at_ns, Timer::Phase),
+            Phase::Recovery => self.apply_faults(self.nemesis.on_recovery()),
+            Phase::Wait { at_ns, .. } => self.cx.timers.schedule(at_ns, Timer::Phase),
             // The timer lets a response that is being delivered finish before a probe is sent.
-            Phase::Checks { .. } if self.scenario.has_checks() => {
-                self.timers.schedule(self.now_ns, Timer::CheckRound);
+            Phase::Checks { .. } if !self.final_checks.is_empty() => {
+                self.cx.timers.schedule(self.cx.now_ns, Timer::CheckRound);
             }
             Phase::Checks { .. } => self.start_check_round(),
             Phase::Done => {
-                if self.abort_reason.is_none() {
-                    self.report_missing_fields();
+                if self.cx.abort_reason.is_none() {
+                    self.clients.report_missing_fields(&mut self.cx);
                 }
-                self.end_run(self.abort_reason.unwrap_or(EndReason::Complete));
+                self.end_run(self.cx.abort_reason.unwrap_or(EndReason::Complete));
             }
             Phase::Boot | Phase::Final(_) => {}
         }
@@ -211,28 +213,29 @@ impl Engine<'_> {
     /// request to a weakly consistent service brings its stale view closer to the latest value. If
     /// so, nodes are read only once, at the recovery deadline.
     fn reads_could_cause_convergence(&self) -> bool {
-        self.converges_without_reads && self.services.used().any(Service::allows_stale_reads)
+        self.workload.converges_without_reads()
+            && self.services.used().any(Service::allows_stale_reads)
     }
 
     /// Invokes the next round of final reads. A round without operations ends the pass.
     fn start_next_round(&mut self, mut pass: FinalPass) -> Phase {
         debug_assert!(
-            self.nemesis
-                .active
-                .iter()
-                .all(|index| self.plan.faults[*index].outlasts_main_phase()),
+            self.nemesis.active().all(PlannedFault::outlasts_main_phase),
             "a fault is active during final reads"
         );
         if pass.round == 0 {
-            pass.is_last = self.now_ns >= pass.deadline_ns;
-            self.unanswered_final_ops = 0;
+            pass.is_last = self.cx.now_ns >= pass.deadline_ns;
+            self.clients.start_final_pass();
         }
         let mut has_ops = false;
-        for slot in 0..self.clients.len() {
-            if let Some(op) = self.next_final_op(pass.pass, pass.round, slot) {
-                has_ops = true;
-                self.invoke(slot, op, true);
-            }
+        for client in self.clients.ids() {
+            has_ops |= self.clients.invoke_final(
+                &mut self.cx,
+                &self.nodes,
+                client,
+                (pass.pass, pass.round),
+            );
+            self.apply_client_actions();
         }
         if has_ops {
             return Phase::Final(FinalPass {
@@ -243,27 +246,23 @@ impl Engine<'_> {
         self.phase_after_pass(pass)
     }
 
-    /// Counts `op` if it is a final read that got no response from a node that is not dead.
-    pub(super) fn count_unanswered_read(&mut self, node: usize, op: &Operation) {
-        let is_answered = match self.plan.layout.has_adapters() {
-            true => has_server_response(op),
-            false => op.has_non_transient_response(),
-        };
-        let is_unanswered = op.invocation.is_final && !is_answered;
-        self.unanswered_final_ops += u64::from(is_unanswered && !self.nodes[node].is_dead());
+    /// Returns whether no client has a pending operation, a lease or a busy adapter.
+    fn all_clients_idle(&self) -> bool {
+        self.clients.are_idle() && self.adapters.are_idle()
     }
 
     fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
-        let has_converged = || self.unanswered_final_ops == 0 && self.checks.has_converged();
+        let has_converged =
+            || self.clients.is_final_pass_answered() && self.cx.checks.has_converged();
         let is_settled =
-            || (pass.round == 0 || has_converged()) && !self.checks.is_awaiting_message();
+            || (pass.round == 0 || has_converged()) && !self.cx.checks.is_awaiting_message();
         if pass.is_last || self.all_nodes_failed() || is_settled() {
             return self.phase_after_workload();
         }
         let backoff_ns = (INITIAL_BACKOFF_NS << pass.pass.min(8)).min(MAX_BACKOFF_NS);
-        let at_ns = (self.now_ns + backoff_ns)
+        let at_ns = (self.cx.now_ns + backoff_ns)
             .min(pass.deadline_ns)
-            .max(self.now_ns);
+            .max(self.cx.now_ns);
         let next = FinalPass {
             pass: pass.pass + 1,
             round: 0,
@@ -274,20 +273,24 @@ impl Engine<'_> {
 
     /// Ends the run immediately, and abandons pending operations with `reason`.
     pub(super) fn interrupt(&mut self, reason: EndReason) {
-        if self.phase != Phase::Done {
+        if self.cx.phase != Phase::Done {
             self.set_phase(Phase::Done);
             self.end_run(reason);
         }
     }
 
     fn end_run(&mut self, reason: EndReason) {
-        debug!(time_ns = self.now_ns, ?reason, "run ended");
-        self.report_needless_messages();
-        self.abandon_all_ops(reason);
+        debug!(time_ns = self.cx.now_ns, ?reason, "run ended");
+        let (ops, services) = (self.clients.op_count(), self.services.used().count());
+        self.storm
+            .report_needless_messages(&mut self.cx, ops, services);
+        self.clients
+            .abandon_all_ops(&mut self.cx, &self.nodes, reason);
+        self.apply_client_actions();
         debug_assert!(
-            (0..self.nodes.len()).all(|node| !self.clients.iter().any(|c| c.is_waiting_for(node))),
+            (0..self.nodes.len()).all(|node| !self.clients.is_waiting_for(node)),
             "an operation is pending after the end of the run"
         );
-        self.outputs.push(Output::Done);
+        self.cx.outputs.push(Output::Done);
     }
 }

@@ -1,16 +1,17 @@
-//! Assigns IDs to messages and operations, and emits the events of a run.
+//! Assigns IDs to messages, and emits the events of a run.
 
 use std::sync::Arc;
 
 use checker::history::EndReason;
 use protocol::RawValue;
+use workloads::Event;
 use workloads::event::{
     Excerpt, FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEvent, NodeEventKind,
     Problem, ProblemCategory, ProblemEvent, Symptom,
 };
-use workloads::{Event, OpRecorder};
 
-use super::Engine;
+use super::context::Context;
+use super::ids::FaultId;
 use crate::plan::PlannedFault;
 
 /// A message in transit.
@@ -36,40 +37,28 @@ impl Message {
     }
 }
 
-/// Allocates message IDs and history indices, and counts operations and peer messages.
-pub(super) struct Recorder {
-    next_message_id: u64,
-    /// Builds the history of client operations.
-    pub(super) history: OpRecorder,
-    /// Number of operations invoked.
-    pub(super) op_count: u64,
-    /// Number of messages between nodes, including those to and from services.
-    pub(super) peer_message_count: u64,
+/// The numbers of messages that have been created.
+#[derive(Debug, Default)]
+pub(super) struct MessageCounts {
+    /// All messages. This is also the ID of the next one.
+    pub(super) total: u64,
+    /// The messages between nodes, including those to and from services.
+    pub(super) between_nodes: u64,
 }
 
-impl Recorder {
-    pub(super) fn new(clients: usize) -> Self {
-        Self {
-            next_message_id: 0,
-            history: OpRecorder::new(clients),
-            op_count: 0,
-            peer_message_count: 0,
-        }
-    }
-
+impl Context<'_> {
     /// Creates a message with the next ID.
     pub(super) fn new_message(
         &mut self,
-        src: &Arc<str>,
-        dest: &Arc<str>,
+        src: Arc<str>,
+        dest: Arc<str>,
         body: Arc<RawValue>,
         between_nodes: bool,
     ) -> Message {
-        self.next_message_id += 1;
-        self.peer_message_count += u64::from(between_nodes);
-        let (src, dest) = (Arc::clone(src), Arc::clone(dest));
+        self.messages.total += 1;
+        self.messages.between_nodes += u64::from(between_nodes);
         Message {
-            id: self.next_message_id - 1,
+            id: self.messages.total - 1,
             src,
             dest,
             body,
@@ -77,13 +66,6 @@ impl Recorder {
         }
     }
 
-    /// Returns the ID that the next message will get.
-    pub(super) fn next_message_id(&self) -> u64 {
-        self.next_message_id
-    }
-}
-
-impl Engine<'_> {
     /// Emits an event for the sending, delivery or drop of a message.
     pub(super) fn record_message(
         &mut self,
@@ -92,7 +74,7 @@ impl Engine<'_> {
         note: Option<MessageNote>,
     ) {
         debug_assert!(
-            step != MessageEventKind::Send || message.id + 1 == self.recorder.next_message_id,
+            step != MessageEventKind::Send || message.id + 1 == self.messages.total,
             "messages must be sent in the order of their IDs"
         );
         debug_assert_eq!(
@@ -114,8 +96,9 @@ impl Engine<'_> {
 
     /// Records that a node sent a message. Names the actual sender if it differs from `src`.
     pub(super) fn record_send(&mut self, from: usize, message: &Message) {
-        let writer = &self.nodes[self.plan.layout.node_of(from)].id;
-        let note = (*writer != message.src).then(|| MessageNote::WrittenBy(Arc::clone(writer)));
+        let writer = self.plan.layout.node_of(from);
+        let note = (*self.plan.layout.ids[writer] != *message.src)
+            .then(|| MessageNote::WrittenBy(self.name(writer)));
         self.record_message(MessageEventKind::Send, message, note);
     }
 
@@ -126,10 +109,9 @@ impl Engine<'_> {
 
     /// Records a change of a node's state.
     pub(super) fn record_node_event(&mut self, node: usize, kind: NodeEventKind) {
-        let id = Arc::clone(&self.nodes[node].id);
         self.emit(Event::Node(NodeEvent {
             time_ns: self.now_ns,
-            node: id,
+            node: self.name(node),
             kind,
         }));
     }
@@ -160,8 +142,28 @@ impl Engine<'_> {
         }
     }
 
-    /// Records the start or end of the fault with the index `id`.
-    pub(super) fn record_fault(&mut self, id: usize, fault: &PlannedFault, is_start: bool) {
+    /// Reports a response that is late, a duplicate, or matches no request.
+    pub(super) fn report_unexpected_reply(
+        &mut self,
+        from: usize,
+        message: &Message,
+        problem: Problem,
+    ) {
+        let symptom = Symptom::UnexpectedResponse {
+            client: message.dest.to_string(),
+            body: message.excerpt(),
+        };
+        let details = ProblemDetails::message(Some(message.id));
+        self.report_problem(from, problem, symptom, details);
+    }
+
+    /// Records the start or end of a fault.
+    pub(super) fn record_fault(
+        &mut self,
+        FaultId(id): FaultId,
+        fault: &PlannedFault,
+        is_start: bool,
+    ) {
         self.emit(Event::Fault(FaultEvent {
             time_ns: self.now_ns,
             id,

@@ -7,11 +7,9 @@ use checker::history::EndReason;
 use nodes::{ErrorReply, ServiceReply, Services};
 use protocol::{RawValue, Service};
 use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem, Symptom};
-use workloads::random::{RandomStream, Seed};
+use workloads::random::RandomStream;
 
-use super::Engine;
-use super::lines::Address;
-use super::phases::Phase;
+use super::context::{Context, ForkWatch};
 use super::recorder::{Message, ProblemDetails};
 use super::service_memory::ServiceMemory;
 use crate::plan::Plan;
@@ -21,6 +19,7 @@ pub(super) struct ServiceHost {
     services: Services,
     pub(super) memory: ServiceMemory,
     fault_rng: RandomStream,
+    fork: ForkWatch,
     /// The addresses of the services that have been used, by position in [`Service::ALL`].
     used: [Option<Arc<str>>; 4],
 }
@@ -49,14 +48,17 @@ impl ServiceHost {
             services: Services::new(plan.seed.stream("services").next_u64()),
             memory: ServiceMemory::new(plan.layout.ids.len()),
             fault_rng: plan.seed.stream("services/failures"),
+            fork: ForkWatch::default(),
             used: Default::default(),
         }
     }
 
-    /// Derives all further random choices from `seed`.
-    pub(super) fn reseed(&mut self, seed: Seed) {
-        self.services.reseed(seed.stream("services").next_u64());
-        self.fault_rng = seed.stream("services/failures");
+    /// Derives all further random choices from the seed of the plan's fork, once it is reached.
+    fn follow_fork(&mut self, cx: &Context<'_>) {
+        if let Some(seed) = self.fork.poll(cx) {
+            self.services.reseed(seed.stream("services").next_u64());
+            self.fault_rng = seed.stream("services/failures");
+        }
     }
 
     /// Executes a request without latency or faults.
@@ -103,63 +105,53 @@ impl ServiceHost {
         };
         Services::error_reply(&request.body, failure)
     }
-}
 
-impl Engine<'_> {
-    /// Reports a request to a service in a run that does not allow services. The service still
-    /// responds, so that the violation causes no follow-up failures.
-    pub(super) fn report_forbidden_service(&mut self, sender: usize, request: &Message) {
-        let symptom = Symptom::ForbiddenService(request.dest.to_string());
-        let details = ProblemDetails::message(Some(request.id));
-        self.report_problem(sender, Problem::ForbiddenService, symptom, details);
-    }
-
-    /// Executes a service request from the node `sender`, and sends the response immediately.
-    pub(super) fn on_service_request(
+    /// Executes a request that has arrived, and returns the response unless one of them is lost.
+    /// `is_from_node` tells whether its `src` is a node.
+    pub(super) fn respond(
         &mut self,
+        cx: &mut Context<'_>,
         service: Service,
-        sender: usize,
         request: &Message,
-    ) {
-        let fault = self
-            .services
-            .sample_fault(self.plan.options.service_failure);
-        let fault = fault.filter(|_| matches!(self.phase, Phase::Main { .. }));
+        is_from_node: bool,
+    ) -> Option<Message> {
+        self.follow_fork(cx);
+        let fault = self.sample_fault(cx.plan.options.service_failure);
+        let fault = fault.filter(|_| cx.is_main_phase());
         if fault == Some(ServiceFault::RequestLost) {
-            return self.record_drop(request, DropReason::ServiceFailed);
+            cx.record_drop(request, DropReason::ServiceFailed);
+            return None;
         }
         if !self
-            .services
             .memory
             .try_reserve(service, &request.src, &request.body)
         {
-            self.checks.on_interrupt();
-            self.abort_reason = Some(EndReason::ServiceOutOfMemory);
-            return self.record_drop(request, DropReason::ServiceOutOfMemory);
+            cx.cut_short(EndReason::ServiceOutOfMemory);
+            cx.record_drop(request, DropReason::ServiceOutOfMemory);
+            return None;
         }
-        self.record_message(MessageEventKind::Deliver, request, None);
-        let ServiceReply { body, newest } = self.services.reply(service, request, fault);
-        let receiver = self.resolve_address(&request.src);
-        let to_node = matches!(receiver, Address::Node(_));
-        let reply = self
-            .recorder
-            .new_message(&request.dest, &request.src, body.into(), to_node);
+        cx.record_message(MessageEventKind::Deliver, request, None);
+        let ServiceReply { body, newest } = self.reply(service, request, fault);
+        let (src, dest) = (Arc::clone(&request.dest), Arc::clone(&request.src));
+        let reply = cx.new_message(src, dest, body.into(), is_from_node);
         let current = newest.map(|value| Excerpt::new(value.to_string().as_bytes()));
-        self.record_message(
+        cx.record_message(
             MessageEventKind::Send,
             &reply,
             current.map(MessageNote::Stale),
         );
-        match receiver {
-            _ if fault == Some(ServiceFault::ReplyLost) => {
-                self.record_drop(&reply, DropReason::ServiceFailed);
-            }
-            Address::Node(node) => {
-                self.transmit(self.router.service_endpoint(service), node, &reply);
-            }
-            // The node forwarded a client's request with the client as `src`.
-            Address::Client(slot) => self.deliver_to_client(slot, sender, &reply),
-            _ => self.record_drop(&reply, DropReason::InvalidServiceClient),
+        if fault == Some(ServiceFault::ReplyLost) {
+            cx.record_drop(&reply, DropReason::ServiceFailed);
+            return None;
         }
+        Some(reply)
     }
+}
+
+/// Reports a request to a service in a run that does not allow services. The service still
+/// responds, so that the violation causes no follow-up failures.
+pub(super) fn report_forbidden_service(cx: &mut Context<'_>, sender: usize, request: &Message) {
+    let symptom = Symptom::ForbiddenService(request.dest.to_string());
+    let details = ProblemDetails::message(Some(request.id));
+    cx.report_problem(sender, Problem::ForbiddenService, symptom, details);
 }

@@ -4,31 +4,32 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::TimeNs;
+use super::ids::{ClientId, FaultId};
 
-/// A scheduled event. The first field is the index of the client, link, node or fault. Timers are
-/// never cancelled, so each handler checks whether its timer is still relevant.
+/// A scheduled event. Timers are never cancelled, so each handler checks whether its timer is
+/// still relevant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
     /// A client may invoke its next operation.
-    Client(usize),
+    Client(ClientId),
     /// A client's request may have timed out.
-    Timeout(usize),
+    Timeout(ClientId),
     /// A client retries an operation that the node has not finished yet.
-    Retry(usize),
+    Retry(ClientId),
     /// A client's lease expires.
-    LeaseExpiry(usize),
-    /// A link has a message to deliver.
-    Link(usize),
+    LeaseExpiry(ClientId),
+    /// The link between these endpoints has a message to deliver.
+    Link(usize, usize),
     /// The time to become ready, or for a task to exit, expires for this node and incarnation.
     ReadyTimeout(usize, u32),
-    /// The planned fault with this index starts.
-    FaultStart(usize),
-    /// The planned fault with this index starts to wait for a message.
-    TriggerArmed(usize),
-    /// The planned fault with this index stops waiting for a message.
-    TriggerTimeout(usize),
-    /// The planned fault with this index ends.
-    FaultEnd(usize),
+    /// A fault starts.
+    FaultStart(FaultId),
+    /// A fault starts to wait for a message.
+    TriggerArmed(FaultId),
+    /// A fault stops waiting for a message.
+    TriggerTimeout(FaultId),
+    /// A fault ends.
+    FaultEnd(FaultId),
     /// A segment that this end of a connection sent may be due.
     Stream(vtime::End),
     /// This adapter receives `init` again.
@@ -36,7 +37,7 @@ pub(super) enum Timer {
     /// The adapters are asked for the leader.
     LeaderPoll,
     /// The `leader` request to a client's adapter may have timed out.
-    LeaderTimeout(usize),
+    LeaderTimeout(ClientId),
     /// The time in which the adapters must name the first leader expires.
     ElectionTimeout,
     /// A server restarts after an unexpected exit.
@@ -87,13 +88,13 @@ mod tests {
     #[test]
     fn timers_fire_by_deadline_then_insertion_order() {
         let mut timers = TimerQueue::default();
-        timers.schedule(20, Timer::Client(2));
-        timers.schedule(10, Timer::Client(1));
-        timers.schedule(10, Timer::Client(0));
+        timers.schedule(20, Timer::Restart(2));
+        timers.schedule(10, Timer::Restart(1));
+        timers.schedule(10, Timer::Restart(0));
         assert_eq!(timers.next_deadline_ns(), Some(10));
-        assert_eq!(timers.pop_due(15), Some(Timer::Client(1)));
-        assert_eq!(timers.pop_due(15), Some(Timer::Client(0)));
+        assert_eq!(timers.pop_due(15), Some(Timer::Restart(1)));
+        assert_eq!(timers.pop_due(15), Some(Timer::Restart(0)));
         assert_eq!(timers.pop_due(15), None);
-        assert_eq!(timers.pop_due(20), Some(Timer::Client(2)));
+        assert_eq!(timers.pop_due(20), Some(Timer::Restart(2)));
     }
 }

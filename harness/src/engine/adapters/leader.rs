@@ -7,12 +7,13 @@
 use protocol::{Reply, Request};
 use serde_json::Value;
 use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
+use workloads::scenario::ipv4_address;
 
+use crate::engine::ids::ClientId;
 use crate::engine::phases::Phase;
 use crate::engine::recorder::{Message, ProblemDetails};
 use crate::engine::{Engine, NS_PER_MS, TimeNs, Timer};
 use crate::plan::Plan;
-use workloads::scenario::ipv4_address;
 
 /// The type of a successful response.
 pub(super) const REPLY_KIND: &str = "leader_ok";
@@ -24,7 +25,7 @@ const NOT_SUPPORTED: i64 = 10;
 /// The leader, as far as the adapters have reported it.
 pub(in crate::engine) struct LeaderTracker {
     /// The most recent leader. It stays set while the cluster has none.
-    pub(in crate::engine) current: Option<usize>,
+    current: Option<usize>,
     /// For each node, the leader that it named last, and the time of the next request.
     views: Vec<(Option<usize>, TimeNs)>,
     support: Support,
@@ -76,8 +77,7 @@ impl Engine<'_> {
     pub(in crate::engine) fn start_tracking_leader(&mut self) {
         if self.adapters.leader.is_required {
             let limit_ns = self.plan.options.init_timeout * NS_PER_MS;
-            self.timers
-                .schedule(self.now_ns + limit_ns, Timer::ElectionTimeout);
+            self.cx.schedule_in(limit_ns, Timer::ElectionTimeout);
         }
         self.poll_leader();
     }
@@ -85,48 +85,54 @@ impl Engine<'_> {
     /// Asks the idle adapters for the leader, and schedules the next round.
     pub(in crate::engine) fn poll_leader(&mut self) {
         if self.adapters.leader.support == Support::No
-            || !matches!(self.phase, Phase::Setup | Phase::Main { .. })
+            || !matches!(self.cx.phase, Phase::Setup | Phase::Main { .. })
         {
             return;
         }
-        for slot in 0..self.adapters.all.len() {
-            let deadline_ns = self.adapters.all[slot].leader_deadline_ns;
-            if deadline_ns.is_none() && self.clients[slot].is_idle() {
-                self.query_leader(slot);
+        for client in self.clients.ids() {
+            let deadline_ns = self.adapters.all[client.0].leader_deadline_ns;
+            if deadline_ns.is_none() && self.clients.is_idle(client) {
+                self.query_leader(client);
             }
         }
-        let next_ns = self.now_ns + QUERY_INTERVAL_NS;
-        self.timers.schedule(next_ns, Timer::LeaderPoll);
+        let next_ns = self.cx.now_ns + QUERY_INTERVAL_NS;
+        self.cx.timers.schedule(next_ns, Timer::LeaderPoll);
     }
 
     /// Asks the adapter of an idle client for the leader, if a request about its node is due.
-    pub(super) fn query_leader(&mut self, slot: usize) {
-        let process = self.adapter_process(slot);
+    pub(super) fn query_leader(&mut self, client: ClientId) {
+        let process = self.adapter_process(client);
         let node = self.plan.layout.node_of(process);
         let is_due = match self.adapters.leader.support {
-            Support::Untried => slot == 0,
-            Support::Yes => self.now_ns >= self.adapters.leader.views[node].1,
+            Support::Untried => client == ClientId(0),
+            Support::Yes => self.cx.now_ns >= self.adapters.leader.views[node].1,
             Support::No => false,
         };
-        if is_due && self.is_adapter_free(slot) {
-            let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
-            self.adapters.all[slot].leader_deadline_ns = Some(deadline_ns);
+        if is_due && self.is_adapter_free(client) {
+            let deadline_ns = self.cx.now_ns + self.plan.options.timeout * NS_PER_MS;
+            self.adapters.all[client.0].leader_deadline_ns = Some(deadline_ns);
             self.adapters.leader.views[node].1 = deadline_ns + QUERY_INTERVAL_NS;
-            self.timers
-                .schedule(deadline_ns, Timer::LeaderTimeout(slot));
+            self.cx
+                .timers
+                .schedule(deadline_ns, Timer::LeaderTimeout(client));
             self.send_admin_request(process, &Request::new("leader"), false, REPLY_KIND);
         }
     }
 
-    pub(super) fn on_leader_response(&mut self, slot: usize, reply: &Reply, message: &Message) {
-        let process = self.adapter_process(slot);
+    pub(super) fn on_leader_response(
+        &mut self,
+        client: ClientId,
+        reply: &Reply,
+        message: &Message,
+    ) {
+        let process = self.adapter_process(client);
         let node = self.plan.layout.node_of(process);
         let response = message.excerpt();
         let named = reply.get("node").filter(|name| !name.is_null());
         let leader = named.and_then(|name| self.find_node(name));
         let tracker = &mut self.adapters.leader;
-        self.adapters.all[slot].leader_deadline_ns = None;
-        tracker.views[node].1 = self.now_ns + QUERY_INTERVAL_NS;
+        self.adapters.all[client.0].leader_deadline_ns = None;
+        tracker.views[node].1 = self.cx.now_ns + QUERY_INTERVAL_NS;
         let is_unsupported = reply.error_code() == Some(NOT_SUPPORTED);
         tracker.support = if is_unsupported {
             Support::No
@@ -141,9 +147,10 @@ impl Engine<'_> {
             tracker.last_refusal = Some(response);
         }
         if let Some(leader) = tracker.vote(node, leader) {
-            self.record_node_event(leader, NodeEventKind::Leader);
+            self.nemesis.set_leader(leader);
+            self.cx.record_node_event(leader, NodeEventKind::Leader);
         }
-        self.on_adapter_available(slot);
+        self.on_adapter_available(client);
     }
 
     /// Returns the node with this name or IPv4 address.
@@ -154,28 +161,29 @@ impl Engine<'_> {
     }
 
     /// Replaces an adapter that has not responded to `leader` in time.
-    pub(in crate::engine) fn on_leader_timeout(&mut self, slot: usize) {
-        let deadline_ns = self.adapters.all[slot].leader_deadline_ns;
-        if deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.now_ns) {
+    pub(in crate::engine) fn on_leader_timeout(&mut self, client: ClientId) {
+        let deadline_ns = self.adapters.all[client.0].leader_deadline_ns;
+        if deadline_ns.is_none_or(|deadline_ns| deadline_ns > self.cx.now_ns) {
             return;
         }
-        if self.nodes[self.adapter_process(slot)].paused {
-            let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+        if self.nodes[self.adapter_process(client)].paused {
+            let deadline_ns = self.cx.now_ns + self.plan.options.timeout * NS_PER_MS;
             return self
+                .cx
                 .timers
-                .schedule(deadline_ns, Timer::LeaderTimeout(slot));
+                .schedule(deadline_ns, Timer::LeaderTimeout(client));
         }
-        self.give_up_on_leader(slot);
-        self.replace_adapter(slot);
+        self.give_up_on_leader(client);
+        self.replace_adapter(client);
     }
 
     /// Stops asking for the leader if the adapter failed on the first request, and no fault needs
     /// the answer. Returns whether that is the case.
-    pub(super) fn give_up_on_leader(&mut self, slot: usize) -> bool {
+    pub(super) fn give_up_on_leader(&mut self, client: ClientId) -> bool {
         let tracker = &mut self.adapters.leader;
         let gives_up = tracker.support == Support::Untried
             && !tracker.is_required
-            && self.adapters.all[slot].leader_deadline_ns.is_some();
+            && self.adapters.all[client.0].leader_deadline_ns.is_some();
         if gives_up {
             tracker.support = Support::No;
         }
@@ -186,12 +194,13 @@ impl Engine<'_> {
     pub(in crate::engine) fn on_election_timeout(&mut self) {
         let tracker = &self.adapters.leader;
         if tracker.is_required && tracker.current.is_none() {
-            self.report_no_leader(self.adapter_process(0));
+            self.report_no_leader(self.adapter_process(ClientId(0)));
         }
     }
 
     fn report_no_leader(&mut self, process: usize) {
         let symptom = Symptom::NoLeader(self.adapters.leader.last_refusal.clone());
-        self.report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
     }
 }

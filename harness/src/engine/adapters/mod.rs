@@ -11,15 +11,15 @@
 
 mod leader;
 
-use checker::history::Operation;
 use protocol::Reply;
-use workloads::checks::has_server_response;
 use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
 
+use super::clients::AdapterResult;
+use super::ids::ClientId;
 use super::node_state::NodeState;
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
-use super::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
+use super::{Engine, ExitInfo, NS_PER_MS, TimeNs, Timer};
 use crate::plan::Plan;
 use leader::LeaderTracker;
 
@@ -66,11 +66,6 @@ impl Adapters {
 }
 
 impl Engine<'_> {
-    /// Returns the process that receives the requests of a client.
-    pub(super) fn request_handler(&self, slot: usize, node: usize) -> usize {
-        self.plan.layout.adapter(slot).unwrap_or(node)
-    }
-
     /// Returns whether `process` is an adapter that must wait until the first one has responded to
     /// `init`, and thereby created its tables.
     pub(super) fn waits_for_first_adapter(&self, process: usize) -> bool {
@@ -82,7 +77,7 @@ impl Engine<'_> {
         self.plan
             .layout
             .client_of(process)
-            .is_some_and(|slot| slot > 0)
+            .is_some_and(|client| client > 0)
             && *first != Some(NodeState::Initialized)
     }
 
@@ -97,7 +92,7 @@ impl Engine<'_> {
         let layout = &self.plan.layout;
         let mut request =
             self.init_request(layout.node_of(process), &layout.ids[..layout.node_count]);
-        if self.plan.layout.adapter(0) == Some(process) && self.phase == Phase::Boot {
+        if self.plan.layout.adapter(0) == Some(process) && self.cx.phase == Phase::Boot {
             request.body.insert("first".to_owned(), true.into());
         }
         self.send_admin_request(process, &request, true, "init_ok");
@@ -107,7 +102,7 @@ impl Engine<'_> {
     /// handled like that of a node.
     pub(super) fn on_adapter_response(
         &mut self,
-        slot: usize,
+        client: ClientId,
         message: &Message,
         reply_kind: &str,
     ) -> bool {
@@ -115,90 +110,88 @@ impl Engine<'_> {
             return false;
         };
         if reply_kind == leader::REPLY_KIND {
-            self.on_leader_response(slot, &reply, message);
+            self.on_leader_response(client, &reply, message);
             return true;
         }
         let is_retried = reply_kind == "init_ok" && reply.kind() == "error";
         if is_retried {
             let text = reply.get("text").and_then(|text| text.as_str());
             let text = text.unwrap_or(message.body.get());
-            self.adapters.all[slot].init_error = Some(Excerpt::new(text.as_bytes()));
-            let retry = Timer::AdapterInit(self.adapter_process(slot));
-            self.timers.schedule(self.now_ns + INIT_RETRY_NS, retry);
+            self.adapters.all[client.0].init_error = Some(Excerpt::new(text.as_bytes()));
+            let retry = Timer::AdapterInit(self.adapter_process(client));
+            self.cx.schedule_in(INIT_RETRY_NS, retry);
         }
         is_retried
     }
 
-    fn adapter_process(&self, slot: usize) -> usize {
-        self.plan.options.node_count + slot
+    fn adapter_process(&self, client: ClientId) -> usize {
+        self.plan.options.node_count + client.0
     }
 
-    fn is_adapter_free(&self, slot: usize) -> bool {
-        let process = &self.nodes[self.adapter_process(slot)];
+    fn is_adapter_free(&self, client: ClientId) -> bool {
+        let process = &self.nodes[self.adapter_process(client)];
         process.state == NodeState::Up
             && !process.paused
-            && self.adapters.all[slot].leader_deadline_ns.is_none()
+            && self.adapters.all[client.0].leader_deadline_ns.is_none()
     }
 
     /// Returns whether a client's next operation must wait for its adapter, and if so, arranges for
     /// it to be invoked later.
-    pub(super) fn defer_to_adapter(&mut self, slot: usize) -> bool {
-        if self.plan.layout.adapter(slot).is_none() {
+    pub(super) fn defer_to_adapter(&mut self, client: ClientId) -> bool {
+        if self.plan.layout.adapter(client.0).is_none() {
             return false;
         }
-        self.query_leader(slot);
-        self.adapters.all[slot].is_awaited = !self.is_adapter_free(slot);
-        self.adapters.all[slot].is_awaited
+        self.query_leader(client);
+        self.adapters.all[client.0].is_awaited = !self.is_adapter_free(client);
+        self.adapters.all[client.0].is_awaited
     }
 
     /// Lets a client continue after its adapter became ready, responded or was resumed.
-    pub(super) fn on_adapter_available(&mut self, slot: usize) {
-        if std::mem::take(&mut self.adapters.all[slot].is_awaited) {
-            self.timers.schedule(self.now_ns, Timer::Client(slot));
+    pub(super) fn on_adapter_available(&mut self, client: ClientId) {
+        if std::mem::take(&mut self.adapters.all[client.0].is_awaited) {
+            self.cx
+                .timers
+                .schedule(self.cx.now_ns, Timer::Client(client));
         }
     }
 
-    /// Takes note of a completed operation. Returns whether the adapter has only reported errors
-    /// for so long, with no fault active, that it may have lost its connection for good.
-    pub(super) fn is_adapter_stuck(&mut self, slot: usize, op: &Operation) -> bool {
-        let Some(process) = self.plan.layout.adapter(slot) else {
-            return false;
-        };
-        let (adapter, options) = (&mut self.adapters.all[slot], &self.plan.options);
-        if has_server_response(op) || !self.nemesis.active.is_empty() {
-            adapter.excused_ns = self.now_ns;
-            return false;
+    /// Replaces an adapter that has not responded in time, or that has only reported errors for so
+    /// long, with no fault active, that it may have lost its connection for good.
+    pub(super) fn on_adapter_result(&mut self, client: ClientId, result: AdapterResult) {
+        let ready_ns = self.nodes[self.adapter_process(client)].ready_ns;
+        let (adapter, options) = (&mut self.adapters.all[client.0], &self.plan.options);
+        if result == AdapterResult::Served || self.nemesis.is_active() {
+            adapter.excused_ns = self.cx.now_ns;
         }
         let limit_ns = (options.timeout * NS_PER_MS).min((options.recovery * 0.5e9) as TimeNs);
-        let since_ns = adapter.excused_ns.max(self.nodes[process].ready_ns);
-        op.completion.message.is_some() && self.now_ns > since_ns + limit_ns
+        let is_stuck = self.cx.now_ns > adapter.excused_ns.max(ready_ns) + limit_ns;
+        if result == AdapterResult::TimedOut || result == AdapterResult::Error && is_stuck {
+            self.replace_adapter(client);
+        }
     }
 
     /// Kills an adapter and starts a new one. The bytes that the old one has sent stay in flight,
     /// so its last request can still take effect.
-    pub(super) fn replace_adapter(&mut self, slot: usize) {
-        let Some(process) = self.plan.layout.adapter(slot) else {
-            return;
-        };
-        if self.nodes[process].kill() {
-            self.record_node_event(process, NodeEventKind::Replaced);
-            self.outputs.push(Output::Kill(process));
+    pub(super) fn replace_adapter(&mut self, client: ClientId) {
+        let process = self.adapter_process(client);
+        if self.nodes[process].kill(&mut self.cx) {
+            self.cx.record_node_event(process, NodeEventKind::Replaced);
         }
-        self.adapters.all[slot].leader_deadline_ns = None;
-        self.restart_node(process);
+        self.adapters.all[client.0].leader_deadline_ns = None;
+        self.nodes[process].restart(&mut self.cx);
     }
 
     /// Handles an adapter that has not become ready within `init_timeout`.
-    pub(super) fn on_adapter_timeout(&mut self, slot: usize) {
-        let process = self.adapter_process(slot);
+    pub(super) fn on_adapter_timeout(&mut self, client: ClientId) {
+        let process = self.adapter_process(client);
         let state = &self.nodes[process];
         if state.state == NodeState::Up || state.is_dead() {
             return;
         }
         let is_pending = self.admin.is_waiting_for(process, state.incarnation);
-        if !matches!(self.phase, Phase::Boot | Phase::Setup) {
+        if !matches!(self.cx.phase, Phase::Boot | Phase::Setup) {
             if is_pending && !state.paused {
-                self.replace_adapter(slot);
+                self.replace_adapter(client);
             }
             return;
         }
@@ -208,17 +201,18 @@ impl Engine<'_> {
         let symptom = Symptom::AdapterTimeout {
             timeout_ms: self.plan.options.init_timeout,
             server: self.nodes[self.plan.layout.node_of(process)].id.to_string(),
-            error: self.adapters.all[slot].init_error.clone(),
+            error: self.adapters.all[client.0].init_error.clone(),
         };
-        self.report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
     }
 
     /// Reports an adapter that exited unexpectedly.
-    pub(super) fn on_adapter_exited(&mut self, slot: usize, exit: ExitInfo) {
-        let process = self.adapter_process(slot);
-        if self.give_up_on_leader(slot) {
+    pub(super) fn on_adapter_exited(&mut self, client: ClientId, exit: ExitInfo) {
+        let process = self.adapter_process(client);
+        if self.give_up_on_leader(client) {
             self.nodes[process].state = NodeState::Down;
-            return self.replace_adapter(slot);
+            return self.replace_adapter(client);
         }
         let state = &mut self.nodes[process];
         state.state = NodeState::Dead;
@@ -227,6 +221,7 @@ impl Engine<'_> {
             output: exit.summary.error.is_none().then_some(exit.output),
             exit: exit.summary,
         };
-        self.report_problem(process, Problem::Exited, symptom, ProblemDetails::NONE);
+        self.cx
+            .report_problem(process, Problem::Exited, symptom, ProblemDetails::NONE);
     }
 }

@@ -2,44 +2,68 @@
 
 use workloads::GeneratedOp;
 
-use crate::engine::Engine;
+use super::Clients;
+use crate::engine::context::Context;
+use crate::engine::ids::ClientId;
+use crate::engine::node_state::Node;
 
 /// Maximum number of operations that are generated in order to find an update.
 const MAX_DRAWS: usize = 100;
 
-impl Engine<'_> {
-    /// Returns a client's next final-phase operation. Returns `None` if its node is left broken,
-    /// and after the first pass also if that node is dead.
-    ///
+impl Clients {
+    /// Starts a pass of final reads.
+    pub(in crate::engine) fn start_final_pass(&mut self) {
+        self.unanswered_final_ops = 0;
+    }
+
+    /// Returns whether every final read of this pass got a response, unless its node is dead.
+    pub(in crate::engine) fn is_final_pass_answered(&self) -> bool {
+        self.unanswered_final_ops == 0
+    }
+
+    /// Invokes a client's operation of this pass and round. Returns false if it has none: its node
+    /// is left broken, or it is dead after the first pass.
+    pub(in crate::engine) fn invoke_final(
+        &mut self,
+        cx: &mut Context<'_>,
+        nodes: &[Node],
+        client: ClientId,
+        (pass, round): (u32, u32),
+    ) -> bool {
+        let state = &mut self.all[client.0];
+        // An adapter stays with its node, and the layout has put the first ones in this order.
+        if let (Some(&node), None) = (cx.plan.layout.workload_nodes.get(client.0), state.adapter) {
+            state.node = node;
+        }
+        if pass > 0 && nodes[state.node].is_dead() || cx.plan.is_left_broken(state.node) {
+            return false;
+        }
+        let op = self.next_final_op(cx, client, pass, round);
+        op.map(|op| self.invoke(cx, nodes, client, op, true))
+            .is_some()
+    }
+
     /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to
     /// serve reads and still never commit again.
-    pub(in crate::engine) fn next_final_op(
+    fn next_final_op(
         &mut self,
+        cx: &Context<'_>,
+        client: ClientId,
         pass: u32,
         round: u32,
-        slot: usize,
     ) -> Option<GeneratedOp> {
-        let layout = &self.plan.layout;
-        // An adapter stays with its node, and the layout has put the first ones in this order.
-        if let Some(&node) = layout
-            .workload_nodes
-            .get(slot)
-            .filter(|_| !layout.has_adapters())
-        {
-            self.clients[slot].node = node;
-        }
-        let node = self.clients[slot].node;
-        if pass > 0 && self.nodes[node].is_dead() || self.plan.is_left_broken(node) {
-            return None;
-        }
-        let process = self.client_context(slot);
-        match round.checked_sub(self.plan.options.liveness.is_some().into()) {
-            Some(round) => self.generator.next_final_op(pass, round, process),
-            None if slot >= layout.workload_nodes.len() => None,
+        let context = self.generator_context(cx, client);
+        match round.checked_sub(cx.plan.options.liveness.is_some().into()) {
+            Some(round) => self.generator.next_final_op(pass, round, context),
+            None if client.0 >= cx.plan.layout.workload_nodes.len() => None,
             None => {
-                let random = &mut self.clients[slot].op_rng;
-                let mut ops = (0..MAX_DRAWS).filter_map(|_| self.generator.next(process, random));
-                ops.find(|op| !op.is_read_only && self.required_functions.contains(&op.f))
+                self.follow_fork(cx);
+                let (random, required) = (
+                    &mut self.all[client.0].random.ops,
+                    self.workload.required_functions(),
+                );
+                let mut ops = (0..MAX_DRAWS).filter_map(|_| self.generator.next(context, random));
+                ops.find(|op| !op.is_read_only && required.iter().any(|it| it.f == op.f))
             }
         }
     }

@@ -15,15 +15,15 @@ const MAX_WHOLE_BODY_BYTES: usize = 256 << 20;
 
 /// A complete request or response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::engine) struct HttpMessage {
+pub(super) struct HttpMessage {
     /// The request line or status line.
-    pub(in crate::engine) start_line: StartLine,
+    pub(super) start_line: StartLine,
     /// The headers of a response, if the parser keeps whole bodies.
-    pub(in crate::engine) headers: Vec<(String, String)>,
+    pub(super) headers: Vec<(String, String)>,
     /// The body, which may be truncated.
-    pub(in crate::engine) body: Vec<u8>,
+    pub(super) body: Vec<u8>,
     /// The full length of the body in bytes.
-    pub(in crate::engine) body_bytes: u64,
+    pub(super) body_bytes: u64,
     /// The byte offset in the sender's stream at which the message ends.
     pub(super) end_offset: u64,
 }
@@ -43,7 +43,7 @@ impl HttpMessage {
 
 /// The start line of an HTTP message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::engine) enum StartLine {
+pub(super) enum StartLine {
     /// A request line.
     Request {
         /// The method, such as `GET` or `PUT`.

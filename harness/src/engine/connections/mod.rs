@@ -9,18 +9,35 @@ mod requests;
 mod traffic;
 
 use core::net::{IpAddr, SocketAddr};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use vtime::{ConnectError, ConnectionId, End, Side, SocketCommand, SocketEvent};
 use workloads::event::DropReason;
+use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
+use super::context::Context;
+use super::node_state::Node;
+use super::router::Router;
 use super::router::streams::{Effect, Route, Step, Streams};
-use super::{Engine, Output, Timer};
-pub(super) use http::{HttpMessage, StartLine};
-pub(super) use requests::{HttpFailure, PartialResponse, Requester};
+use super::{Output, Timer};
+pub(super) use requests::{HttpFailure, HttpResult, PartialResponse, Requester};
 use traffic::Traffic;
 pub use traffic::TrafficCounts;
-use workloads::scenario::{ipv4_address, ipv6_address};
+
+/// Something that the engine must pass on to another part.
+#[derive(Debug)]
+pub(super) enum ConnectionEvent {
+    /// A process has started to listen on this address.
+    Listening(usize, SocketAddr),
+    /// A handshake has reached this host. Call [`Connections::offer_to_server`].
+    Arrived(ConnectionId, usize),
+    /// Bytes have crossed this route.
+    DataDelivered(Route),
+    /// An HTTP response has arrived. Holds the text of its request if it has a 2xx status.
+    ResponseDelivered(Route, Option<String>),
+    /// A request of the harness has ended.
+    Finished(Requester, HttpResult),
+}
 
 /// All open connections of a run.
 #[derive(Default)]
@@ -29,9 +46,8 @@ pub(super) struct Connections {
     table: BTreeMap<ConnectionId, Connection>,
     /// The number of connections that the harness has opened. They have odd IDs.
     own_count: u64,
-    /// Whether `apply_effects` is running.
-    is_applying: bool,
-    pub(super) counts: TrafficCounts,
+    events: VecDeque<ConnectionEvent>,
+    counts: TrafficCounts,
 }
 
 struct Connection {
@@ -52,215 +68,254 @@ enum Party {
     Harness(Option<Requester>),
 }
 
-impl Engine<'_> {
-    /// Handles an event from one of a node's sockets.
-    pub(super) fn on_socket_event(&mut self, node: usize, event: SocketEvent) {
+impl Connections {
+    /// Returns the totals of the traffic so far.
+    pub(super) fn counts(&self) -> TrafficCounts {
+        self.counts
+    }
+
+    /// Removes and returns the oldest event. Call this until it returns `None`, because the effects
+    /// that follow an event wait until it has been taken.
+    pub(super) fn next_event(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &mut Router,
+    ) -> Option<ConnectionEvent> {
+        self.apply_effects(cx, router);
+        self.events.pop_front()
+    }
+
+    /// Handles an event from one of the sockets of `process`.
+    pub(super) fn on_socket_event(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &mut Router,
+        process: &Node,
+        event: SocketEvent,
+    ) {
         match event {
-            SocketEvent::Listening(address) => self.on_listening(node, address),
+            SocketEvent::Listening(address) => self
+                .events
+                .push_back(ConnectionEvent::Listening(process.index, address)),
+            SocketEvent::Connect { connection, .. } if process.has_stopped() => {
+                command(cx, SocketCommand::Fail(connection, ConnectError::Refused));
+            }
             SocketEvent::Connect {
                 connection,
                 from,
                 to,
-            } => self.on_connect(node, connection, [from, to]),
+            } => {
+                let host = cx.plan.layout.processes[process.index].host;
+                let (route, addresses) = find_route(&cx.plan.layout, host, [from, to]);
+                self.open(cx, connection, route, addresses, Party::Program);
+                self.streams
+                    .connect(&mut step(cx, router), connection, route);
+            }
             SocketEvent::Accepted(id) => {
-                if !self.with_streams(|streams, step| streams.on_accepted(step, id)) {
-                    self.command(SocketCommand::Reset(End::server(id)));
+                if !self.streams.on_accepted(&mut step(cx, router), id) {
+                    command(cx, SocketCommand::Reset(End::server(id)));
                 }
             }
-            SocketEvent::Refused(id) => self.refuse(id, DropReason::ConnectionRefused),
+            SocketEvent::Refused(id) => {
+                self.streams
+                    .on_refused(&mut step(cx, router), id, DropReason::ConnectionRefused)
+            }
             SocketEvent::Data(end, bytes) => {
-                self.record_sent(end, &bytes);
-                self.with_streams(|streams, step| streams.send(step, end, bytes));
+                self.record_sent(cx, end, &bytes);
+                self.streams.send(&mut step(cx, router), end, bytes);
             }
             SocketEvent::Eof(end) => {
-                self.record_eof(end);
-                self.with_streams(|streams, step| streams.shut_down(step, end));
+                self.record_eof(cx, end);
+                self.streams.shut_down(&mut step(cx, router), end);
             }
-            SocketEvent::Reset(end) => self.with_streams(|streams, step| streams.reset(step, end)),
+            SocketEvent::Reset(end) => self.streams.reset(&mut step(cx, router), end),
             SocketEvent::Congested(end, is_on) => {
-                self.with_streams(|streams, step| streams.set_congested(step, end, is_on));
+                self.streams
+                    .set_congested(&mut step(cx, router), end, is_on)
             }
         }
     }
 
-    fn on_connect(&mut self, node: usize, id: ConnectionId, [mut from, mut to]: [SocketAddr; 2]) {
-        if self.nodes[node].has_stopped() {
-            return self.command(SocketCommand::Fail(id, ConnectError::Refused));
-        }
-        let node = self.plan.layout.processes[node].host;
-        if let Some(peer) = self.find_peer_on_localhost(node, to) {
-            let address = |node| match to.ip() {
-                IpAddr::V4(_) => IpAddr::from(ipv4_address(node)),
-                IpAddr::V6(_) => IpAddr::from(ipv6_address(node)),
-            };
-            (from, to) = (
-                (address(node), from.port()).into(),
-                (address(peer), to.port()).into(),
-            );
-        }
-        let server = self.plan.layout.host_at(to.ip()).unwrap_or(node);
-        self.open_connection(id, [node, server], [from, to], Party::Program);
-        self.with_streams(|streams, step| streams.connect(step, id, [node, server]));
-    }
-
-    /// Returns the peer that a node means by a loopback address. Many programs take the port of a
-    /// peer from their environment, but not its host.
-    fn find_peer_on_localhost(&self, node: usize, to: SocketAddr) -> Option<usize> {
-        let layout = &self.plan.layout;
-        let has_port = |host: &usize| layout.ports_on(*host).any(|port| port == to.port());
-        let mut candidates = layout
-            .hosts()
-            .filter(|it| has_port(it) && layout.has_link(node, *it));
-        // A node of an installed server may probe a port on which only it is expected to listen.
-        let is_local = !to.ip().is_loopback() || has_port(&node) || layout.has_adapters();
-        let peer = candidates.next().filter(|_| !is_local)?;
-        candidates.next().is_none().then_some(peer)
-    }
-
-    fn open_connection(
+    fn open(
         &mut self,
+        cx: &mut Context<'_>,
         id: ConnectionId,
         route: Route,
         addresses: [SocketAddr; 2],
         client: Party,
     ) {
-        let traffic = (route[0] != route[1]).then(|| self.record_open(route, addresses[1], client));
+        let traffic =
+            (route[0] != route[1]).then(|| Traffic::open(cx, route, addresses[1], client));
+        self.counts.connections += u64::from(traffic.is_some());
         let connection = Connection {
             route,
             addresses,
             client,
             traffic,
         };
-        self.connections.table.insert(id, connection);
+        self.table.insert(id, connection);
     }
 
-    fn refuse(&mut self, id: ConnectionId, reason: DropReason) {
-        self.with_streams(|streams, step| streams.on_refused(step, id, reason));
-    }
-
-    /// Resets the connections of a node that was killed. Its bytes in flight are lost.
-    pub(super) fn crash_connections(&mut self, node: usize) {
-        let ends = self.connections.table.iter().flat_map(|(id, connection)| {
+    /// Resets the connections of a host that has crashed. Its bytes in flight are lost.
+    pub(super) fn crash(&mut self, cx: &mut Context<'_>, router: &mut Router, host: usize) {
+        let ends = self.table.iter().flat_map(|(id, connection)| {
             let ends = [End::client(*id), End::server(*id)].into_iter();
-            ends.filter(move |end| connection.route[end.side as usize] == node)
+            ends.filter(move |end| connection.route[end.side as usize] == host)
         });
         for end in ends.collect::<Vec<_>>() {
-            self.command(SocketCommand::Reset(end));
-            self.with_streams(|streams, step| streams.crash(step, end));
+            command(cx, SocketCommand::Reset(end));
+            self.streams.crash(&mut step(cx, router), end);
+            self.apply_effects(cx, router);
         }
     }
 
     /// Applies a change of the faults on connections.
-    pub(super) fn on_connection_faults_changed(&mut self) {
-        self.with_streams(|streams, step| streams.on_faults_changed(step));
+    pub(super) fn on_faults_changed(&mut self, cx: &Context<'_>, router: &mut Router) {
+        self.streams.on_faults_changed(&mut step(cx, router));
     }
 
-    pub(super) fn on_stream_timer(&mut self, sender: End) {
-        self.with_streams(|streams, step| streams.on_timer(step, sender));
+    pub(super) fn on_timer(&mut self, cx: &Context<'_>, router: &mut Router, sender: End) {
+        self.streams.on_timer(&mut step(cx, router), sender);
     }
 
-    /// Changes the streams, and applies the resulting effects.
-    fn with_streams<T>(&mut self, change: impl FnOnce(&mut Streams, &mut Step<'_>) -> T) -> T {
-        let mut step = Step {
-            now_ns: self.now_ns,
-            links: &mut self.router,
+    /// Lets the server accept a connection, if it has a link to the client and `is_host_up`.
+    pub(super) fn offer_to_server(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &mut Router,
+        id: ConnectionId,
+        is_host_up: bool,
+    ) {
+        let Some(connection) = self.table.get(&id) else {
+            return;
         };
-        let result = change(&mut self.connections.streams, &mut step);
-        // An effect can cause further changes. The outermost call applies all effects in order.
-        if !std::mem::replace(&mut self.connections.is_applying, true) {
-            while let Some(effect) = self.connections.streams.effects.pop_front() {
-                self.apply_effect(effect);
+        let ([client, node], [from, to], layout) =
+            (connection.route, connection.addresses, &cx.plan.layout);
+        let is_linked = client == node
+            || client >= layout.processes.len()
+            || layout.has_link(client, node)
+            || layout.client_of(node).is_some();
+        let reason = match (is_linked, is_host_up) {
+            (true, true) => {
+                let connection = id;
+                return command(
+                    cx,
+                    SocketCommand::Open {
+                        connection,
+                        node,
+                        from,
+                        to,
+                    },
+                );
             }
-            self.connections.is_applying = false;
-        }
-        result
+            (true, false) => DropReason::ConnectionRefused,
+            (false, _) => DropReason::NoLink,
+        };
+        self.streams.on_refused(&mut step(cx, router), id, reason);
     }
 
-    fn apply_effect(&mut self, effect: Effect) {
+    /// Applies the effects of the streams in order, until one causes an event.
+    fn apply_effects(&mut self, cx: &mut Context<'_>, router: &mut Router) {
+        while self.events.is_empty()
+            && let Some(effect) = self.streams.effects.pop_front()
+        {
+            self.apply_effect(cx, router, effect);
+        }
+    }
+
+    fn apply_effect(&mut self, cx: &mut Context<'_>, router: &mut Router, effect: Effect) {
         match effect {
-            Effect::Arrived(id) => self.offer_to_server(id),
+            Effect::Arrived(id) => {
+                let arrival = self
+                    .table
+                    .get(&id)
+                    .map(|it| ConnectionEvent::Arrived(id, it.route[1]));
+                self.events.extend(arrival);
+            }
             Effect::Established(id) => {
-                self.command_end(End::client(id), SocketCommand::Establish(id));
+                self.command_end(cx, End::client(id), SocketCommand::Establish(id))
             }
             Effect::Failed(id, error) => {
-                self.command_end(End::client(id), SocketCommand::Fail(id, error));
-                self.fail_request(End::client(id), HttpFailure::Refused);
+                self.command_end(cx, End::client(id), SocketCommand::Fail(id, error));
+                self.fail_request(cx, router, End::client(id), HttpFailure::Refused);
             }
             Effect::Data(end, bytes) => {
                 let count = bytes.len() as u64;
-                self.command_end(end, SocketCommand::Write(end, bytes));
-                self.record_delivered(end, Some(count));
+                self.command_end(cx, end, SocketCommand::Write(end, bytes));
+                self.record_delivered(cx, router, end, Some(count));
             }
             Effect::Eof(end) => {
-                self.command_end(end, SocketCommand::Shutdown(end));
-                self.record_delivered(end, None);
-                self.fail_request(end, HttpFailure::Closed);
+                self.command_end(cx, end, SocketCommand::Shutdown(end));
+                self.record_delivered(cx, router, end, None);
+                self.fail_request(cx, router, end, HttpFailure::Closed);
             }
             Effect::Reset(end) => {
-                self.command_end(end, SocketCommand::Reset(end));
-                self.fail_request(end, HttpFailure::Closed);
+                self.command_end(cx, end, SocketCommand::Reset(end));
+                self.fail_request(cx, router, end, HttpFailure::Closed);
             }
             Effect::Throttle(end, is_on) => {
-                self.command_end(end, SocketCommand::Throttle(end, is_on));
+                self.command_end(cx, end, SocketCommand::Throttle(end, is_on))
             }
-            Effect::Timer(sender, at_ns) => self.timers.schedule(at_ns, Timer::Stream(sender)),
+            Effect::Timer(sender, at_ns) => cx.timers.schedule(at_ns, Timer::Stream(sender)),
             Effect::Closed(id, reason) => {
                 for end in [End::client(id), End::server(id)] {
-                    self.command_end(end, SocketCommand::Release(end));
+                    self.command_end(cx, end, SocketCommand::Release(end));
                 }
-                let traffic = self.connections.table.remove(&id).and_then(|it| it.traffic);
-                traffic
-                    .into_iter()
-                    .for_each(|traffic| self.record_closed(traffic, reason));
+                if let Some(traffic) = self.table.remove(&id).and_then(|it| it.traffic) {
+                    self.record_closed(cx, traffic, reason);
+                }
             }
-        }
-    }
-
-    fn offer_to_server(&mut self, id: ConnectionId) {
-        let Some(&Connection {
-            route: [client, node],
-            addresses: [from, to],
-            ..
-        }) = self.connections.table.get(&id)
-        else {
-            return;
-        };
-        let layout = &self.plan.layout;
-        let is_linked = client >= layout.processes.len()
-            || layout.has_link(client, node)
-            || layout.client_of(node).is_some();
-        if client != node && !is_linked {
-            self.refuse(id, DropReason::NoLink);
-        } else if self
-            .plan
-            .layout
-            .processes_on(node)
-            .all(|it| self.nodes[it].has_stopped())
-        {
-            self.refuse(id, DropReason::ConnectionRefused);
-        } else {
-            self.command(SocketCommand::Open {
-                connection: id,
-                node,
-                from,
-                to,
-            });
         }
     }
 
     /// Issues a command for `end`, unless that end belongs to the harness.
-    fn command_end(&mut self, end: End, command: SocketCommand) {
-        let client = self
-            .connections
-            .table
-            .get(&end.connection)
-            .map(|it| it.client);
+    fn command_end(&self, cx: &mut Context<'_>, end: End, socket_command: SocketCommand) {
+        let client = self.table.get(&end.connection).map(|it| it.client);
         if end.side == Side::Server || client == Some(Party::Program) {
-            self.command(command);
+            command(cx, socket_command);
         }
     }
+}
 
-    fn command(&mut self, command: SocketCommand) {
-        self.outputs.push(Output::Socket(command));
+fn command(cx: &mut Context<'_>, command: SocketCommand) {
+    cx.outputs.push(Output::Socket(command));
+}
+
+/// Returns the time and the network for a change to the streams.
+fn step<'r>(cx: &Context<'_>, router: &'r mut Router) -> Step<'r> {
+    router.follow_fork(cx);
+    Step {
+        now_ns: cx.now_ns,
+        links: router,
     }
+}
+
+/// Returns the route and the addresses of a connection that `host` opens between two addresses.
+fn find_route(
+    layout: &Layout,
+    host: usize,
+    [from, to]: [SocketAddr; 2],
+) -> (Route, [SocketAddr; 2]) {
+    let Some(peer) = find_peer_on_localhost(layout, host, to) else {
+        return ([host, layout.host_at(to.ip()).unwrap_or(host)], [from, to]);
+    };
+    let address = |host, port| match to.ip() {
+        IpAddr::V4(_) => SocketAddr::from((ipv4_address(host), port)),
+        IpAddr::V6(_) => SocketAddr::from((ipv6_address(host), port)),
+    };
+    (
+        [host, peer],
+        [address(host, from.port()), address(peer, to.port())],
+    )
+}
+
+/// Returns the peer that a node means by a loopback address. Many programs take the port of a peer
+/// from their environment, but not its host.
+fn find_peer_on_localhost(layout: &Layout, node: usize, to: SocketAddr) -> Option<usize> {
+    let has_port = |host: &usize| layout.ports_on(*host).any(|port| port == to.port());
+    let mut candidates = (layout.hosts()).filter(|it| has_port(it) && layout.has_link(node, *it));
+    // A node of an installed server may probe a port on which only it is expected to listen.
+    let is_local = !to.ip().is_loopback() || has_port(&node) || layout.has_adapters();
+    let peer = candidates.next().filter(|_| !is_local)?;
+    candidates.next().is_none().then_some(peer)
 }

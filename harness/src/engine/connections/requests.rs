@@ -6,12 +6,13 @@ use protocol::Body;
 use vtime::{ConnectionId, End, Side};
 pub(in crate::engine) use workloads::event::PartialResponse;
 use workloads::http::encode_request;
-
-use super::Party;
-use super::http::HttpMessage;
-use crate::engine::Engine;
-use crate::engine::recorder::Message;
 use workloads::scenario::ipv4_address;
+
+use super::{ConnectionEvent, Connections, Party, step};
+use crate::engine::context::Context;
+use crate::engine::ids::ClientId;
+use crate::engine::recorder::Message;
+use crate::engine::router::Router;
 
 /// The range of source ports.
 const SOURCE_PORTS: std::ops::Range<u64> = 49_152..65_536;
@@ -19,8 +20,8 @@ const SOURCE_PORTS: std::ops::Range<u64> = 49_152..65_536;
 /// The part of the harness that waits for a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::engine) enum Requester {
-    /// The client in this slot.
-    Client(usize),
+    /// A client of the workload.
+    Client(ClientId),
     /// The current `get` check of the scenario.
     Check,
 }
@@ -36,30 +37,45 @@ pub(in crate::engine) enum HttpFailure {
     TimedOut,
 }
 
-impl Engine<'_> {
+/// A complete response to a request of the harness.
+#[derive(Debug)]
+pub(in crate::engine) struct HttpResponse {
+    /// Its record in the journal.
+    pub(in crate::engine) message: Message,
+    pub(in crate::engine) status: u16,
+    pub(in crate::engine) headers: Vec<(String, String)>,
+    pub(in crate::engine) body: Vec<u8>,
+}
+
+/// The response to a request, or the failure with the part of the response that has arrived.
+pub(in crate::engine) type HttpResult = Result<HttpResponse, (HttpFailure, PartialResponse)>;
+
+impl Connections {
     /// Records the opening of a connection to a server's first port. Call `send_request` next.
     pub(in crate::engine) fn open_request(
         &mut self,
+        cx: &mut Context<'_>,
         requester: Requester,
         server: usize,
     ) -> ConnectionId {
-        let own = &mut self.connections.own_count;
+        let own = &mut self.own_count;
         let (id, port) = (
             2 * *own + 1,
             SOURCE_PORTS.start + *own % (SOURCE_PORTS.end - SOURCE_PORTS.start),
         );
         *own += 1;
         let endpoint = match requester {
-            Requester::Client(slot) => self.nodes.len() + slot,
-            Requester::Check => self.endpoint_names.len() - 1,
+            Requester::Client(client) => cx.plan.layout.processes.len() + client.0,
+            Requester::Check => cx.probe_endpoint(),
         };
-        let server_port = self.plan.layout.processes[server].ports.first().copied();
-        let server = self.plan.layout.processes[server].host;
+        let server_port = cx.plan.layout.processes[server].ports.first().copied();
+        let server = cx.plan.layout.processes[server].host;
         let addresses = [
             SocketAddr::from((ipv4_address(endpoint), port as u16)),
             SocketAddr::from((ipv4_address(server), server_port.unwrap_or(0))),
         ];
-        self.open_connection(
+        self.open(
+            cx,
             id,
             [endpoint, server],
             addresses,
@@ -69,65 +85,73 @@ impl Engine<'_> {
     }
 
     /// Sends a request on a connection from `open_request`. It gets the next message ID.
-    pub(in crate::engine) fn send_request(&mut self, id: ConnectionId, request: &Body) {
-        let connection = &self.connections.table[&id];
+    pub(in crate::engine) fn send_request(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &mut Router,
+        id: ConnectionId,
+        request: &Body,
+    ) {
+        let connection = &self.table[&id];
         let route = connection.route;
         let bytes = encode_request(request, &connection.addresses[1].to_string());
-        self.record_sent(End::client(id), bytes.as_bytes());
-        self.with_streams(|streams, step| {
-            streams.connect(step, id, route);
-            streams.send(step, End::client(id), bytes.into());
-        });
+        self.record_sent(cx, End::client(id), bytes.as_bytes());
+        self.streams.connect(&mut step(cx, router), id, route);
+        self.streams
+            .send(&mut step(cx, router), End::client(id), bytes.into());
+        self.apply_effects(cx, router);
     }
 
     /// Resets the connection of a request that is still waiting, and returns what has arrived.
-    pub(in crate::engine) fn cancel_request(&mut self, id: ConnectionId) -> PartialResponse {
+    pub(in crate::engine) fn cancel_request(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &mut Router,
+        id: ConnectionId,
+    ) -> PartialResponse {
         let partial = self.partial_response(id);
         if self.take_requester(End::client(id)).is_some() {
-            self.with_streams(|streams, step| streams.crash(step, End::client(id)));
+            self.streams.crash(&mut step(cx, router), End::client(id));
+            self.apply_effects(cx, router);
         }
         partial
     }
 
-    /// Passes a response to the requester that waits at `receiver`, if there is one.
-    pub(super) fn complete_request(
+    /// Ends the request that waits at `end`, if there is one.
+    pub(super) fn finish_request(
         &mut self,
-        receiver: End,
-        message: &Message,
-        response: &HttpMessage,
+        cx: &Context<'_>,
+        router: &mut Router,
+        end: End,
+        result: HttpResult,
     ) {
-        let Some(requester) = self.take_requester(receiver) else {
-            return;
-        };
-        self.with_streams(|streams, step| streams.shut_down(step, receiver));
-        match requester {
-            Requester::Client(slot) => self.on_http_response(slot, message, response),
-            Requester::Check => self.on_probe_response(response),
+        if let Some(requester) = self.take_requester(end) {
+            self.streams.shut_down(&mut step(cx, router), end);
+            self.events
+                .push_back(ConnectionEvent::Finished(requester, result));
         }
     }
 
-    /// Reports a failure to the requester that waits at `end`, if there is one.
-    pub(super) fn fail_request(&mut self, end: End, failure: HttpFailure) {
-        let Some(requester) = self.take_requester(end) else {
-            return;
-        };
+    pub(super) fn fail_request(
+        &mut self,
+        cx: &Context<'_>,
+        router: &mut Router,
+        end: End,
+        failure: HttpFailure,
+    ) {
         let partial = self.partial_response(end.connection);
-        self.with_streams(|streams, step| streams.shut_down(step, end));
-        match requester {
-            Requester::Client(slot) => self.on_http_failure(slot, failure, &partial),
-            Requester::Check => self.on_probe_failure(failure, &partial),
-        }
+        self.finish_request(cx, router, end, Err((failure, partial)));
     }
 
     fn take_requester(&mut self, end: End) -> Option<Requester> {
-        match &mut self.connections.table.get_mut(&end.connection)?.client {
+        match &mut self.table.get_mut(&end.connection)?.client {
             Party::Harness(requester) if end.side == Side::Client => requester.take(),
             _ => None,
         }
     }
 
     fn partial_response(&self, id: ConnectionId) -> PartialResponse {
-        let connection = self.connections.table.get(&id);
+        let connection = self.table.get(&id);
         let Some(traffic) = connection.and_then(|it| it.traffic.as_ref()) else {
             return PartialResponse::Nothing;
         };

@@ -18,10 +18,12 @@ use vtime::{End, Side};
 use workloads::event::{DropReason, MessageEventKind, MessageNote};
 use workloads::http::decode_response;
 
-use super::Party;
 use super::http::{ConnectionParser, HttpMessage, StartLine};
-use crate::engine::Engine;
+use super::requests::HttpResponse;
+use super::{ConnectionEvent, Connections, Party};
+use crate::engine::context::Context;
 use crate::engine::recorder::Message;
+use crate::engine::router::Router;
 use crate::engine::router::streams::Route;
 
 /// Number of bytes of a `data` message that the journal shows. A hash stands for the rest.
@@ -69,18 +71,14 @@ struct InFlight {
     request: Option<String>,
 }
 
-impl Engine<'_> {
+impl Traffic {
     /// Records that a connection is being opened.
-    pub(super) fn record_open(&mut self, route: Route, to: SocketAddr, client: Party) -> Traffic {
-        let [src, dest] = route.map(|endpoint| Arc::clone(&self.endpoint_names[endpoint]));
+    pub(super) fn open(cx: &mut Context<'_>, route: Route, to: SocketAddr, client: Party) -> Self {
+        let names = route.map(|endpoint| cx.name(endpoint));
         let body = json!({"type": "connection", "port": to.port()});
-        let has_adapter = route
-            .iter()
-            .any(|it| self.plan.layout.client_of(*it).is_some());
-        let opening =
-            self.record_traffic(&src, &dest, &body, client == Party::Program && !has_adapter);
-        self.connections.counts.connections += 1;
-        Traffic {
+        let has_adapter = route.iter().any(|it| cx.client_of(*it).is_some());
+        let opening = record_traffic(cx, names, &body, client == Party::Program && !has_adapter);
+        Self {
             opening,
             parser: match client {
                 Party::Program => ConnectionParser::default(),
@@ -93,32 +91,32 @@ impl Engine<'_> {
             preview: Vec::new(),
         }
     }
+}
 
-    fn record_traffic(
-        &mut self,
-        src: &Arc<str>,
-        dest: &Arc<str>,
-        body: &Value,
-        is_internal: bool,
-    ) -> Message {
-        let body = serde_json::value::to_raw_value(body).expect("JSON values are serializable");
-        let message = self
-            .recorder
-            .new_message(src, dest, body.into(), is_internal);
-        self.record_message(MessageEventKind::Send, &message, None);
-        message
-    }
+fn record_traffic(
+    cx: &mut Context<'_>,
+    [src, dest]: [Arc<str>; 2],
+    body: &Value,
+    is_internal: bool,
+) -> Message {
+    let body = serde_json::value::to_raw_value(body).expect("JSON values are serializable");
+    let message = cx.new_message(src, dest, body.into(), is_internal);
+    cx.record_message(MessageEventKind::Send, &message, None);
+    message
+}
 
+impl Connections {
     fn traffic(&mut self, end: End) -> Option<&mut Traffic> {
-        self.connections
-            .table
-            .get_mut(&end.connection)?
-            .traffic
-            .as_mut()
+        self.table.get_mut(&end.connection)?.traffic.as_mut()
     }
 
     /// Records the messages that `sender` completes with `bytes`, and the remaining bytes as data.
-    pub(super) fn record_sent(&mut self, sender: End, bytes: &[u8]) -> Option<()> {
+    pub(super) fn record_sent(
+        &mut self,
+        cx: &mut Context<'_>,
+        sender: End,
+        bytes: &[u8],
+    ) -> Option<()> {
         let traffic = self.traffic(sender)?;
         let start = traffic.sent_bytes[sender.side as usize];
         traffic.sent_bytes[sender.side as usize] += bytes.len() as u64;
@@ -136,15 +134,15 @@ impl Engine<'_> {
         }
         let end = complete.last().map_or(start, |last| last.end_offset);
         for message in complete {
-            self.record_http(sender, Some(message.end_offset), message);
+            self.record_http(cx, sender, Some(message.end_offset), message);
         }
         let rest = &bytes[(end - start) as usize..];
         let body = (!rest.is_empty()).then(|| describe_data(rest))?;
-        self.push_in_flight(sender, Some(end + 1), body, None, None)
+        self.push_in_flight(cx, sender, Some(end + 1), body, None, None)
     }
 
     /// Records a response whose end is marked by the server closing the connection.
-    pub(super) fn record_eof(&mut self, sender: End) -> Option<()> {
+    pub(super) fn record_eof(&mut self, cx: &mut Context<'_>, sender: End) -> Option<()> {
         let mut last = None;
         let traffic = self
             .traffic(sender)
@@ -152,11 +150,17 @@ impl Engine<'_> {
         traffic
             .parser
             .on_server_eof(&mut |message| last = Some(message));
-        self.record_http(sender, None, last?)
+        self.record_http(cx, sender, None, last?)
     }
 
-    fn record_http(&mut self, sender: End, offset: Option<u64>, http: HttpMessage) -> Option<()> {
-        let id = self.recorder.next_message_id();
+    fn record_http(
+        &mut self,
+        cx: &mut Context<'_>,
+        sender: End,
+        offset: Option<u64>,
+        http: HttpMessage,
+    ) -> Option<()> {
+        let id = cx.messages.total;
         let traffic = self.traffic(sender)?;
         let preview = &http.body[..http.body.len().min(BODY_PREVIEW_BYTES)];
         let text = String::from_utf8_lossy(preview);
@@ -166,7 +170,7 @@ impl Engine<'_> {
                 traffic
                     .requests
                     .push_back((id, format!("{method} {path}\n{text}")));
-                self.connections.counts.requests += 1;
+                self.counts.requests += 1;
                 json!({"type": "request", "msg_id": id, "method": method, "path": path})
             }
             StartLine::Response { status } => {
@@ -180,7 +184,7 @@ impl Engine<'_> {
                 if !headers.is_empty() {
                     body["headers"] = decode_response(*status, &headers, &[])["headers"].take();
                 }
-                self.connections.counts.responses += u64::from(*status >= 200);
+                self.counts.responses += u64::from(*status >= 200);
                 body
             }
         };
@@ -190,11 +194,12 @@ impl Engine<'_> {
             .filter(|it: &Value| it.is_object() || it.is_array());
         body["body"] = fields.unwrap_or_else(|| text.into());
         body["bytes"] = http.body_bytes.into();
-        self.push_in_flight(sender, offset, body, Some(http), request)
+        self.push_in_flight(cx, sender, offset, body, Some(http), request)
     }
 
     fn push_in_flight(
         &mut self,
+        cx: &mut Context<'_>,
         sender: End,
         offset: Option<u64>,
         mut body: Value,
@@ -203,11 +208,11 @@ impl Engine<'_> {
     ) -> Option<()> {
         let opening = self.traffic(sender)?.opening.clone();
         body["connection"] = opening.id.into();
-        let (src, dest) = match sender.side {
-            Side::Client => (&opening.src, &opening.dest),
-            Side::Server => (&opening.dest, &opening.src),
+        let names = match sender.side {
+            Side::Client => [opening.src, opening.dest],
+            Side::Server => [opening.dest, opening.src],
         };
-        let message = self.record_traffic(src, dest, &body, opening.between_nodes);
+        let message = record_traffic(cx, names, &body, opening.between_nodes);
         let entry = InFlight {
             offset,
             message,
@@ -219,9 +224,15 @@ impl Engine<'_> {
     }
 
     /// Records that `receiver` got `count` more bytes, or EOF if it is `None`.
-    pub(super) fn record_delivered(&mut self, receiver: End, count: Option<u64>) -> Option<()> {
+    pub(super) fn record_delivered(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &mut Router,
+        receiver: End,
+        count: Option<u64>,
+    ) -> Option<()> {
         let side = receiver.peer().side as usize;
-        let route = self.connections.table.get(&receiver.connection)?.route;
+        let route = self.table.get(&receiver.connection)?.route;
         let traffic = self.traffic(receiver)?;
         traffic.delivered_bytes[side] += count.unwrap_or(0);
         let (delivered, is_complete) = (
@@ -233,36 +244,48 @@ impl Engine<'_> {
                 .map_or(count.is_none() && is_complete, |at| at <= delivered)
         };
         if let Some(count) = count {
-            self.connections.counts.bytes += count;
-            self.on_data_delivered(route);
+            self.counts.bytes += count;
+            self.events.push_back(ConnectionEvent::DataDelivered(route));
         }
         while let Some(entry) = self.traffic(receiver)?.in_flight[side].pop_front_if(has_arrived) {
-            self.record_message(MessageEventKind::Deliver, &entry.message, None);
+            cx.record_message(MessageEventKind::Deliver, &entry.message, None);
             if let Some(http) = entry.http
                 && let StartLine::Response {
                     status: status @ 200..,
                 } = http.start_line
             {
-                self.complete_request(receiver, &entry.message, &http);
+                let response = HttpResponse {
+                    message: entry.message,
+                    status,
+                    headers: http.headers,
+                    body: http.body,
+                };
+                self.finish_request(cx, router, receiver, Ok(response));
                 let acknowledged = entry.request.filter(|_| status < 300);
-                self.on_response_delivered(route, acknowledged.as_deref());
+                self.events
+                    .push_back(ConnectionEvent::ResponseDelivered(route, acknowledged));
             }
         }
         Some(())
     }
 
     /// Records the end of a connection, and drops its messages that are still in flight.
-    pub(super) fn record_closed(&mut self, traffic: Traffic, reason: Option<DropReason>) {
+    pub(super) fn record_closed(
+        &mut self,
+        cx: &mut Context<'_>,
+        traffic: Traffic,
+        reason: Option<DropReason>,
+    ) {
         let mut lost: Vec<InFlight> = traffic.in_flight.into_iter().flatten().collect();
         lost.sort_unstable_by_key(|entry| entry.message.id);
         for entry in lost {
-            self.connections.counts.lost += u64::from(entry.http.is_some());
-            self.record_drop(&entry.message, reason.unwrap_or(DropReason::ResetByPeer));
+            self.counts.lost += u64::from(entry.http.is_some());
+            cx.record_drop(&entry.message, reason.unwrap_or(DropReason::ResetByPeer));
         }
-        self.connections.counts.broken += u64::from(reason.is_some());
+        self.counts.broken += u64::from(reason.is_some());
         let kind = reason.map_or(MessageEventKind::Deliver, |_| MessageEventKind::Drop);
         let bytes = traffic.delivered_bytes;
-        self.record_message(
+        cx.record_message(
             kind,
             &traffic.opening,
             Some(MessageNote::Closed { reason, bytes }),

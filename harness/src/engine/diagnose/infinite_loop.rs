@@ -6,7 +6,8 @@ use checker::history::EndReason;
 use workloads::event::{Problem, Symptom};
 use workloads::scenario::Role;
 
-use crate::engine::Engine;
+use crate::engine::context::Context;
+use crate::engine::node_state::Node;
 use crate::engine::recorder::ProblemDetails;
 
 /// Limits on the CPU time that a node may use without making a system call while it owes a
@@ -30,50 +31,31 @@ pub struct Computation {
     pub limits: ComputeLimits,
 }
 
-impl Engine<'_> {
-    /// Adds a computation to the node's total, and aborts the run if the total reaches the limit.
-    pub(in crate::engine) fn on_node_computing(&mut self, node: usize, computation: Computation) {
-        // The node may be busy-waiting for a message that a fault delays.
-        let may_wait = !computation.is_self_contained && !self.nemesis.active.is_empty();
-        if may_wait || !self.has_pending_request(node) {
-            self.nodes[node].compute_time = Duration::ZERO;
-            return;
-        }
-        self.nodes[node].compute_time += computation.time;
-        let limit = match self
-            .admin
-            .is_waiting_for(node, self.nodes[node].incarnation)
-        {
-            true => computation.limits.init,
-            false => computation.limits.request,
-        };
-        if self.nodes[node].compute_time < limit {
-            return;
-        }
-        let last = self.nodes[node]
-            .last_message
-            .as_ref()
-            .map(|message| message.id);
-        let cpu_ms = limit.as_millis() as u64;
-        let details = ProblemDetails::message(last);
-        let problem = match self.nodes[node].role {
-            Role::Node => Problem::EndlessLoop,
-            _ => Problem::TimedOut,
-        };
-        self.report_problem(node, problem, Symptom::EndlessLoop { cpu_ms }, details);
-        self.abort_reason = Some(EndReason::EndlessLoop);
-    }
-
-    /// Returns whether a client, a transcript or the harness is waiting for a response from `node`.
-    pub(crate) fn has_pending_request(&self, node: usize) -> bool {
-        self.admin
-            .is_waiting_for(node, self.nodes[node].incarnation)
-            || self.clients.iter().any(|c| c.is_waiting_for(node))
-            || self
-                .script
-                .as_ref()
-                .is_some_and(|script| !script.is_complete)
-    }
+/// Adds `time` to the node's total, and aborts the run if the total reaches `limit`. Without a
+/// limit, the node owes no response, and its total starts again.
+pub(in crate::engine) fn check(
+    cx: &mut Context<'_>,
+    node: &mut Node,
+    time: Duration,
+    limit: Option<Duration>,
+) {
+    node.compute_time = limit.map_or(Duration::ZERO, |_| node.compute_time + time);
+    let Some(limit) = limit.filter(|limit| node.compute_time >= *limit) else {
+        return;
+    };
+    let cpu_ms = limit.as_millis() as u64;
+    let details = ProblemDetails::message(node.last_message.as_ref().map(|it| it.id));
+    let problem = match node.role {
+        Role::Node => Problem::EndlessLoop,
+        _ => Problem::TimedOut,
+    };
+    cx.report_problem(
+        node.index,
+        problem,
+        Symptom::EndlessLoop { cpu_ms },
+        details,
+    );
+    cx.abort_reason = Some(EndReason::EndlessLoop);
 }
 
 #[cfg(test)]

@@ -1,5 +1,4 @@
 //! Detects common mistakes in nodes, such as message storms and infinite loops.
 
-pub(crate) mod field_encoding;
 pub(crate) mod infinite_loop;
 pub(crate) mod storm;

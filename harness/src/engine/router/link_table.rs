@@ -39,7 +39,7 @@ impl<T: Default> LinkTable<T> {
     }
 
     /// Derives the random streams of all links from `seed` from now on.
-    pub(in crate::engine) fn reseed(&mut self, seed: Seed) {
+    pub(super) fn reseed(&mut self, seed: Seed) {
         self.seed = seed;
         for (index, link) in self.links.iter_mut().enumerate() {
             if let Some(link) = link {

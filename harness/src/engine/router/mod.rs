@@ -17,6 +17,7 @@ use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
 use workloads::scenario::LinkFault;
 
+use super::context::{Context, ForkWatch};
 use super::recorder::Message;
 use super::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
@@ -65,6 +66,7 @@ pub(super) struct Router {
     /// Number of node-to-node messages in flight, excluding those delayed by a fault.
     in_flight: usize,
     sequence: u64,
+    fork: ForkWatch,
 }
 
 /// The distribution of message latency in the absence of faults.
@@ -167,12 +169,30 @@ impl Router {
             queued_bytes: 0,
             in_flight: 0,
             sequence: 0,
+            fork: ForkWatch::default(),
         }
     }
 
     /// Returns the endpoint index of a service.
     pub(super) fn service_endpoint(&self, service: Service) -> usize {
         self.first_service + service as usize
+    }
+
+    /// Returns the service that has this endpoint index.
+    pub(super) fn service_at(&self, endpoint: usize) -> Option<Service> {
+        Some(Service::ALL[endpoint.checked_sub(self.first_service)?])
+    }
+
+    /// Returns whether a fault has cut the link between two endpoints.
+    pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
+        self.links.effect(from * self.endpoint_count + to).cut
+    }
+
+    /// Switches the random streams to the seed of the plan's fork, once it has been reached.
+    pub(super) fn follow_fork(&mut self, cx: &Context<'_>) {
+        if let Some(seed) = self.fork.poll(cx) {
+            self.links.reseed(seed);
+        }
     }
 
     /// Returns whether a link leads to or from a service.
@@ -235,7 +255,9 @@ impl Router {
             }));
     }
 
-    fn pop_due(&mut self, link: usize, now_ns: TimeNs) -> Option<Message> {
+    /// Removes and returns the next message between two endpoints, if it has arrived at `now_ns`.
+    pub(super) fn pop_due(&mut self, from: usize, to: usize, now_ns: TimeNs) -> Option<Message> {
+        let link = from * self.endpoint_count + to;
         let queue = &mut self.links.get_or_init(link).0.queue;
         if queue.peek()?.0.at_ns > now_ns {
             return None;

@@ -14,8 +14,10 @@ use serde_json::json;
 use workloads::event::StartError;
 use workloads::suite::transcript::Case;
 
-use super::node_state::NodeState;
-use super::{Engine, Input, Output, TimeNs, Timer};
+use super::context::Context;
+use super::node_state::{Node, NodeState};
+use super::services::ServiceHost;
+use super::{Input, Output, TimeNs, Timer};
 pub use output::OutputBuffer;
 use pacing::Pacer;
 
@@ -133,93 +135,89 @@ impl<'a> Script<'a> {
             self.deadline = self.deadline.min(now + EXIT_TIMEOUT);
         }
     }
-}
 
-impl Engine<'_> {
     /// Handles an input about a node's process or its stdout, and returns any other input.
-    pub(super) fn on_script_input<'i>(&mut self, input: Input<'i>) -> Option<Input<'i>> {
-        let Some(script) = &mut self.script else {
-            return Some(input);
-        };
+    pub(super) fn on_input<'i>(
+        &mut self,
+        cx: &mut Context<'_>,
+        nodes: &mut [Node],
+        services: &mut ServiceHost,
+        input: Input<'i>,
+    ) -> Option<Input<'i>> {
         match input {
             Input::Started(node) => {
-                self.nodes[node].state = NodeState::Up;
-                script.started_count += 1;
-                script.start_ns = (script.started_count == self.nodes.len()).then_some(self.now_ns);
+                nodes[node].state = NodeState::Up;
+                self.started_count += 1;
+                self.start_ns = (self.started_count == nodes.len()).then_some(cx.now_ns);
             }
             Input::StartFailed(node, error) => {
-                script.end = Some(ScriptEnd::StartFailed(node, error));
+                self.end = Some(ScriptEnd::StartFailed(node, error));
             }
-            Input::Exited(node, _) => script.end = Some(ScriptEnd::Exited(node)),
+            Input::Exited(node, _) => self.end = Some(ScriptEnd::Exited(node)),
             Input::Line(_, line) | Input::LineTooLong(_, line, _) | Input::PartialLine(_, line) => {
-                self.on_script_line(line);
+                self.on_line(cx, services, line);
             }
             // Virtual time stands still while a node computes, so the deadline alone would never
             // pass.
             Input::Computing(node, computation) => {
-                self.nodes[node].compute_time += computation.time;
-                if self.nodes[node].compute_time >= script.deadline.max(computation.limits.request)
-                {
-                    script.expire();
+                nodes[node].compute_time += computation.time;
+                if nodes[node].compute_time >= self.deadline.max(computation.limits.request) {
+                    self.expire();
                 }
             }
             other => return Some(other),
         }
-        self.advance_script();
+        self.advance(cx);
         None
     }
 
-    fn on_script_line(&mut self, line: &[u8]) {
-        let Some(script) = &mut self.script else {
+    fn on_line(&mut self, cx: &mut Context<'_>, services: &mut ServiceHost, line: &[u8]) {
+        let Some(line) = self.output.push(line).map(str::to_owned) else {
+            self.end = Some(ScriptEnd::OutputLimitExceeded);
             return;
         };
-        let Some(line) = script.output.push(line).map(str::to_owned) else {
-            script.end = Some(ScriptEnd::OutputLimitExceeded);
-            return;
-        };
-        let (case, request) = (script.case, Envelope::parse(line.as_bytes()).ok());
+        let (case, request) = (self.case, Envelope::parse(line.as_bytes()).ok());
         // If the input has messages from a service, the transcript plays that service.
         let service = request
             .as_ref()
             .and_then(|it| Service::from_address(&it.dest));
         let service = service.filter(|service| !case.has_input_from(service.name()));
         match (case.receiver_index(&line), request.zip(service)) {
-            (Some(node), _) => script.forward(node, line.clone(), &mut self.outputs),
+            (Some(node), _) => self.forward(node, line.clone(), &mut cx.outputs),
             (None, Some((Envelope { src, dest, body }, service))) => {
-                let reply = self.services.execute(service, &src, body);
+                let reply = services.execute(service, &src, body);
                 let line = json!({"src": dest, "dest": src, "body": reply.body}).to_string();
-                script.forward(
+                self.forward(
                     case.receiver_index(&line).unwrap_or(0),
                     line,
-                    &mut self.outputs,
+                    &mut cx.outputs,
                 );
             }
-            (None, None) => script.pacer.on_output(&line),
+            (None, None) => self.pacer.on_output(&line),
         }
-        if let Some(start_ns) = script.start_ns {
-            script.update_completion(Duration::from_nanos(self.now_ns - start_ns));
+        if let Some(start_ns) = self.start_ns {
+            self.update_completion(Duration::from_nanos(cx.now_ns - start_ns));
         }
     }
 
     /// Sends the input that is due, ends the transcript at its deadline, and sets the next timer.
-    pub(super) fn advance_script(&mut self) -> Option<()> {
-        let script = self.script.as_mut().filter(|script| script.end.is_none())?;
-        let start_ns = script.start_ns?;
-        let now = Duration::from_nanos(self.now_ns - start_ns);
-        script.send_input(now, &mut self.outputs);
-        if now >= script.deadline {
-            script.expire();
-            return None;
+    pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
+        let (Some(start_ns), None) = (self.start_ns, &self.end) else {
+            return;
+        };
+        let now = Duration::from_nanos(cx.now_ns - start_ns);
+        self.send_input(now, &mut cx.outputs);
+        if now >= self.deadline {
+            return self.expire();
         }
-        let wake = script
+        let wake = self
             .pause_end
-            .or(script.pacer.deadline())
+            .or(self.pacer.deadline())
             .filter(|wake| *wake > now);
-        let wake = wake.map_or(script.deadline, |wake| wake.min(script.deadline));
+        let wake = wake.map_or(self.deadline, |wake| wake.min(self.deadline));
         let at_ns = start_ns + wake.as_nanos() as TimeNs;
-        if std::mem::replace(&mut script.timer_ns, at_ns) != at_ns {
-            self.timers.schedule(at_ns, Timer::Script);
+        if std::mem::replace(&mut self.timer_ns, at_ns) != at_ns {
+            cx.timers.schedule(at_ns, Timer::Script);
         }
-        Some(())
     }
 }

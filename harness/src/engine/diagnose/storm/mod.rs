@@ -15,8 +15,10 @@ use checker::history::EndReason;
 use protocol::{BodyHeader, Envelope};
 use workloads::event::{Excerpt, Problem, Storm, StormCriterion, Symptom};
 
+use crate::engine::context::Context;
 use crate::engine::recorder::ProblemDetails;
-use crate::engine::{Engine, NS_PER_MS, TimeNs};
+use crate::engine::router::Router;
+use crate::engine::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
 use sample::Sample;
 
@@ -64,6 +66,8 @@ const WINDOW_NS: TimeNs = 100 * NS_PER_MS;
 /// Detects message storms from the lines written per second and the messages in flight.
 pub(in crate::engine) struct StormDetector {
     limit: u64,
+    /// Whether a storm ends the run.
+    stops_run: bool,
     total_lines: u64,
     second: u64,
     lines_this_second: u64,
@@ -88,6 +92,7 @@ impl StormDetector {
             limit: limit
                 .unwrap_or(MAX_LINES_PER_REAL_SECOND)
                 .max(links as u64 * MAX_LINES_PER_LINK),
+            stops_run: limit.is_some(),
             total_lines: 0,
             second: 0,
             lines_this_second: 0,
@@ -181,45 +186,56 @@ impl StormDetector {
             .max_by_key(|n| self.lines_by_node[*n])
             .unwrap_or(0)
     }
-}
 
-impl Engine<'_> {
-    /// Counts a line from a node, and reports a storm if one is detected.
-    pub(in crate::engine) fn check_for_storm(&mut self, from: usize, line: &[u8]) {
-        if self.storm.is_reported {
+    /// Counts a line from a node, and reports a storm if one is detected. Clients have
+    /// invoked `ops` operations.
+    pub(in crate::engine) fn check_line(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &Router,
+        (from, line): (usize, &[u8]),
+        ops: u64,
+    ) {
+        if self.is_reported {
             return;
         }
-        let (ops, message) = (self.recorder.op_count, self.recorder.next_message_id());
-        let criterion = if self.storm.on_line(self.now_ns, from, line, ops, message) {
+        let message = cx.messages.total;
+        let criterion = if self.on_line(cx.now_ns, from, line, ops, message) {
             Some(StormCriterion::LineRate {
-                limit: self.storm.limit,
-                node_lines: self.storm.lines_by_node[self.storm.busiest_node()],
+                limit: self.limit,
+                node_lines: self.lines_by_node[self.busiest_node()],
             })
         } else {
-            let count = self.router.in_flight();
-            self.storm.check_in_flight(self.now_ns, count, ops)
+            let count = router.in_flight();
+            self.check_in_flight(cx.now_ns, count, ops)
         };
         if let Some(criterion) = criterion {
-            self.report_storm(criterion);
+            self.report_storm(cx, router, criterion, ops);
         }
     }
 
     /// Warns at the end of a run if the nodes sent far more messages than the operations needed.
-    pub(in crate::engine) fn report_needless_messages(&mut self) {
-        let (sent, ops) = (self.recorder.peer_message_count, self.recorder.op_count);
-        let others = self.nodes.len().saturating_sub(1) + self.services.used().count();
-        let links = (self.nodes.len() * others) as u64;
+    /// `services` is the number of services that they used.
+    pub(in crate::engine) fn report_needless_messages(
+        &self,
+        cx: &mut Context<'_>,
+        ops: u64,
+        services: usize,
+    ) {
+        let (sent, nodes) = (cx.messages.between_nodes, self.lines_by_node.len());
+        let others = nodes.saturating_sub(1) + services;
+        let links = (nodes * others) as u64;
         let allowed = ops.max(1) * ALLOWED_MESSAGES_PER_OP
-            + self.now_ns / SECOND_NS * ALLOWED_MESSAGES_PER_SECOND;
-        if self.storm.is_reported || self.plan.layout.has_network || sent <= allowed * links {
+            + cx.now_ns / SECOND_NS * ALLOWED_MESSAGES_PER_SECOND;
+        if self.is_reported || cx.plan.layout.has_network || sent <= allowed * links {
             return;
         }
         let symptom = Symptom::ExcessMessages {
             messages: sent,
             ops,
         };
-        let busiest = self.storm.busiest_node();
-        self.report_problem(
+        let busiest = self.busiest_node();
+        cx.report_problem(
             busiest,
             Problem::ExcessMessages,
             symptom,
@@ -227,11 +243,17 @@ impl Engine<'_> {
         );
     }
 
-    fn report_storm(&mut self, criterion: StormCriterion) {
-        let stops_run = self.limits.max_lines_per_second.is_some();
+    fn report_storm(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &Router,
+        criterion: StormCriterion,
+        ops: u64,
+    ) {
+        let stops_run = self.stops_run;
         if !matches!(criterion, StormCriterion::LineRate { .. }) {
-            self.storm.sample = Sample::default();
-            for message in self.router.messages() {
+            self.sample = Sample::default();
+            for message in router.messages() {
                 let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
                 let kind = (
                     kind.into_owned(),
@@ -239,22 +261,22 @@ impl Engine<'_> {
                     message.dest.to_string(),
                 );
                 let text = || message.excerpt();
-                self.storm.sample.add(Some(kind), Some(message.id), text);
+                self.sample.add(Some(kind), Some(message.id), text);
             }
         }
         let symptom = Symptom::Storm(Storm {
             criterion,
-            ops: self.recorder.op_count,
-            sample: self.storm.sample.summarize(),
-            has_zero_latency: self.plan.options.latency == Some(0.0),
+            ops,
+            sample: self.sample.summarize(),
+            has_zero_latency: cx.plan.options.latency == Some(0.0),
             stops_run,
         });
-        let most_frequent = self.storm.sample.most_frequent();
+        let most_frequent = self.sample.most_frequent();
         let details = ProblemDetails::message(most_frequent.and_then(|(_, most)| most.message));
-        let busiest = self.storm.busiest_node();
-        self.storm.is_reported = true;
-        self.abort_reason = stops_run.then_some(EndReason::MessageStorm);
-        self.report_problem(busiest, Problem::MessageStorm, symptom, details);
+        let busiest = self.busiest_node();
+        self.is_reported = true;
+        cx.abort_reason = stops_run.then_some(EndReason::MessageStorm);
+        cx.report_problem(busiest, Problem::MessageStorm, symptom, details);
     }
 }
 

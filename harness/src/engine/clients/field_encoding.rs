@@ -7,38 +7,38 @@
 use std::collections::BTreeMap;
 
 use protocol::FieldEncoding;
-use workloads::GeneratedOp;
 use workloads::event::{Problem, Symptom};
 
-use crate::engine::Engine;
-use crate::engine::clients::bad_replies::to_exchange;
-use crate::engine::recorder::{Message, ProblemDetails};
+use super::responses::Response;
+use crate::engine::context::Context;
+use crate::engine::recorder::ProblemDetails;
 
 /// Maps an operation name and a response field to the first response that omitted the field. The
 /// value becomes `None` once any response contains the field.
-pub(in crate::engine) type OmittedFields =
-    BTreeMap<(&'static str, &'static str), Option<MissingField>>;
+#[derive(Default)]
+pub(super) struct OmittedFields(BTreeMap<(&'static str, &'static str), Option<MissingField>>);
 
 /// A deferred problem report about a response that omitted a field.
-pub(in crate::engine) struct MissingField {
+struct MissingField {
     node: usize,
     symptom: Symptom,
     details: ProblemDetails,
 }
 
-impl Engine<'_> {
+impl OmittedFields {
     /// Records how the fields of a response were encoded, and warns about nonstandard encodings.
-    pub(in crate::engine) fn check_field_encodings(
+    pub(super) fn check(
         &mut self,
-        node: usize,
-        (message, op, index): (&Message, &GeneratedOp, u64),
+        cx: &mut Context<'_>,
+        response: &Response<'_>,
         encodings: Vec<(&'static str, FieldEncoding)>,
     ) {
+        let (node, details) = (response.from, response.details());
         for (field, encoding) in encodings {
-            let key = (op.f, field);
+            let key = (response.pending.op.f, field);
             let problem = match encoding {
                 FieldEncoding::Canonical => {
-                    self.omitted_fields.insert(key, None);
+                    self.0.insert(key, None);
                     continue;
                 }
                 FieldEncoding::Null => Problem::NullForList,
@@ -46,15 +46,11 @@ impl Engine<'_> {
                 FieldEncoding::Omitted => Problem::OmittedField,
             };
             let symptom = Symptom::FieldEncoding {
-                exchange: to_exchange(op, message),
+                exchange: response.exchange(),
                 field: field.to_owned(),
             };
-            let details = ProblemDetails {
-                message: Some(message.id),
-                op: Some(index),
-            };
             if encoding == FieldEncoding::Omitted {
-                self.omitted_fields.entry(key).or_insert_with(|| {
+                self.0.entry(key).or_insert_with(|| {
                     Some(MissingField {
                         node,
                         symptom: symptom.clone(),
@@ -62,24 +58,21 @@ impl Engine<'_> {
                     })
                 });
             } else {
-                self.omitted_fields.insert(key, None);
+                self.0.insert(key, None);
             }
-            self.report_problem(node, problem, symptom, details);
+            cx.report_problem(node, problem, symptom, details);
         }
     }
 
-    /// Reports the fields that every response omitted. Called at the end of the run.
-    pub(in crate::engine) fn report_missing_fields(&mut self) {
-        for missing in std::mem::take(&mut self.omitted_fields)
-            .into_values()
-            .flatten()
-        {
+    /// Reports the fields that every response omitted.
+    pub(super) fn report(self, cx: &mut Context<'_>) {
+        for missing in self.0.into_values().flatten() {
             let MissingField {
                 node,
                 symptom,
                 details,
             } = missing;
-            self.report_problem(node, Problem::MalformedReply, symptom, details);
+            cx.report_problem(node, Problem::MalformedReply, symptom, details);
         }
     }
 }

@@ -7,42 +7,50 @@ use checker::history::{EndReason, ErrorCause};
 use workloads::event::{
     DropReason, NodeEventKind, Problem, ServerStage, StartError, Symptom, TaskOutcome,
 };
-use workloads::scenario::ExitPolicy;
+use workloads::scenario::{ExitPolicy, Role};
 
-use super::Setup;
-use crate::engine::node_state::NodeState;
-use crate::engine::phases::Phase;
-use crate::engine::recorder::ProblemDetails;
-use crate::engine::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
-use workloads::scenario::Role;
+use super::node_state::{Node, NodeState};
+use super::phases::Phase;
+use super::recorder::ProblemDetails;
+use super::{Engine, ExitInfo, NS_PER_MS, TimeNs, Timer};
 
 /// The delay before a server with `on_exit = "restart"` is started again.
 const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
 
+/// The result of preparing the programs of a scenario.
+#[derive(Debug, Clone, Default)]
+pub enum Setup {
+    /// The programs can be started.
+    #[default]
+    Ready,
+    /// These nodes cannot be started, each with its problem and its symptom.
+    Failed(Vec<(usize, Problem, Symptom)>),
+    /// The run was stopped during a build.
+    Stopped,
+}
+
 impl Engine<'_> {
     /// Reports the failures from preparing the programs. Returns whether they can be started.
-    pub(in crate::engine) fn apply_setup(&mut self) -> bool {
-        match std::mem::take(&mut self.scenario.setup) {
+    pub(super) fn apply_setup(&mut self) -> bool {
+        match std::mem::take(&mut self.setup) {
             Setup::Ready => return true,
             Setup::Failed(failures) => {
                 for (node, problem, symptom) in failures {
                     self.report_process_problem(node, problem, symptom);
                 }
             }
-            Setup::Stopped => {
-                self.checks.on_interrupt();
-                self.abort_reason = Some(EndReason::Stopped);
-            }
+            Setup::Stopped => self.cx.cut_short(EndReason::Stopped),
         }
         false
     }
 
     fn report_process_problem(&mut self, node: usize, problem: Problem, symptom: Symptom) {
-        self.scenario.has_failed_to_start |= self.phase == Phase::Boot;
-        self.report_problem(node, problem, symptom, ProblemDetails::NONE);
+        self.has_failed_to_start |= self.cx.phase == Phase::Boot;
+        self.cx
+            .report_problem(node, problem, symptom, ProblemDetails::NONE);
     }
 
-    pub(in crate::engine) fn on_listening(&mut self, node: usize, address: SocketAddr) {
+    pub(super) fn on_listening(&mut self, node: usize, address: SocketAddr) {
         if self.nodes[node].role == Role::Server
             && self.nodes[node].state == NodeState::Initializing
         {
@@ -51,7 +59,7 @@ impl Engine<'_> {
         }
     }
 
-    pub(in crate::engine) fn update_readiness(&mut self, node: usize) {
+    pub(super) fn update_readiness(&mut self, node: usize) {
         if self.first_closed_port(node).is_none() {
             self.on_node_initialized(node);
         }
@@ -72,31 +80,36 @@ impl Engine<'_> {
             .find(|port| !is_open(*port))
     }
 
-    pub(in crate::engine) fn on_process_start_failed(&mut self, node: usize, error: StartError) {
+    pub(super) fn on_process_start_failed(&mut self, node: usize, error: StartError) {
         self.nodes[node].outcome = Some(TaskOutcome::StartFailed(error.clone()));
         self.report_process_problem(node, Problem::NeverReady, Symptom::StartFailed(error));
     }
 
-    pub(in crate::engine) fn on_process_exited(&mut self, node: usize, exit: ExitInfo) {
+    pub(super) fn on_process_exited(&mut self, node: usize, exit: ExitInfo) {
         let state = std::mem::replace(&mut self.nodes[node].state, NodeState::Dead);
         self.nodes[node].paused = false;
         self.nodes[node].outcome = Some(TaskOutcome::Exited(exit.summary.clone()));
         if self.nodes[node].role == Role::Task {
-            return self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
+            return self
+                .cx
+                .record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
         }
         let is_forming =
-            self.plan.layout.has_adapters() && matches!(self.phase, Phase::Boot | Phase::Setup);
+            self.plan.layout.has_adapters() && matches!(self.cx.phase, Phase::Boot | Phase::Setup);
         let policy = self.plan.layout.processes[node].on_exit;
         if policy != ExitPolicy::Fail && !is_forming {
             if policy == ExitPolicy::Restart {
                 self.nodes[node].state = NodeState::Down;
-                self.timers
-                    .schedule(self.now_ns + RESTART_DELAY_NS, Timer::Restart(node));
+                self.cx.schedule_in(RESTART_DELAY_NS, Timer::Restart(node));
             }
-            self.record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
+            self.cx
+                .record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
             if self.nodes[node].role == Role::Node {
-                self.drop_held_messages(node, DropReason::NodeExited);
-                self.abandon_ops_on_node(node, &ErrorCause::ExitedWhilePending);
+                self.abandon_work(
+                    node,
+                    DropReason::NodeExited,
+                    &ErrorCause::ExitedWhilePending,
+                );
             }
             return self.start_queued_nodes();
         }
@@ -116,11 +129,10 @@ impl Engine<'_> {
     }
 
     /// Reports a server that is not ready in time, or stops a task that has not exited.
-    pub(in crate::engine) fn on_process_timeout(&mut self, node: usize) {
+    pub(super) fn on_process_timeout(&mut self, node: usize) {
         let (state, spec) = (&mut self.nodes[node], &self.plan.layout.processes[node]);
-        if state.role == Role::Task && state.kill() {
+        if state.role == Role::Task && state.kill(&mut self.cx) {
             (state.state, state.outcome) = (NodeState::Dead, Some(TaskOutcome::TimedOut));
-            self.outputs.push(Output::Kill(node));
             self.crash_connections(node);
             if spec.on_exit == ExitPolicy::Fail {
                 let symptom = Symptom::TaskTimeout {
@@ -153,16 +165,19 @@ impl Engine<'_> {
     }
 
     /// Starts the next task, unless one is running. Returns whether all tasks have ended.
-    pub(in crate::engine) fn advance_tasks(&mut self) -> bool {
-        let is_unfinished = |node: &usize| {
-            let node = &self.nodes[*node];
-            node.state == NodeState::Queued || !node.has_stopped()
-        };
-        let Some(node) = self.scenario.tasks.iter().copied().find(is_unfinished) else {
+    pub(super) fn advance_tasks(&mut self) -> bool {
+        let is_unfinished = |it: &&Node| it.state == NodeState::Queued || !it.has_stopped();
+        let tasks = self.nodes.iter().filter(|it| it.role == Role::Task);
+        let order = |it: &usize| &self.plan.layout.processes[*it].table;
+        let Some(node) = tasks
+            .filter(is_unfinished)
+            .map(|it| it.index)
+            .min_by_key(order)
+        else {
             return true;
         };
         if self.nodes[node].state == NodeState::Queued {
-            self.start_node(node);
+            self.nodes[node].start(&mut self.cx);
         }
         false
     }

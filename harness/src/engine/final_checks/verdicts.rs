@@ -5,7 +5,7 @@ use std::io;
 use workloads::event::{CheckFailure, ExitStatus, TaskOutcome};
 use workloads::scenario::{Check, CheckTarget};
 
-use crate::engine::connections::{HttpFailure, HttpMessage, PartialResponse, StartLine};
+use crate::engine::connections::{HttpFailure, HttpResult};
 use crate::engine::node_state::{Node, NodeState};
 
 /// The time in which a `get` check must have a complete response.
@@ -57,26 +57,22 @@ pub(super) fn check_exit(node: &Node, expected: i32) -> Outcome {
 }
 
 /// Checks the response to a `get` check.
-pub(super) fn check_response(
-    check: &Check,
-    response: Result<&HttpMessage, (HttpFailure, &PartialResponse)>,
-) -> Outcome {
+pub(super) fn check_response(check: &Check, result: &HttpResult) -> Outcome {
     let CheckTarget::Http {
         status, expected, ..
     } = &check.target
     else {
         return Ok(());
     };
-    match response.map(|it| (&it.start_line, String::from_utf8_lossy(&it.body))) {
+    match result {
         Err((HttpFailure::Refused, _)) => Err(CheckFailure::Refused),
         Err((failure, partial)) => Err(CheckFailure::NoResponse {
-            timeout_s: (failure == HttpFailure::TimedOut).then_some(PROBE_TIMEOUT_S),
+            timeout_s: (*failure == HttpFailure::TimedOut).then_some(PROBE_TIMEOUT_S),
             partial: partial.clone(),
         }),
-        Ok((StartLine::Response { status: actual }, _)) if actual != status => {
-            Err(CheckFailure::WrongStatus(*actual))
-        }
-        Ok((_, body)) => {
+        Ok(http) if http.status != *status => Err(CheckFailure::WrongStatus(http.status)),
+        Ok(http) => {
+            let body = String::from_utf8_lossy(&http.body);
             let result = expected.as_ref().map_or(Ok(()), |it| it.check(&body));
             result.map_err(CheckFailure::WrongBody)
         }

@@ -1,0 +1,207 @@
+//! Carries out the actions of the parts. This is the only path from one part to another.
+
+use protocol::Service;
+use workloads::event::DropReason;
+
+use super::clients::ClientAction;
+use super::connections::{ConnectionEvent, Requester};
+use super::final_checks::CheckAction;
+use super::ids::{ClientId, FaultId};
+use super::lines::Address;
+use super::nemesis::NemesisAction;
+use super::node_state::NodeState;
+use super::recorder::Message;
+use super::{Engine, Output};
+
+impl Engine<'_> {
+    /// Carries out the actions of the nemesis, in order.
+    pub(super) fn apply_faults(&mut self, actions: Vec<NemesisAction>) {
+        for action in actions {
+            match action {
+                NemesisAction::Start(fault) => self.start_fault(fault),
+                NemesisAction::Stop(fault) => self.stop_fault(fault),
+                NemesisAction::BreakLinks(FaultId(fault), links, effect) => {
+                    self.router.links.add_fault(fault, &links, effect);
+                }
+                NemesisAction::BreakConnections(FaultId(fault), route, effect) => {
+                    self.router.connection_faults.insert(fault, (route, effect));
+                    self.connections
+                        .on_faults_changed(&mut self.cx, &mut self.router);
+                    self.handle_connection_events();
+                }
+                NemesisAction::Healed(FaultId(fault)) => {
+                    self.router.links.remove_fault(fault);
+                    self.router.connection_faults.remove(&fault);
+                    self.adapters.on_healed(self.cx.now_ns);
+                }
+                NemesisAction::Transmit((from, to), message) => self.transmit(from, to, &message),
+                NemesisAction::Kill(process) => self.kill_node(process),
+                NemesisAction::LosePower(process) => {
+                    let is_down = self.nodes[process].state == NodeState::Down;
+                    self.cx
+                        .outputs
+                        .extend(is_down.then_some(Output::LosePower(process)));
+                }
+                NemesisAction::Restart(process) => self.nodes[process].restart(&mut self.cx),
+                NemesisAction::Pause(process) => self.nodes[process].pause(&mut self.cx),
+                NemesisAction::Resume(process) => self.resume_node(process),
+            }
+        }
+    }
+
+    pub(super) fn start_fault(&mut self, fault: FaultId) {
+        let actions = self.nemesis.start(&mut self.cx, fault);
+        self.apply_faults(actions);
+    }
+
+    pub(super) fn stop_fault(&mut self, fault: FaultId) {
+        let actions = self.nemesis.stop(&mut self.cx, fault);
+        self.apply_faults(actions);
+    }
+
+    /// Invokes a client's next main-phase operation, if the client and its adapter are free.
+    pub(super) fn on_client_timer(&mut self, client: ClientId) {
+        if self.clients.can_invoke(&self.cx, client) && !self.defer_to_adapter(client) {
+            self.clients.invoke_next(&mut self.cx, &self.nodes, client);
+        }
+    }
+
+    /// Carries out the queued actions of the clients, in order.
+    pub(super) fn apply_client_actions(&mut self) {
+        while let Some(action) = self.clients.next_action() {
+            let (cx, router) = (&mut self.cx, &mut self.router);
+            match action {
+                ClientAction::Send(process, message) => self.nodes[process].deliver(cx, &message),
+                ClientAction::Connect(client, server) => {
+                    let id = self
+                        .connections
+                        .open_request(cx, Requester::Client(client), server);
+                    let request = self.clients.on_connection_opened(cx, client, id);
+                    self.connections.send_request(cx, router, id, &request);
+                }
+                ClientAction::Disconnect(id) => {
+                    drop(self.connections.cancel_request(cx, router, id))
+                }
+                ClientAction::AdapterResult(client, result) => {
+                    self.on_adapter_result(client, result)
+                }
+            }
+        }
+    }
+
+    /// Passes on the queued events of the connections, in order.
+    pub(super) fn handle_connection_events(&mut self) {
+        while let Some(event) = self.connections.next_event(&mut self.cx, &mut self.router) {
+            self.on_connection_event(event);
+            self.apply_client_actions();
+        }
+    }
+
+    fn on_connection_event(&mut self, event: ConnectionEvent) {
+        let (cx, nodes) = (&mut self.cx, &self.nodes[..]);
+        match event {
+            ConnectionEvent::Listening(process, address) => self.on_listening(process, address),
+            ConnectionEvent::Arrived(id, host) => {
+                let is_up = (cx.plan.layout.processes_on(host)).any(|it| !nodes[it].has_stopped());
+                self.connections
+                    .offer_to_server(cx, &mut self.router, id, is_up);
+            }
+            ConnectionEvent::DataDelivered(route) => self.final_checks.on_data_delivered(route),
+            ConnectionEvent::ResponseDelivered(route, acknowledged) => {
+                let [from, to] = route.map(|endpoint| cx.name(endpoint));
+                let (link, acknowledged) = ((&*from, &*to), acknowledged.as_deref());
+                self.final_checks.on_response_delivered(link, acknowledged);
+                let actions = self.nemesis.count_response(link, acknowledged);
+                self.apply_faults(actions);
+            }
+            ConnectionEvent::Finished(Requester::Client(client), result) => {
+                self.clients.on_http_result(cx, nodes, client, result);
+            }
+            ConnectionEvent::Finished(Requester::Check, result) => {
+                let action = self.final_checks.on_probe_result(cx, nodes, &result);
+                self.apply_check_action(action);
+            }
+        }
+    }
+
+    pub(super) fn start_check_round(&mut self) {
+        let action = self.final_checks.start_round(&mut self.cx, &self.nodes);
+        self.apply_check_action(action);
+    }
+
+    /// Carries out the next step of the final checks, if they are not waiting.
+    pub(super) fn apply_check_action(&mut self, action: Option<CheckAction>) {
+        let cx = &mut self.cx;
+        match action {
+            Some(CheckAction::Probe(server, request)) => {
+                let id = self.connections.open_request(cx, Requester::Check, server);
+                self.final_checks.on_probe_opened(cx, id);
+                self.connections
+                    .send_request(cx, &mut self.router, id, &request);
+            }
+            Some(CheckAction::Report) => {
+                self.nemesis.report_unstarted(cx);
+                self.final_checks.report(cx);
+            }
+            None => {}
+        }
+    }
+
+    /// Sends a message between two endpoints through the router.
+    pub(super) fn transmit(&mut self, from: usize, to: usize, message: &Message) {
+        for _ in 0..self.router.transmit(&mut self.cx, from, to, message) {
+            self.on_arrival(from, to, message);
+        }
+    }
+
+    /// Delivers all messages on a link whose arrival time has been reached.
+    pub(super) fn deliver_due(&mut self, from: usize, to: usize) {
+        while let Some(message) = self.router.pop_due(from, to, self.cx.now_ns) {
+            self.storm.on_delivery(self.router.in_flight());
+            self.on_arrival(from, to, &message);
+        }
+    }
+
+    /// Handles a message at the end of its link. It is dropped if the link is cut at this moment or
+    /// the receiver is unreachable.
+    fn on_arrival(&mut self, from: usize, to: usize, message: &Message) {
+        if self.router.is_cut(from, to) {
+            return self.cx.record_drop(message, DropReason::LinkCut);
+        }
+        if let Some(service) = self.router.service_at(to) {
+            return self.on_service_request(service, from, message);
+        }
+        let node = &mut self.nodes[to];
+        if node.can_receive() && self.router.service_at(from).is_some() {
+            // Bypass the `init` barrier: a node may need a service to respond to `init`.
+            return node.write(&mut self.cx, message);
+        }
+        if node.can_receive() && from != to {
+            self.nemesis.on_delivery(to);
+            self.final_checks.on_data_delivered([from, to]);
+        }
+        node.deliver(&mut self.cx, message);
+    }
+
+    /// Executes a service request from the node `sender`, and sends the response immediately.
+    fn on_service_request(&mut self, service: Service, sender: usize, request: &Message) {
+        let receiver = self.resolve_address(&request.src);
+        let is_node = matches!(receiver, Address::Node(_));
+        let Some(reply) = self
+            .services
+            .respond(&mut self.cx, service, request, is_node)
+        else {
+            return;
+        };
+        match receiver {
+            Address::Node(node) => {
+                self.transmit(self.router.service_endpoint(service), node, &reply)
+            }
+            // The node forwarded a client's request with the client as `src`.
+            Address::Client(client) => self.deliver_to_client(client, sender, &reply),
+            _ => self
+                .cx
+                .record_drop(&reply, DropReason::InvalidServiceClient),
+        }
+    }
+}

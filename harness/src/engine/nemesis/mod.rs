@@ -1,0 +1,317 @@
+//! The nemesis, which decides when the planned faults start and end, and what they hit.
+//!
+//! - `power`: faults that wait for a sync, and the record of what a power loss undid.
+//! - `triggers`: faults that wait for a rare message.
+
+mod power;
+mod triggers;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use workloads::event::{NodeEventKind, Selection};
+use workloads::scenario::{ExpectedText, LinkFault, ResponseCount};
+
+use super::context::Context;
+use super::ids::FaultId;
+use super::recorder::Message;
+use super::router::streams::Route;
+use super::{Output, TimeNs, Timer};
+use crate::plan::{FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until};
+pub(super) use power::record_lost_changes;
+
+/// A change to the network or to a process that the engine must make.
+#[derive(Debug)]
+pub(super) enum NemesisAction {
+    /// Call [`Nemesis::start`] once the previous actions have taken effect.
+    Start(FaultId),
+    /// Call [`Nemesis::stop`] once the previous actions have taken effect.
+    Stop(FaultId),
+    /// Apply an effect to the messages on these links.
+    BreakLinks(FaultId, Vec<(usize, usize)>, LinkEffect),
+    /// Apply an effect to the connections on this route.
+    BreakConnections(FaultId, Route, LinkFault),
+    /// Remove whatever effect the fault had on the network.
+    Healed(FaultId),
+    /// Send a message that was held back on this link.
+    Transmit((usize, usize), Message),
+    Kill(usize),
+    /// Undo the unsynced changes of a process that is down.
+    LosePower(usize),
+    Restart(usize),
+    Pause(usize),
+    Resume(usize),
+}
+
+/// The state of the planned faults.
+pub(super) struct Nemesis<'a> {
+    plan: &'a Plan,
+    active: BTreeSet<FaultId>,
+    started: BTreeSet<FaultId>,
+    countdowns: Vec<Countdown<'a>>,
+    /// The faults whose targets were chosen during the run, with those targets.
+    aimed: BTreeMap<FaultId, PlannedFault>,
+    /// The most recent leader that the adapters have reported.
+    leader: Option<usize>,
+    syncs: power::SyncCounter,
+    triggers: triggers::Triggers,
+}
+
+/// A fault that waits for responses in order to start or to end.
+#[derive(Debug)]
+struct Countdown<'a> {
+    fault: FaultId,
+    responses: &'a ResponseCount,
+    pattern: Option<ExpectedText>,
+    remaining: u64,
+}
+
+impl<'a> Nemesis<'a> {
+    pub(super) fn new(plan: &'a Plan) -> Self {
+        Self {
+            plan,
+            active: BTreeSet::new(),
+            started: BTreeSet::new(),
+            countdowns: Vec::new(),
+            aimed: BTreeMap::new(),
+            leader: None,
+            syncs: power::SyncCounter::default(),
+            triggers: triggers::Triggers::new(plan),
+        }
+    }
+
+    /// Iterates over all faults, as they were planned.
+    fn planned(&self) -> impl Iterator<Item = (FaultId, &'a PlannedFault)> + Clone + use<'a> {
+        (0..).map(FaultId).zip(&self.plan.faults)
+    }
+
+    /// Returns a fault with its actual target.
+    fn fault(&self, id: FaultId) -> &PlannedFault {
+        self.aimed.get(&id).unwrap_or(&self.plan.faults[id.0])
+    }
+
+    /// Iterates over the active faults, oldest first.
+    pub(super) fn active(&self) -> impl Iterator<Item = &PlannedFault> {
+        self.active.iter().map(|id| self.fault(*id))
+    }
+
+    pub(super) fn is_active(&self) -> bool {
+        !self.active.is_empty()
+    }
+
+    fn actions_on(&self, process: usize) -> impl Iterator<Item = &FaultAction> {
+        let hits = move |fault: &&PlannedFault| self.plan.victims(fault).contains(&process);
+        self.active().filter(hits).map(|fault| &fault.action)
+    }
+
+    /// Returns whether an active fault keeps a process down.
+    pub(super) fn keeps_down(&self, process: usize) -> bool {
+        let mut actions = self.actions_on(process);
+        actions.any(|it| matches!(it, FaultAction::Kill(_) | FaultAction::Power(_)))
+    }
+
+    /// Returns whether an active fault keeps a process paused.
+    pub(super) fn keeps_paused(&self, process: usize) -> bool {
+        let mut actions = self.actions_on(process);
+        actions.any(|it| matches!(it, FaultAction::Pause(_)))
+    }
+
+    pub(super) fn set_leader(&mut self, node: usize) {
+        self.leader = Some(node);
+    }
+
+    /// Returns the node that stands for the leader now, and the rule that chose it.
+    fn find_leader(&self) -> (usize, Selection) {
+        match self.leader {
+            Some(leader) => (leader, Selection::Leader),
+            None => (self.triggers.busiest_node(), Selection::BusiestNode),
+        }
+    }
+
+    /// Starts the faults that are active before any process starts, and arms those that wait for
+    /// responses.
+    pub(super) fn on_boot(&mut self, cx: &mut Context<'_>) -> Vec<NemesisAction> {
+        let mut actions = Vec::new();
+        for (id, fault) in self.planned() {
+            match &fault.trigger {
+                Trigger::Boot => actions.extend(self.inject(cx, id)),
+                Trigger::After(responses) => self.await_responses(id, responses),
+                _ => {}
+            }
+        }
+        actions
+    }
+
+    /// Schedules the faults whose times count from the start of the main phase, which is now.
+    pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
+        for (id, fault) in self.planned() {
+            match fault.trigger {
+                Trigger::MainPhase => cx.schedule_in(fault.begin_ns, Timer::FaultStart(id)),
+                Trigger::Boot => schedule_end(cx, id),
+                Trigger::Sync { timeout_ns, .. } => self.await_sync(cx, id, timeout_ns),
+                Trigger::Message(_) => cx.schedule_in(fault.begin_ns, Timer::TriggerArmed(id)),
+                Trigger::After(_) | Trigger::Recovery { .. } => {}
+            }
+        }
+    }
+
+    /// Heals all faults except those that outlast the main phase. Then breaks the nodes that stay
+    /// broken in the final phase.
+    pub(super) fn on_recovery(&self) -> Vec<NemesisAction> {
+        let healed = (self.active.iter()).filter(|id| !self.fault(**id).outlasts_main_phase());
+        let last =
+            (self.planned()).filter(|(_, it)| matches!(it.trigger, Trigger::Recovery { .. }));
+        let stops = healed.copied().map(NemesisAction::Stop);
+        stops
+            .chain(last.map(|(id, _)| NemesisAction::Start(id)))
+            .collect()
+    }
+
+    fn await_responses(&mut self, fault: FaultId, responses: &'a ResponseCount) {
+        self.countdowns.push(Countdown {
+            fault,
+            responses,
+            pattern: responses.request_pattern(),
+            remaining: responses.count,
+        });
+    }
+
+    /// Counts a response from `to` to `from`, and starts or heals the faults that waited for it.
+    /// `acknowledged` is the text of the request if the response has a 2xx status.
+    pub(super) fn count_response(
+        &mut self,
+        (from, to): (&str, &str),
+        acknowledged: Option<&str>,
+    ) -> Vec<NemesisAction> {
+        let finished = self.countdowns.extract_if(.., |countdown| {
+            let is_on_link = countdown.responses.from == from && countdown.responses.to == to;
+            let matches =
+                |pattern: &ExpectedText| acknowledged.is_some_and(|it| pattern.check(it).is_ok());
+            let counts = is_on_link && countdown.pattern.as_ref().is_none_or(matches);
+            countdown.remaining = countdown.remaining.saturating_sub(counts.into());
+            countdown.remaining == 0
+        });
+        let to_action = |countdown: Countdown<'_>| match self.started.contains(&countdown.fault) {
+            true => NemesisAction::Stop(countdown.fault),
+            false => NemesisAction::Start(countdown.fault),
+        };
+        finished.map(to_action).collect()
+    }
+
+    /// Injects a planned fault and schedules its end. Only a scenario's own faults can start
+    /// outside the main phase.
+    pub(super) fn start(&mut self, cx: &mut Context<'_>, id: FaultId) -> Vec<NemesisAction> {
+        record_trigger(cx, id);
+        let is_allowed = cx.is_main_phase() || self.fault(id).outlasts_main_phase();
+        // A fault that waits for a sync has a second timer, for its timeout.
+        if !is_allowed || self.started.contains(&id) {
+            return Vec::new();
+        }
+        schedule_end(cx, id);
+        self.inject(cx, id)
+    }
+
+    fn inject(&mut self, cx: &mut Context<'_>, id: FaultId) -> Vec<NemesisAction> {
+        let planned = &self.plan.faults[id.0];
+        let is_new = self.started.insert(id);
+        debug_assert!(is_new, "{id:?} started twice");
+        self.active.insert(id);
+        if let Until::After(responses) = &planned.until {
+            self.await_responses(id, responses);
+        }
+        if planned.aim.is_at_leader && !self.aimed.contains_key(&id) {
+            let (node, selection) = self.find_leader();
+            self.aimed.insert(id, planned.at_node(node, selection));
+        }
+        let fault = self.fault(id);
+        cx.record_fault(id, fault, true);
+        self.update_skew(cx, fault);
+        let victims = || self.plan.victims(fault).into_iter();
+        match &fault.action {
+            FaultAction::Links { links, effect } => {
+                vec![NemesisAction::BreakLinks(id, links.clone(), *effect)]
+            }
+            FaultAction::Connections { link, effect } => {
+                vec![NemesisAction::BreakConnections(id, (*link).into(), *effect)]
+            }
+            FaultAction::Hold(_) | FaultAction::Skew { .. } => Vec::new(),
+            FaultAction::Kill(_) => victims().map(NemesisAction::Kill).collect(),
+            FaultAction::Pause(_) => victims().map(NemesisAction::Pause).collect(),
+            // All kills come first, because processes may share a directory.
+            FaultAction::Power(_) => (victims().map(NemesisAction::Kill))
+                .chain(victims().map(NemesisAction::LosePower))
+                .collect(),
+        }
+    }
+
+    /// Heals a fault if it is still active. A process stays down or paused while another fault
+    /// requires it.
+    pub(super) fn stop(&mut self, cx: &mut Context<'_>, id: FaultId) -> Vec<NemesisAction> {
+        if !self.active.remove(&id) {
+            return Vec::new();
+        }
+        let mut actions = vec![NemesisAction::Healed(id)];
+        actions.extend(self.triggers.release_hold(id));
+        let fault = self.fault(id);
+        cx.record_fault(id, fault, false);
+        self.update_skew(cx, fault);
+        let victims = self.plan.victims(fault).into_iter();
+        actions.extend(victims.filter_map(|process| match fault.action {
+            FaultAction::Kill(_) | FaultAction::Power(_) if !self.keeps_down(process) => {
+                Some(NemesisAction::Restart(process))
+            }
+            FaultAction::Pause(_) if !self.keeps_paused(process) => {
+                Some(NemesisAction::Resume(process))
+            }
+            _ => None,
+        }));
+        actions
+    }
+
+    /// If `fault` is a skew, gives each victim the clock of the latest active fault that skews it.
+    /// A clock belongs to the host, so the process need not be running.
+    fn update_skew(&self, cx: &mut Context<'_>, fault: &PlannedFault) {
+        let to_skew = |action: &FaultAction| match action {
+            FaultAction::Skew { change, .. } => Some(*change),
+            _ => None,
+        };
+        if to_skew(&fault.action).is_some() {
+            for process in self.plan.victims(fault) {
+                let skew = self.actions_on(process).filter_map(to_skew).last();
+                cx.outputs
+                    .push(Output::Skew(process, skew.unwrap_or_default()));
+            }
+        }
+    }
+
+    /// Records that some faults of the scenario have never started, if that is the case.
+    pub(super) fn report_unstarted(&self, cx: &mut Context<'_>) {
+        let scheduled = self.planned().filter(|(_, fault)| fault.is_scheduled);
+        let unstarted = (scheduled.clone()).filter(|(id, _)| !self.started.contains(id));
+        if let Some((_, first)) = unstarted.clone().next() {
+            let event = NodeEventKind::FaultsNotStarted {
+                count: unstarted.count(),
+                total: scheduled.count(),
+                first: Box::new(self.plan.fault_spec(first)),
+            };
+            cx.record_node_event(0, event);
+        }
+    }
+}
+
+/// Schedules the start of a fault whose trigger has occurred.
+fn schedule_start(cx: &mut Context<'_>, id: FaultId, delay_ns: TimeNs) {
+    record_trigger(cx, id);
+    cx.schedule_in(delay_ns, Timer::FaultStart(id));
+}
+
+fn schedule_end(cx: &mut Context<'_>, id: FaultId) {
+    let fault = &cx.plan.faults[id.0];
+    if let Until::Recovery | Until::Elapsed = fault.until {
+        cx.schedule_in(fault.end_ns - fault.begin_ns, Timer::FaultEnd(id));
+    }
+}
+
+/// Records that a fault has stopped waiting for its trigger, unless it already has.
+fn record_trigger(cx: &mut Context<'_>, id: FaultId) {
+    cx.milestones.triggered_ns.entry(id.0).or_insert(cx.now_ns);
+}

@@ -1,0 +1,119 @@
+//! Starts the power faults that wait for a sync, and records what a power loss has undone.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use workloads::event::{LostChange, NodeEventKind};
+
+use super::{Nemesis, schedule_start};
+use crate::engine::context::Context;
+use crate::engine::ids::FaultId;
+use crate::engine::{TimeNs, Timer};
+use crate::plan::{FaultAction, PlannedFault, Trigger};
+
+/// Limit on the lost changes that the journal lists for one node and power loss.
+const MAX_LISTED_CHANGES: usize = 8;
+
+/// The syncs of the main phase.
+#[derive(Debug, Default)]
+pub(super) struct SyncCounter {
+    /// The number of syncs by nodes that can lose power.
+    total: u64,
+    /// The faults that wait for a sync.
+    waiting: BTreeMap<FaultId, SyncCountdown>,
+}
+
+#[derive(Debug)]
+struct SyncCountdown {
+    /// Syncs before this time do not count.
+    from_ns: TimeNs,
+    seen: u64,
+}
+
+impl Nemesis<'_> {
+    /// Arms a fault with [`Trigger::Sync`] at the start of the main phase.
+    pub(super) fn await_sync(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: FaultId,
+        timeout_ns: Option<u64>,
+    ) {
+        let from_ns = cx.now_ns + self.fault(id).begin_ns;
+        let countdown = SyncCountdown { from_ns, seen: 0 };
+        self.syncs.waiting.insert(id, countdown);
+        if let Some(timeout_ns) = timeout_ns {
+            let at_ns = from_ns.saturating_add(timeout_ns);
+            cx.timers.schedule(at_ns, Timer::FaultStart(id));
+        }
+    }
+
+    /// Returns the number of syncs in the main phase, if the plan can lose power.
+    pub(in crate::engine) fn sync_count(&self) -> Option<u64> {
+        self.plan.can_lose_power().then_some(self.syncs.total)
+    }
+
+    /// Counts a sync that completes at `end_ns`, and schedules the faults that waited for it. Takes
+    /// time linear in the number of planned faults.
+    pub(in crate::engine) fn on_sync(
+        &mut self,
+        cx: &mut Context<'_>,
+        process: usize,
+        end_ns: TimeNs,
+    ) {
+        let (host, (leader, _)) = (self.plan.layout.processes[process].host, self.find_leader());
+        let is_target = |fault: &PlannedFault| match &fault.action {
+            FaultAction::Power(_) if fault.aim.is_at_leader => leader == host,
+            FaultAction::Power(nodes) => nodes.contains(&host),
+            _ => false,
+        };
+        if !cx.is_main_phase() || !self.plan.faults.iter().any(is_target) {
+            return;
+        }
+        self.syncs.total += 1;
+        // Losing power late in the sync gives a premature acknowledgement time to reach its client.
+        let delay_ns = end_ns.saturating_sub(cx.now_ns) / 10 * 9;
+        for (&id, countdown) in &mut self.syncs.waiting {
+            let fault = &self.plan.faults[id.0];
+            if countdown.from_ns <= cx.now_ns && !self.started.contains(&id) && is_target(fault) {
+                countdown.seen += 1;
+                if matches!(fault.trigger, Trigger::Sync { number, .. } if number == countdown.seen)
+                {
+                    schedule_start(cx, id, delay_ns);
+                }
+            }
+        }
+    }
+}
+
+/// Records the changes that a node's disk has lost.
+pub(in crate::engine) fn record_lost_changes(
+    cx: &mut Context<'_>,
+    node: usize,
+    changes: &[vtime::LostChange],
+) {
+    if changes.is_empty() {
+        return;
+    }
+    let total = changes.len();
+    let listed = changes.iter().take(MAX_LISTED_CHANGES);
+    let changes = listed.map(to_recorded_change).collect();
+    cx.record_node_event(node, NodeEventKind::LostChanges { changes, total });
+}
+
+/// Converts the paths of a change to strings, because JSON cannot hold invalid UTF-8.
+fn to_recorded_change(change: &vtime::LostChange) -> LostChange {
+    let text = |path: &Path| path.to_string_lossy().into_owned();
+    match change {
+        vtime::LostChange::Bytes(path, count) => LostChange::Bytes {
+            path: text(path),
+            count: *count,
+        },
+        vtime::LostChange::Truncation(path) => LostChange::Truncation(text(path)),
+        vtime::LostChange::Creation(path) => LostChange::Creation(text(path)),
+        vtime::LostChange::Removal(path) => LostChange::Removal(text(path)),
+        vtime::LostChange::Rename(from, to) => LostChange::Rename {
+            from: text(from),
+            to: text(to),
+        },
+    }
+}
