@@ -64,7 +64,7 @@ test: ## Run the fast tests, which need only Rust, a C compiler and Python
 
 test-all: setup test ## Install other languages, servers and a browser, and run the slow tests too
 	@$(CARGO) test --locked --quiet --workspace --doc
-	@.ci/test --test slow --test conformance --test fuzz_targets --test quorum --test reference
+	@.ci/test --test slow --test conformance --test fuzz_targets --test reference
 
 restricted: setup ## Run the tests without each optional feature of the host (WITHOUT="landlock root")
 	@.ci/restricted $(WITHOUT)

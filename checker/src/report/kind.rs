@@ -72,8 +72,7 @@ impl AnomalyKind {
             | Self::Unavailable
             | Self::TooManyMessages
             | Self::TooSlow
-            | Self::TimedOut
-            | Self::NeverAcknowledged => AnomalyCategory::Liveness,
+            | Self::TimedOut => AnomalyCategory::Liveness,
             _ if node_errors.iter().any(|kinds| kinds.contains(&self)) => {
                 AnomalyCategory::NodeError
             }

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::scenarios::failed_checks;
 use crate::support::host::require_exact_replay;
 use crate::support::is_nightly;
 use crate::support::test_env::TestEnv;
@@ -37,12 +38,6 @@ time_limit = 4
 rate = 20
 "#;
 const REFERENCE: &str = "--bin splitbrain -- node quorum-kv";
-
-fn failed_checks(verdict: &Value) -> Vec<&str> {
-    let checks = verdict["checks"].as_array().expect("checks").iter();
-    let failed = checks.filter(|check| check["verdict"] != "valid");
-    failed.filter_map(|check| check["name"].as_str()).collect()
-}
 
 /// Writes a scenario for the Python counter, and returns the arguments that test it.
 fn set_up_counter(env: &TestEnv, more: &str) -> &'static str {

@@ -9,6 +9,7 @@ mod conformance;
 pub(crate) mod fixture;
 mod http_suite;
 mod network;
+mod replicas;
 mod scenarios;
 mod servers;
 mod suite;

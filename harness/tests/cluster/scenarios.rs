@@ -6,21 +6,21 @@ use serde_json::Value;
 use crate::support::test_env::TestEnv;
 
 /// Returns an environment with a copy of `programs/scenarios`, if virtual time is available.
-fn set_up() -> Option<TestEnv> {
+pub(super) fn set_up() -> Option<TestEnv> {
     let env = TestEnv::new()?;
     env.stdout("cp -r $ROOT/harness/tests/cluster/programs/scenarios/. .");
     Some(env)
 }
 
 /// Returns the names of the checks that did not pass.
-fn failed_checks(verdict: &Value) -> Vec<&str> {
+pub(super) fn failed_checks(verdict: &Value) -> Vec<&str> {
     let checks = verdict["checks"].as_array().expect("checks").iter();
     let failed = checks.filter(|check| check["verdict"] != "valid");
     failed.filter_map(|check| check["name"].as_str()).collect()
 }
 
 /// Runs the scenario `text`, and returns its verdict.
-fn run(env: &TestEnv, text: &str, args: &str) -> Value {
+pub(super) fn run(env: &TestEnv, text: &str, args: &str) -> Value {
     env.write("s.toml", &format!("[scenario]\nname = 's'\n{text}"));
     env.run_json(&format!("test s.toml --seed 1 {args}"))
 }

@@ -60,20 +60,18 @@ fn rare_section() -> String {
 fn quorum_section() -> String {
     let intro = paragraph(
         "These bugs are in an HTTP key-value store with three replicas, a write quorum of 2 and a \
-         read quorum of 2. \"Situations\" lists the randomized network simulations that detect \
-         each bug. \"Items\" lists the items in the `quorum-kv-http` suite that detect the bug \
-         when the replicas run as real processes.",
+         read quorum of 2. \"Items\" lists the items in the `quorum-kv-http` suite that detect each \
+         bug.",
     );
     let row = |bug: &QuorumBug| {
         vec![
             inline_code(bug.name),
             bug.description.to_owned(),
-            format_list(bug.caught_by),
             format_list(bug.items),
             format_list(bug.anomalies),
         ]
     };
-    let header = ["Bug", "Description", "Situations", "Items", "Anomalies"];
+    let header = ["Bug", "Description", "Items", "Anomalies"];
     let rows = QUORUM_BUGS.iter().map(row);
     format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&header, rows))
 }

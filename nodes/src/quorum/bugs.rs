@@ -7,8 +7,6 @@ pub struct QuorumBug {
     pub name: &'static str,
     /// A one-sentence description of the bug.
     pub description: &'static str,
-    /// The test scenarios that expose the bug. Any one of them is sufficient.
-    pub caught_by: &'static [&'static str],
     /// The items of the `quorum-kv-http` suite that expose the bug. Any one of them is sufficient.
     pub items: &'static [&'static str],
     /// The anomaly types that a checker may correctly report for the bug.
@@ -38,7 +36,6 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
         name: "write-one",
         description: "Acknowledges a PUT after storing it locally (W=1), without checking its peers' \
                versions.",
-        caught_by: &["cut-off-writer"],
         items: &[
             "peer0-left-out",
             "peer1-left-out",
@@ -51,7 +48,6 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     QuorumBug {
         name: "read-one",
         description: "R=1: serves a GET from its local state.",
-        caught_by: &["left-out-reader"],
         items: &[
             "peer0-left-out",
             "peer1-left-out",
@@ -64,7 +60,6 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     QuorumBug {
         name: "version-tie",
         description: "Omits the replica's name from versions, so two coordinators can pick the same one.",
-        caught_by: &["concurrent-writers"],
         items: &["two-coordinators"],
         anomalies: &["stale-read", "version-tie"],
         kind: BugKind::VersionTie,
@@ -73,7 +68,6 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
         name: "no-read-repair",
         description: "A GET does not write back a value that only one replica has, so the next GET can \
                miss it.",
-        caught_by: &["slow-writer"],
         items: &["slow-coordinator"],
         anomalies: &["stale-read"],
         kind: BugKind::NoReadRepair,
@@ -81,7 +75,6 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     QuorumBug {
         name: "ack-before-replication",
         description: "Acknowledges a PUT immediately and replicates it half a second later.",
-        caught_by: &["read-at-once", "killed-writer"],
         items: &["calm", "atomic", "two-coordinators", "slow-coordinator"],
         anomalies: &["stale-read"],
         kind: BugKind::AckBeforeReplication,
@@ -89,7 +82,6 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     QuorumBug {
         name: "alone-when-cut",
         description: "Serves PUT and GET from its local state when it cannot reach any peer.",
-        caught_by: &["cut-off-writer", "cut-off-reader"],
         items: &["cut-off"],
         anomalies: &["stale-read"],
         kind: BugKind::ServesWhenIsolated,
