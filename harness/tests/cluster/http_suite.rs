@@ -4,7 +4,6 @@
 use std::path::Path;
 use std::process::Command;
 
-use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
 use workloads::suite::built_in;
 
@@ -80,6 +79,35 @@ fn go_reference_gets_full_points() {
     assert_eq!(document["points"], 100, "{document:#}");
 }
 
+/// Each bug of the reference replica, with the items that must all detect it.
+const DETECTING_ITEMS: [(&str, &[&str]); 6] = [
+    (
+        "write-one",
+        &[
+            "peer0-left-out",
+            "peer1-left-out",
+            "peer2-left-out",
+            "cut-off",
+        ],
+    ),
+    (
+        "read-one",
+        &[
+            "peer0-left-out",
+            "peer1-left-out",
+            "peer2-left-out",
+            "cut-off",
+        ],
+    ),
+    ("version-tie", &["two-coordinators"]),
+    ("no-read-repair", &["slow-coordinator"]),
+    (
+        "ack-before-replication",
+        &["calm", "atomic", "two-coordinators", "slow-coordinator"],
+    ),
+    ("alone-when-cut", &["cut-off"]),
+];
+
 #[test]
 fn suite_totals_100_points_and_has_listed_items() {
     let suite = built_in("quorum-kv-http")
@@ -87,10 +115,10 @@ fn suite_totals_100_points_and_has_listed_items() {
         .parse()
         .expect("a valid suite");
     assert_eq!(suite.max_points(), 100);
-    for bug in QUORUM_BUGS {
-        for name in bug.items {
+    for (bug, items) in DETECTING_ITEMS {
+        for name in items {
             let item = suite.items.iter().find(|item| item.id == *name);
-            let item = item.unwrap_or_else(|| panic!("{}: no item {name}", bug.name));
+            let item = item.unwrap_or_else(|| panic!("{bug}: no item {name}"));
             assert!(item.network_scenario().is_some());
         }
     }
@@ -102,7 +130,10 @@ fn each_bug_is_caught_by_its_items_in_the_first_run() {
         return;
     }
     // Two threads keep the test fast without overloading the machine.
-    let (first, second) = QUORUM_BUGS.split_at(QUORUM_BUGS.len() / 2);
+    let bugs = &workloads::workload_by_name("quorum-kv")
+        .expect("built in")
+        .bugs;
+    let (first, second) = bugs.split_at(bugs.len() / 2);
     std::thread::scope(|scope| {
         for bugs in [first, second] {
             scope.spawn(|| bugs.iter().for_each(assert_caught));
@@ -110,14 +141,16 @@ fn each_bug_is_caught_by_its_items_in_the_first_run() {
     });
 }
 
-fn assert_caught(bug: &nodes::quorum::QuorumBug) {
+fn assert_caught(bug: &workloads::Bug) {
+    let mut rows = DETECTING_ITEMS.into_iter();
+    let (_, items) = rows.find(|(name, _)| *name == bug.name).expect(bug.name);
     let dir = tempfile::tempdir().expect("a directory");
-    for row in grade(&write_suite(dir.path(), bug.items), 1, Some(bug.name)) {
+    for row in grade(&write_suite(dir.path(), items), 1, Some(bug.name)) {
         let found = anomaly_kinds(&row);
         assert!(!found.is_empty(), "{} escapes {}", bug.name, row["id"]);
         for kind in &found {
             assert!(
-                bug.anomalies.contains(&kind.as_str()),
+                bug.anomalies.iter().any(|it| it.as_str() == kind),
                 "{}: {kind}",
                 bug.name
             );

@@ -160,15 +160,23 @@ fn try_it_section(info: &Workload) -> String {
         format!("splitbrain test -w {name} --bin {name}/node.py"),
         format!("splitbrain test -w {name} --bin splitbrain -- node {name}"),
     ];
+    // The starters use stdin and stdout.
+    let (skipped, start) = match info.is_http() {
+        true => (2, "Test"),
+        false => (
+            0,
+            "Create a starter node and test it, then compare the result with",
+        ),
+    };
+    lines.drain(..skipped);
     lines.extend(bug.map(|bug| {
         format!(
             "splitbrain test -w {name} --bin splitbrain -- node {name} --bug {}",
             bug.name
         )
     }));
-    let intro = paragraph(
-        "Create a starter node and test it, then compare the result with the reference node and a \
-         deliberately buggy one:",
-    );
+    let intro = paragraph(&format!(
+        "{start} the reference node and a deliberately buggy one:"
+    ));
     format!("{intro}\n{}", code_block("sh", &lines.join("\n")))
 }

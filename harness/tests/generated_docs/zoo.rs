@@ -1,7 +1,7 @@
 //! Generates the bug zoo page.
 
 use nodes::NODES;
-use nodes::quorum::{QUORUM_BUGS, QUORUM_KV, QuorumBug};
+use nodes::quorum::QUORUM_KV;
 use workloads::{Bug, built_in_workloads};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
@@ -45,13 +45,15 @@ fn rare_section() -> String {
     let intro =
         paragraph("It takes a [campaign](../benchmarks.md#finding-raft-bugs) to find these bugs.");
     let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
-    let rows = bugs.filter(|bug| bug.rare).map(|bug| {
-        vec![
-            inline_code(bug.node),
-            inline_code(bug.name),
-            bug.doc.clone(),
-        ]
-    });
+    let rows = bugs
+        .filter(|bug| bug.rare && bug.node != QUORUM_KV)
+        .map(|bug| {
+            vec![
+                inline_code(bug.node),
+                inline_code(bug.name),
+                bug.doc.clone(),
+            ]
+        });
     let rows = table(&["Node", "Bug", "Description"], rows);
     format!("## Rare bugs\n\n{intro}\n{rows}")
 }
@@ -60,19 +62,20 @@ fn rare_section() -> String {
 fn quorum_section() -> String {
     let intro = paragraph(
         "These bugs are in an HTTP key-value store with three replicas, a write quorum of 2 and a \
-         read quorum of 2. \"Items\" lists the items in the `quorum-kv-http` suite that detect each \
-         bug.",
+         read quorum of 2. The `quorum-kv-http` suite detects each of them.",
     );
-    let row = |bug: &QuorumBug| {
+    let row = |bug: &Bug| {
         vec![
             inline_code(bug.name),
-            bug.description.to_owned(),
-            format_list(bug.items),
-            format_list(bug.anomalies),
+            bug.doc.clone(),
+            format_list(&bug.anomalies),
         ]
     };
-    let header = ["Bug", "Description", "Items", "Anomalies"];
-    let rows = QUORUM_BUGS.iter().map(row);
+    let header = ["Bug", "Description", "Anomalies"];
+    let bugs = &workloads::workload_by_name(QUORUM_KV)
+        .expect("built in")
+        .bugs;
+    let rows = bugs.iter().map(row);
     format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&header, rows))
 }
 

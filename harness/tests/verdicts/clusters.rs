@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use nodes::quorum::QUORUM_BUGS;
 use serde_json::Value;
 use workloads::suite::{Suite, built_in};
 
@@ -60,7 +59,7 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
         assert_eq!(items, mapped, "{}", suite.name);
         for requirement in &suite.requirements {
             let name = requirement.bug.as_ref().expect("a bug").name;
-            let is_in_zoo = QUORUM_BUGS.iter().any(|bug| bug.name == name);
+            let is_in_zoo = workloads::built_in_bug_names("quorum-kv").any(|bug| bug == name);
             assert!(bugs.contains_key(name) || is_in_zoo, "{name}");
         }
     }
@@ -81,8 +80,7 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
             assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);
         }
         for requirement in &suite.requirements {
-            // Bugs that are built into the reference replica (`QUORUM_BUGS`) are covered in
-            // `tests/cluster`.
+            // Bugs that are built into the reference replica are covered in `tests/cluster`.
             let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(bug.name)) else {
                 continue;
             };

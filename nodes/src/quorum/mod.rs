@@ -20,7 +20,7 @@ mod replica;
 mod round;
 mod version;
 
-pub use bugs::{QUORUM_BUGS, QuorumBug, UnknownBugError};
+pub use bugs::UnknownBugError;
 pub use http::{
     ClientError, EnvironmentError, HttpError, RESULT_FILE, STORAGE_FILE, run_client, run_replica,
 };

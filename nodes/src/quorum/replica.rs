@@ -216,9 +216,7 @@ impl Replica {
             return Vec::new();
         };
         let is_alone = round.responses.len() == 1;
-        if state == Some(RoundState::Quorum)
-            || (is_alone && self.has_bug(BugKind::ServesWhenIsolated))
-        {
+        if state == Some(RoundState::Quorum) || (is_alone && self.has_bug(BugKind::AloneWhenCut)) {
             return self.finish_round(round);
         }
         vec![Effect::Reply {

@@ -147,15 +147,8 @@ fn node_rows() -> Vec<Row> {
 }
 
 fn bug_rows() -> Vec<Row> {
-    let stdio = built_in_workloads()
-        .flat_map(|w| &w.bugs)
-        .map(|b| (b.node, b.name, b.doc.as_str()));
-    let quorum = quorum::QUORUM_BUGS
-        .iter()
-        .map(|b| (quorum::QUORUM_KV, b.name, b.description));
-    stdio
-        .chain(quorum)
-        .map(|(node, name, description)| row(format!("{node} --bug {name}"), description))
+    let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
+    bugs.map(|bug| row(format!("{} --bug {}", bug.node, bug.name), &bug.doc))
         .collect()
 }
 

@@ -31,6 +31,13 @@ pub(crate) fn run(
         return write_server(language, &files, dir.unwrap_or(Path::new(workload)), output);
     }
     let workload = workload::from_argument(workload)?;
+    if workload.is_http() {
+        return Err(CliError::usage(format!(
+            "{0} uses HTTP, but the starters use stdin and stdout. Run `splitbrain explain {0}` to \
+             see the requests that your server must handle.",
+            workload.name
+        )));
+    }
     let name_or_path = workload.options.workload.as_str();
     let (messages, description) = (
         workload::format_messages(workload, output),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nodes::StdioError;
-use nodes::quorum::{HttpError, QUORUM_BUGS, QUORUM_CLIENT, QUORUM_KV, run_client, run_replica};
+use nodes::quorum::{HttpError, QUORUM_CLIENT, QUORUM_KV, run_client, run_replica};
 use results::Exit;
 use serde_json::{Value, json};
 use workloads::options::unknown_name_message;
@@ -109,12 +109,11 @@ fn map_http_result(
 fn unknown_node_message(name: &str, bug: Option<&str>) -> String {
     let name = workload_of(name);
     let known = workload_names();
-    let known = known.chain([QUORUM_KV, QUORUM_CLIENT, ACK_ONLY_NODE]);
+    let known = known.chain([QUORUM_CLIENT, ACK_ONLY_NODE]);
     if !known.clone().any(|n| n == name) {
         return unknown_name_message("node", name, known);
     }
-    let quorum_bugs = QUORUM_BUGS.iter().filter(|_| name == QUORUM_KV);
-    let bugs = built_in_bug_names(name).chain(quorum_bugs.map(|b| b.name));
+    let bugs = built_in_bug_names(name);
     match bugs.clone().next() {
         Some(_) => unknown_name_message(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
         None => format!("{name} has no bugs to inject"),
