@@ -288,7 +288,10 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
     let faults = journal.iter().filter(|line| line["state"] == "start");
     let faults: Vec<_> = faults.collect();
     for (fault, leader) in faults.iter().zip(["n2", "n1"]) {
-        let target = (&fault["nodes"], &fault["selection"]);
+        let target = (
+            &fault["effect"]["partition"]["groups"][0],
+            &fault["selection"],
+        );
         assert_eq!(target, (&json!([leader]), &json!("leader")));
     }
     assert!(faults.len() >= 2, "{faults:?}");

@@ -1,7 +1,5 @@
 //! Tests that the commands and options for ordinary runs also work for clusters.
 
-use serde_json::Value;
-
 use super::scenarios::failed_checks;
 use crate::support::host::require_exact_replay;
 use crate::support::is_nightly;

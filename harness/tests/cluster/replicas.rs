@@ -1,4 +1,5 @@
-//! Tests of the reference replicas of `quorum-kv`, in Rust and in Go. `http_suite` tests their bugs.
+//! Tests of the reference replicas of `quorum-kv`, in Rust and in Go. `http_suite` tests their
+//! bugs.
 
 use super::scenarios::{failed_checks, run, set_up};
 use crate::support::is_nightly;
@@ -88,7 +89,8 @@ fn majority_stays_available() {
 #[test]
 fn replica_locks_its_directory_and_exits_on_sigterm() {
     let Some(env) = set_up() else { return };
-    let script = "node() { PORT=$1 exec splitbrain node quorum-kv; }; node 80 & sleep 1; \
+    let script = "export PEER_A_HOST=127.0.0.1 PEER_A_PORT=1; \
+                  node() { PORT=$1 exec splitbrain node quorum-kv; }; node 80 & sleep 1; \
                   ! (node 81) && kill $! && wait $!";
     let scenario = format!(
         "[[process]]\nname = 'shell'\ndir = '.'\ncommand = ['sh', '-c', '{script}']\n\

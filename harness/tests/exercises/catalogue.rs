@@ -52,7 +52,7 @@ fn templates_work_for_http_store() {
     assert_eq!(correct["verdict"], "valid", "{}", correct["summary"]);
     assert_eq!(
         failed_checks(&env.run_json(&format!("{run} own"))),
-        ["the replicas exchanged data", "consistency"]
+        ["register"]
     );
 }
 

@@ -22,8 +22,7 @@ use workloads::{Workload, built_in_workloads};
 const MAX_SEEDS: u64 = 3;
 
 fn exercises() -> impl Iterator<Item = &'static Workload> {
-    built_in_workloads()
-        .filter(|workload| nodes::NODES.iter().all(|node| node.name != workload.name))
+    built_in_workloads().filter(|workload| nodes::exercise_program(workload.name).is_some())
 }
 
 fn failed_checks(document: &Value) -> Vec<&str> {

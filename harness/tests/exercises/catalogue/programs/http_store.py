@@ -1,4 +1,4 @@
-"""quorum-kv-http: peer0 stores all data, and other nodes proxy to it. Bug: own (each node has an independent store)."""
+"""quorum-kv-http: n0 stores all data, and other nodes proxy to it. Bug: own (each node has an independent store)."""
 import http.client, http.server, json, os, sys, urllib.parse
 
 data = {}
@@ -8,8 +8,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def handle_any(self):
         length = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(length)
-        if "PEER_PEER0_PORT" in os.environ and "own" not in sys.argv:
-            to = http.client.HTTPConnection("127.0.0.1", int(os.environ["PEER_PEER0_PORT"]), timeout=1)
+        if "PEER_N0_PORT" in os.environ and "own" not in sys.argv:
+            to = http.client.HTTPConnection("127.0.0.1", int(os.environ["PEER_N0_PORT"]), timeout=1)
             to.request(self.command, self.path, body)
             answer = to.getresponse()
             return self.say(answer.status, answer.read())
