@@ -28,7 +28,7 @@ use std::process::ExitCode;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
-use crate::batch::error::{FatalError as CliError, catch_internal};
+use crate::batch::error::{FatalError, catch_internal};
 use args::{Cli, Command};
 
 /// Parses the command line, runs the subcommand and returns its exit code.
@@ -46,7 +46,7 @@ pub fn main() -> ExitCode {
     }
     let exit = match catch_internal(|| run(&cli)) {
         Ok(exit) => exit,
-        Err(CliError { exit, message }) => {
+        Err(FatalError { exit, message }) => {
             anstream::eprintln!(
                 "splitbrain: {}",
                 results::render::escape_workflow_commands(&message)
@@ -67,7 +67,7 @@ fn record_seed_notation(matches: &ArgMatches) {
 }
 
 /// Sets up the sandbox, if the command runs programs.
-fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliError> {
+fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalError> {
     let (limits, out) = match command {
         Command::Test(args) => (&args.program.limits, &args.program.out),
         Command::Grade(args) => (&args.program.limits, &args.program.out),
@@ -100,7 +100,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliErr
     Ok(())
 }
 
-fn run(cli: &Cli) -> Result<Exit, CliError> {
+fn run(cli: &Cli) -> Result<Exit, FatalError> {
     let output = output::Output::new(cli.quiet, cli.verbose);
     init_sandbox(&cli.command, &output)?;
     match &cli.command {

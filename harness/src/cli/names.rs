@@ -5,7 +5,7 @@ use workloads::options::unknown_name_message;
 use workloads::scenario;
 use workloads::{suite, workload_by_name};
 
-use super::CliError;
+use super::FatalError;
 
 /// Returns the kind of a built-in name (`workload`, `suite` or `scenario`) and the command line
 /// that runs it.
@@ -21,9 +21,9 @@ pub(crate) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
 }
 
 /// Returns an error that names the correct command, if `name` is not of the `expected` kind.
-pub(crate) fn wrong_kind_error(name: &str, expected: &str) -> Option<CliError> {
+pub(crate) fn wrong_kind_error(name: &str, expected: &str) -> Option<FatalError> {
     let (kind, command) = kind_and_command(name).filter(|(kind, _)| *kind != expected)?;
-    Some(CliError::usage(format!(
+    Some(FatalError::usage(format!(
         "`{name}` is a {kind}, not a {expected}. Run it with `{command}`."
     )))
 }
@@ -33,10 +33,10 @@ pub(crate) fn not_found_error<'a>(
     name: &str,
     kind: &str,
     known: impl Iterator<Item = &'a str>,
-) -> CliError {
+) -> FatalError {
     wrong_kind_error(name, kind).unwrap_or_else(|| {
         let hint = format!("To use a {kind} file, specify its path: ./{name}.toml");
-        CliError::usage(unknown_name_message(kind, name, known)).with_hint(&hint)
+        FatalError::usage(unknown_name_message(kind, name, known)).with_hint(&hint)
     })
 }
 

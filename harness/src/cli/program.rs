@@ -2,14 +2,14 @@
 
 use results::Exit;
 
-use super::CliError;
+use super::FatalError;
 use crate::batch::executor::build_runtime;
 use crate::supervisor::Program;
 use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, prepare_program};
 
 /// Returns a program that can be started, given an executable, a source file, a project directory
 /// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.
-pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, CliError> {
+pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalError> {
     let name = given.bin.display().to_string();
     try_prepare(given, exercise, &BuildOptions::default())?.map_err(|error| {
         let details = match error.kind {
@@ -18,7 +18,7 @@ pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, CliErro
             _ => String::new(),
         };
         let exit = Exit::from_verdict(error.kind.verdict());
-        CliError::new(exit, format!("{name}: {error}{details}"))
+        FatalError::new(exit, format!("{name}: {error}{details}"))
     })
 }
 
@@ -32,6 +32,6 @@ pub(crate) fn try_prepare(
 }
 
 /// Returns the usage error for a missing `--bin`.
-pub(crate) fn missing_bin_error() -> CliError {
-    CliError::usage("missing --bin PATH: specify the node program, such as --bin ./node.py")
+pub(crate) fn missing_bin_error() -> FatalError {
+    FatalError::usage("missing --bin PATH: specify the node program, such as --bin ./node.py")
 }

@@ -7,13 +7,13 @@ use workloads::loader::is_scenario_file;
 use workloads::scenario::{BUILT_IN, built_in};
 use workloads::{Scenario, load_scenario_with, scenario_by_name, scenario_of, workload_names};
 
-use super::{CliError, names, workload};
+use super::{FatalError, names, workload};
 use crate::run::{RunError, check_packages};
 use crate::supervisor::Program;
 
 /// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
 /// `base`.
-pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, CliError> {
+pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
     let path = base.join(name);
     let is_path = name.ends_with(".toml") || name.contains('/');
     if !is_path && let Ok(scenario) = scenario_by_name(name) {
@@ -23,22 +23,22 @@ pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, CliErro
         return Err(names::not_found_error(name, "scenario", known));
     }
     let text = std::fs::read_to_string(&path)
-        .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
         return workload::find(base, name).map(scenario_of);
     }
     let find = |name: &str| workload::find(&path.with_file_name(""), name).map_err(|it| it.message);
     load_scenario_with(name, &text, &find)
-        .map_err(|it| CliError::invalid_file("scenario", name, &it))
+        .map_err(|it| FatalError::invalid_file("scenario", name, &it))
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.
-pub(crate) fn load_workload(base: &Path, name: &str) -> Result<&'static Scenario, CliError> {
+pub(crate) fn load_workload(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
     match workloads::workload_by_name(name) {
         Ok(workload) => Ok(scenario_of(workload)),
         Err(_) if built_in(name).is_some() || name.ends_with(".toml") => load(base, name),
         Err(error) => {
-            Err(names::wrong_kind_error(name, "workload").unwrap_or(CliError::usage(error)))
+            Err(names::wrong_kind_error(name, "workload").unwrap_or(FatalError::usage(error)))
         }
     }
 }
@@ -50,7 +50,7 @@ pub(crate) fn select_programs(
     base: &Path,
     program: Option<Program>,
     dir: Option<PathBuf>,
-) -> Result<Program, CliError> {
+) -> Result<Program, FatalError> {
     let name = &scenario.options.workload;
     if program.is_some() {
         validate_bin(scenario)?;
@@ -66,7 +66,9 @@ pub(crate) fn select_programs(
     }
     if dir.is_some() && scenario.commands(false).next().is_none() {
         let error = format!("--dir does not apply, because {name} has no commands of its own");
-        return Err(CliError::usage(error).with_hint("Use --bin PATH to specify the node program."));
+        return Err(
+            FatalError::usage(error).with_hint("Use --bin PATH to specify the node program.")
+        );
     }
     check_packages(scenario).map_err(RunError::from)?;
     let own = || {
@@ -83,21 +85,21 @@ pub(crate) fn select_programs(
 }
 
 /// Returns an error unless `--bin` can replace the background processes of a scenario.
-pub(crate) fn validate_bin(scenario: &Scenario) -> Result<(), CliError> {
+pub(crate) fn validate_bin(scenario: &Scenario) -> Result<(), FatalError> {
     if scenario.accepts_bin() {
         return Ok(());
     }
     let name = &scenario.name;
     let error =
         format!("--bin does not apply, because {name} does not run one program on all nodes");
-    Err(CliError::usage(error).with_hint("Use --dir, or edit `command` in [[process]]."))
+    Err(FatalError::usage(error).with_hint("Use --dir, or edit `command` in [[process]]."))
 }
 
 /// Returns an error if the `--dir` argument is not a directory.
-pub(crate) fn validate_dir(dir: &Path) -> Result<(), CliError> {
+pub(crate) fn validate_dir(dir: &Path) -> Result<(), FatalError> {
     if dir.is_dir() {
         return Ok(());
     }
     let message = format!("--dir {}: no such directory", dir.display());
-    Err(CliError::new(Exit::NoInput, message))
+    Err(FatalError::new(Exit::NoInput, message))
 }

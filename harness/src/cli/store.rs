@@ -12,14 +12,14 @@ use results::{Exit, render};
 use serde_json::json;
 use workloads::random::Seed;
 
-use super::CliError;
+use super::FatalError;
 use super::flags::format::Format;
 use super::output::Output;
 use crate::batch::store::{DEFAULT_STORE_DIR, now, result_dir};
 
 /// Returns the directory that `runs/latest` links to. `command` is the subcommand to suggest in the
 /// error message if there is none.
-pub(crate) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
+pub(crate) fn latest_result(command: &str) -> Result<PathBuf, FatalError> {
     let link = Path::new(DEFAULT_STORE_DIR).join("latest");
     let target = link
         .read_link()
@@ -30,7 +30,7 @@ pub(crate) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
             "no run found at {DEFAULT_STORE_DIR}/latest. Run `splitbrain test` first, or specify a run \
              directory: splitbrain {command} DIR"
         );
-        CliError::new(Exit::NoInput, message)
+        FatalError::new(Exit::NoInput, message)
     })
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn run_or_latest(
     given: Option<&Path>,
     command: &str,
     output: &Output,
-) -> Result<PathBuf, CliError> {
+) -> Result<PathBuf, FatalError> {
     if let Some(run) = given {
         return Ok(run.to_owned());
     }
@@ -52,7 +52,7 @@ pub(crate) fn run_or_latest(
             true => "a campaign, not a single run",
             false => "not a single run",
         };
-        return Err(CliError::usage(format!(
+        return Err(FatalError::usage(format!(
             "the latest result, {}, is {kind}. Choose a run from `splitbrain list runs --verdict \
              invalid`, then run `splitbrain {command} DIR`.",
             dir.display()
@@ -63,14 +63,14 @@ pub(crate) fn run_or_latest(
 }
 
 /// Returns the directory of a run. If `run` is a bundle, it is first unpacked into the store.
-pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, CliError> {
+pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, FatalError> {
     if !store::is_bundle(run) {
         return Ok(run.to_owned());
     }
     let dir = result_dir(None, "received", Seed(0))?;
     if let Err(error) = store::unpack(run, &dir) {
         remove_tree(&dir)?;
-        return Err(CliError::new(
+        return Err(FatalError::new(
             Exit::BadData,
             format!("{} is not a valid run bundle: {error}", run.display()),
         ));
@@ -129,7 +129,7 @@ pub(crate) struct RunFilters {
 }
 
 /// Runs `splitbrain list runs`.
-pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalError> {
     let filter = RunFilter {
         since_s: args.since.unwrap_or(i64::MIN),
         workload: args
@@ -145,7 +145,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError>
         ..RunFilter::default()
     };
     let (mut runs, count) = store::list_runs(&args.store, &filter)
-        .map_err(|error| CliError::new(Exit::Io, error.to_string()))?;
+        .map_err(|error| FatalError::new(Exit::Io, error.to_string()))?;
     for run in &mut runs {
         run.path = args.store.join(&run.path).display().to_string();
     }
@@ -212,7 +212,7 @@ pub(crate) struct PruneArgs {
 }
 
 /// Runs `splitbrain prune`, which deletes the results that the retention flags do not keep.
-pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalError> {
     let retention = RetentionPolicy {
         since_s: args.older_than,
         max_count: args.keep,

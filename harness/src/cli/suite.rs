@@ -10,7 +10,7 @@ use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{loader, workload_by_name, workload_names};
 
 use super::flags::strictness::Strictness;
-use super::{CliError, scenario, workload};
+use super::{FatalError, scenario, workload};
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::run::grade_command;
 use crate::supervisor::Program;
@@ -28,8 +28,8 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 /// Loads a built-in suite by name, or a suite file by path.
 ///
 /// Also accepts a workload name or a workload file, and derives a suite from the workload's checks.
-pub(crate) fn load(name: &str) -> Result<Suite, CliError> {
-    let invalid_file = |errors| CliError::invalid_file("suite", name, &errors);
+pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
+    let invalid_file = |errors| FatalError::invalid_file("suite", name, &errors);
     if let Some(suite) = built_in(name) {
         return suite.parse().map_err(invalid_file);
     }
@@ -41,7 +41,7 @@ pub(crate) fn load(name: &str) -> Result<Suite, CliError> {
         return Err(super::names::not_found_error(name, "suite", names()));
     }
     let text = std::fs::read_to_string(path)
-        .map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?;
+        .map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
     if loader::is_workload_file(&text) {
         return Ok(Suite::from_workload(workload::find(Path::new(""), name)?));
     }
@@ -59,7 +59,7 @@ fn is_path(name: &str) -> bool {
 }
 
 /// Resolves the relative paths in an item against `base`, the directory of the suite file.
-fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), CliError> {
+fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), FatalError> {
     let resolve = |name: &mut String| {
         if is_path(name) || names().all(|other| other != name) && base.join(&name).is_file() {
             *name = base.join(&name).to_string_lossy().into_owned();
@@ -71,7 +71,7 @@ fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), CliError> {
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
                 let missing = |e| {
-                    CliError::new(
+                    FatalError::new(
                         Exit::NoInput,
                         format!("cannot find the peer program {}: {e}", peer.display()),
                     )
@@ -88,10 +88,10 @@ fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), CliError> {
 /// # Errors
 ///
 /// Fails if an ID is unknown or the suite has no items.
-pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, CliError> {
+pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, FatalError> {
     let known: Vec<&str> = suite.items.iter().map(|item| item.id.as_str()).collect();
     if let Some(unknown_id) = items.iter().find(|id| !known.contains(&id.as_str())) {
-        return Err(CliError::usage(unknown_name_message(
+        return Err(FatalError::usage(unknown_name_message(
             "item",
             unknown_id,
             known.into_iter(),
@@ -105,7 +105,7 @@ pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, 
             .notes
             .as_deref()
             .unwrap_or("the suite has no items to run");
-        return Err(CliError::new(
+        return Err(FatalError::new(
             Exit::NothingToRun,
             format!("{}: {}", suite.name, notes.trim()),
         ));
@@ -128,11 +128,11 @@ impl SuiteSource for SuiteSelection {
         &self.name
     }
 
-    fn load(&self) -> Result<Suite, CliError> {
+    fn load(&self) -> Result<Suite, FatalError> {
         select_items(load(&self.name)?, &self.items)
     }
 
-    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, CliError> {
+    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, FatalError> {
         let mut request = target.build_request(suite.clone())?;
         apply_strictness(&self.strictness, &mut request)?;
         request.replay = grade_command(
@@ -151,7 +151,7 @@ impl GradeTarget {
     /// Builds the request for grading `suite`. The caller must set its `dir` and `replay` fields.
     ///
     /// Loads every file that the items refer to, so that errors are reported before anything runs.
-    pub(crate) fn build_request(&self, suite: Suite) -> Result<GradeRequest, CliError> {
+    pub(crate) fn build_request(&self, suite: Suite) -> Result<GradeRequest, FatalError> {
         self.dir
             .as_deref()
             .map(scenario::validate_dir)
@@ -159,13 +159,13 @@ impl GradeTarget {
         self.build_nested_request(suite, 0)
     }
 
-    fn build_nested_request(&self, suite: Suite, depth: usize) -> Result<GradeRequest, CliError> {
+    fn build_nested_request(&self, suite: Suite, depth: usize) -> Result<GradeRequest, FatalError> {
         if depth > MAX_DEPTH {
             let error = format!(
                 "suite {} contains itself, or nests suites more than {MAX_DEPTH} deep",
                 suite.name
             );
-            return Err(CliError::new(Exit::Config, error));
+            return Err(FatalError::new(Exit::Config, error));
         }
         let own_items = || suite.items.iter().filter(|item| !item.is_sub_suite());
         let scenarios = Vec::from_iter(own_items().filter_map(Item::network_scenario));
@@ -214,7 +214,7 @@ impl GradeTarget {
         suite: &Suite,
         item: &Item,
         depth: usize,
-    ) -> Result<GradeRequest, CliError> {
+    ) -> Result<GradeRequest, FatalError> {
         let inner = match &item.kind {
             ItemKind::Suite(name) => select_items(load(name)?, &[])?,
             _ => Suite {
@@ -256,7 +256,7 @@ impl GradeTarget {
 }
 
 /// Applies the strictness flags to every run in `request`, including those of nested suites.
-fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), CliError> {
+fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), FatalError> {
     let (mut runs, mut pending) = (Vec::new(), vec![request]);
     while let Some(request) = pending.pop() {
         for item in &mut request.suite.items {
@@ -269,9 +269,9 @@ fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Resu
     strictness.apply_all(runs)
 }
 
-fn missing_dir_error(suite: &Suite, has_bin: bool) -> CliError {
+fn missing_dir_error(suite: &Suite, has_bin: bool) -> FatalError {
     let name = &suite.name;
-    CliError::usage(match has_bin {
+    FatalError::usage(match has_bin {
         true => format!(
             "missing --dir DIR: {name} has foreground programs, which --bin does not replace. \
              Put each one in its own subdirectory of DIR."

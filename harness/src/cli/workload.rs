@@ -8,26 +8,26 @@ use workloads::{Requirement, Workload, load_workload, workload_by_name};
 use workloads::loader::find_model_path;
 
 use super::output::Output;
-use super::{CliError, names};
+use super::{FatalError, names};
 use crate::supervisor::custom_model;
 use crate::supervisor::prepare::{Upload, hash_uploads};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
-pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliError> {
+pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, FatalError> {
     if !name.ends_with(".toml") {
-        return workload_by_name(name).map_err(CliError::usage);
+        return workload_by_name(name).map_err(FatalError::usage);
     }
     let text = std::fs::read_to_string(base.join(name));
-    let text = text.map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?;
+    let text = text.map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
     let text = resolve_model(text, &base.join(name))?;
-    let invalid_file = |errors| CliError::invalid_file("workload", name, &errors);
+    let invalid_file = |errors| FatalError::invalid_file("workload", name, &errors);
     load_workload(name, &text).map_err(invalid_file)
 }
 
 /// Replaces the path of the custom model in the text of the workload file `file` by an absolute
 /// one, so that workers and replays find it. Also appends a hash of the model, so that a resumed
 /// campaign or class notices a change.
-fn resolve_model(mut text: String, file: &Path) -> Result<String, CliError> {
+fn resolve_model(mut text: String, file: &Path) -> Result<String, FatalError> {
     let Some((model, span)) = find_model_path(&text) else {
         return Ok(text);
     };
@@ -36,7 +36,7 @@ fn resolve_model(mut text: String, file: &Path) -> Result<String, CliError> {
         .canonicalize()
         .map_err(|error| {
             let message = format!("{}: cannot find the model {model}: {error}", file.display());
-            CliError::new(Exit::NoInput, message)
+            FatalError::new(Exit::NoInput, message)
         })?;
     let hash = hash_uploads(&[Upload::new(&path)]);
     let path = path.to_string_lossy();
@@ -46,7 +46,7 @@ fn resolve_model(mut text: String, file: &Path) -> Result<String, CliError> {
 }
 
 /// Finds a workload that is named on the command line.
-pub(crate) fn from_argument(name: &str) -> Result<&'static Workload, CliError> {
+pub(crate) fn from_argument(name: &str) -> Result<&'static Workload, FatalError> {
     find(Path::new(""), name)
         .map_err(|failure| names::wrong_kind_error(name, "workload").unwrap_or(failure))
 }
@@ -117,7 +117,7 @@ pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
 }
 
 /// Prints the specification of a workload, and the command that tests a program against it.
-pub(crate) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, FatalError> {
     let (spec, name) = (format_spec(workload, output), &workload.options.workload);
     output.print(&format!(
         "{spec}\nTo test a program:\n\n  splitbrain test -w {name} --bin PROGRAM\n"

@@ -13,7 +13,7 @@ use crate::batch::rerun::{SearchLimits, blame};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
-use crate::cli::{CliError, store};
+use crate::cli::{FatalError, store};
 use crate::explore::blame::{DEFAULT_MAX_RUNS, report};
 use crate::run::recorded_run::RecordedRun;
 
@@ -62,7 +62,7 @@ fn parse_seconds(text: &str) -> Result<Duration, Box<dyn std::error::Error + Sen
 }
 
 /// Runs `splitbrain blame`.
-pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "blame", output)?;
     let recorded = RecordedRun::open(&run)?;
     let verdict = blame::failed_verdict(&recorded)?;

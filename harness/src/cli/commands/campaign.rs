@@ -20,7 +20,7 @@ use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::program::prepare;
-use crate::cli::{CliError, scenario};
+use crate::cli::{FatalError, scenario};
 use crate::run::ClockMode;
 use crate::supervisor::Program;
 
@@ -105,7 +105,7 @@ pub(crate) struct CampaignArgs {
 }
 
 /// Runs `splitbrain campaign`.
-pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalError> {
     let paths = CampaignPaths {
         out: args.out.clone(),
         compare: args.compare.clone(),
@@ -139,33 +139,33 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError
 }
 
 /// Parses the value of `--shard`.
-fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, CliError> {
+fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, FatalError> {
     match flag {
         None => Ok(Shard::WHOLE),
         Some("auto") => {
             let found =
                 detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
             let (shard, source) = found.map_err(|error| {
-                CliError::usage(format!(
+                FatalError::usage(format!(
                     "--shard auto: {error}. Specify the shard, such as --shard 2/8"
                 ))
             })?;
             output.info(&source);
             Ok(shard)
         }
-        Some(text) => text.parse().map_err(CliError::usage),
+        Some(text) => text.parse().map_err(FatalError::usage),
     }
 }
 
 /// Reads and validates a campaign file, and applies the flags to it.
-fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, CliError> {
+fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalError> {
     let name = file.display().to_string();
     let text = std::fs::read_to_string(file)
-        .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     let base_dir = std::path::absolute(file)?.with_file_name("");
     let find = |name: &str| scenario::load(&base_dir, name).map_err(|error| error.message);
     let campaign = Campaign::parse(&text, args.seed, &find)
-        .map_err(|errors| CliError::invalid_file("campaign", &name, &errors))?;
+        .map_err(|errors| FatalError::invalid_file("campaign", &name, &errors))?;
     let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
     // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
@@ -175,14 +175,14 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, CliError>
 }
 
 /// Finds and builds the program of every cell.
-fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, CliError> {
+fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, FatalError> {
     let (mut built, mut programs) = (BTreeMap::new(), Vec::new());
     for cell in &plan.campaign.cells {
         let (spec, workload) = (&cell.program, &cell.options.workload);
         let program = match built.entry((&spec.bin, &spec.args, &spec.dir, workload)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                let scenario = resolve_scenario(&cell.options).map_err(CliError::usage)?;
+                let scenario = resolve_scenario(&cell.options).map_err(FatalError::usage)?;
                 let program = resolve_program(&plan.base_dir, spec, scenario)?;
                 new.insert(prepare(program, &scenario.name)?)
             }
@@ -196,7 +196,7 @@ fn resolve_program(
     base_dir: &Path,
     spec: &ProgramSpec,
     scenario: &Scenario,
-) -> Result<Program, CliError> {
+) -> Result<Program, FatalError> {
     let program = match spec.bin.as_str() {
         "" => None,
         "splitbrain" => Some(Program::new(std::env::current_exe()?, &spec.args)),
@@ -206,7 +206,7 @@ fn resolve_program(
     if program.is_none() && scenario.needs_bin() {
         let (name, workload) = (&spec.name, &scenario.name);
         let error = format!("the program {name} needs `bin` for the workload {workload}");
-        return Err(CliError::new(Exit::Config, error));
+        return Err(FatalError::new(Exit::Config, error));
     }
     let dir = dir.filter(|_| !scenario.needs_bin());
     scenario::select_programs(scenario, base_dir, program, dir)
@@ -218,7 +218,7 @@ fn print_runs(
     manifest: &Manifest,
     format: Format,
     output: &Output,
-) -> Result<(), CliError> {
+) -> Result<(), FatalError> {
     let runs = plan.list_runs(manifest);
     if format == Format::Json {
         let runs = runs.iter().map(|(cell, run)| {

@@ -20,7 +20,7 @@ use crate::batch::store::result_dir;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::random_seed;
 use crate::cli::output::Output;
-use crate::cli::{CliError, suite};
+use crate::cli::{FatalError, suite};
 use crate::run::ClockMode;
 use crate::supervisor::Program;
 
@@ -103,18 +103,18 @@ pub(crate) struct VariantArgs {
 }
 
 /// Runs a program as a variant, and exits with the program's code.
-pub(crate) fn run_variant(variant: &VariantArgs) -> Result<Exit, CliError> {
+pub(crate) fn run_variant(variant: &VariantArgs) -> Result<Exit, FatalError> {
     match wrapper::run(&variant.config, &variant.bin, &variant.args) {
         Ok(code) => std::process::exit(code),
         Err(error) => {
             let message = format!("cannot run {}: {error}", variant.bin.display());
-            Err(CliError::new(Exit::Io, message))
+            Err(FatalError::new(Exit::Io, message))
         }
     }
 }
 
 /// Runs `splitbrain check-suite`.
-pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalError> {
     let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
     let seed = args.seed.unwrap_or_else(random_seed);
     let request = |program: Option<Program>, dir| {
@@ -160,7 +160,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliErr
 }
 
 /// Returns the `--bin` program, or else the reference node for the suite's workloads.
-fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Program>, CliError> {
+fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Program>, FatalError> {
     if let Some(bin) = &args.bin {
         return Ok(Some(Program::new(bin, &args.args)));
     }
@@ -186,13 +186,13 @@ fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Progra
 fn parse_broken_arg(
     command: &str,
     dir: Option<PathBuf>,
-) -> Result<(Option<Program>, Option<PathBuf>), CliError> {
+) -> Result<(Option<Program>, Option<PathBuf>), FatalError> {
     let path = Path::new(command);
     match shlex::split(command).as_deref() {
         _ if path.is_dir() => Ok((None, Some(path.to_owned()))),
         _ if path.is_file() => Ok((Some(Program::new(path, &[])), dir)),
         Some([bin, rest @ ..]) => Ok((Some(Program::new(bin, rest)), dir)),
-        _ => Err(CliError::usage(format!(
+        _ => Err(FatalError::usage(format!(
             "invalid --broken value `{command}`: expected a path, or a command with balanced quotes"
         ))),
     }

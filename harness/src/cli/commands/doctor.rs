@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 
 use results::Exit;
 
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::supervisor::os;
 use crate::supervisor::os::ProcessInfo;
@@ -18,7 +18,7 @@ const INTERPRETERS: &[(&str, &str)] = &[
 ];
 
 /// Runs `splitbrain doctor`.
-pub(crate) fn run(output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let mut rows = vec![("cores".to_owned(), cores.to_string())];
     rows.extend(probe_virtual_time());

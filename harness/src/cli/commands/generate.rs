@@ -5,7 +5,7 @@ use clap_complete::Shell;
 use results::Exit;
 use results::schema::schema_by_name;
 
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::output::{Output, help};
 
 /// The file that `splitbrain generate` prints.
@@ -55,7 +55,7 @@ pub(crate) enum SchemaName {
 }
 
 /// Runs `splitbrain generate`. `root` describes the whole command line.
-pub(crate) fn run(kind: GenerateKind, mut root: Command) -> Result<Exit, CliError> {
+pub(crate) fn run(kind: GenerateKind, mut root: Command) -> Result<Exit, FatalError> {
     let mut text = Vec::new();
     match kind {
         GenerateKind::Schema { name } => text = schema(name).into_bytes(),

@@ -21,7 +21,7 @@ use crate::batch::grade::{
     placeholder_grade, unprepared_grade,
 };
 use crate::batch::store::{DEFAULT_STORE_DIR, result_dir};
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::{ProgramArgs, random_seed};
 use crate::cli::flags::report_flags::ReportFlags;
@@ -97,7 +97,7 @@ impl GradeArgs {
 }
 
 /// Runs `splitbrain grade`.
-pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError> {
     let source = SuiteSelection {
         name: args.suite.clone(),
         items: args.item.clone(),
@@ -169,7 +169,7 @@ fn grade_program(
     args: &GradeArgs,
     request: &GradeRequest,
     output: &Output,
-) -> Result<(GradeDocument, Option<Exit>), CliError> {
+) -> Result<(GradeDocument, Option<Exit>), FatalError> {
     let mut executor = Executor::new(&args.program.limits, None, *output)?;
     let mut reporter = ProgressReporter::new(output);
     let partial_grade = placeholder_grade(&request.suite, Verdict::Unknown, "", "not run");
@@ -188,7 +188,7 @@ fn grade_class(
     args: &GradeArgs,
     request: &ClassRequest<SuiteSelection>,
     output: &Output,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     let ProgramArgs {
         reports,
         limits,
@@ -224,7 +224,7 @@ fn print_class_plan(
     plans: &[SubmissionPlan],
     format: Format,
     output: &Output,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     output.print(&match format {
         Format::Json => {
             render::to_json(&json!({"schema": "splitbrain/class-plan/1", "submissions": plans}))?

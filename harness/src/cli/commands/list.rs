@@ -16,7 +16,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::JEPSEN_CHECKERS;
 use crate::cli::output::{Output, Row};
 use crate::cli::store::RunFilters;
-use crate::cli::{CliError, store};
+use crate::cli::{FatalError, store};
 
 /// The kind of item that `splitbrain list` prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -44,9 +44,13 @@ pub(crate) enum ListKind {
 }
 
 /// Runs `splitbrain list`.
-pub(crate) fn run(kind: ListKind, filters: &RunFilters, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(
+    kind: ListKind,
+    filters: &RunFilters,
+    output: &Output,
+) -> Result<Exit, FatalError> {
     if filters.format == Format::Json && kind != ListKind::Runs {
-        return Err(CliError::usage(
+        return Err(FatalError::usage(
             "--format json is only supported by `list runs`",
         ));
     }
@@ -115,7 +119,7 @@ fn render_models(output: &Output) -> String {
     .join("\n")
 }
 
-fn scenario_rows() -> Result<Vec<Row>, CliError> {
+fn scenario_rows() -> Result<Vec<Row>, FatalError> {
     let title = |built_in: &scenario::BuiltInScenario| {
         let loaded = crate::cli::scenario::load(Path::new(""), built_in.name)?;
         Ok(row(built_in.name, &loaded.title))
@@ -123,7 +127,7 @@ fn scenario_rows() -> Result<Vec<Row>, CliError> {
     scenario::BUILT_IN.iter().map(title).collect()
 }
 
-fn suite_rows() -> Result<Vec<Row>, CliError> {
+fn suite_rows() -> Result<Vec<Row>, FatalError> {
     let title = |name| {
         let suite = crate::cli::suite::load(name)?;
         let title = format!("{} ({} points)", suite.title, suite.max_points());

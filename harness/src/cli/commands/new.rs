@@ -10,7 +10,7 @@ use workloads::options::unknown_name_message;
 use workloads::scenario::built_in;
 
 use crate::cli::output::Output;
-use crate::cli::{CliError, workload};
+use crate::cli::{FatalError, workload};
 
 /// Runs `splitbrain new`. Writes the starter files and prints the next steps.
 pub(crate) fn run(
@@ -18,12 +18,12 @@ pub(crate) fn run(
     workload: &str,
     dir: Option<&Path>,
     output: &Output,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     let names = starters::all()
         .flat_map(|l| std::iter::once(&l.name).chain(l.aliases))
         .copied();
     let language = starters::find_language(language)
-        .ok_or_else(|| CliError::usage(unknown_name_message("language", language, names)))?;
+        .ok_or_else(|| FatalError::usage(unknown_name_message("language", language, names)))?;
     if workload == "model" {
         return write_model(language, dir.unwrap_or(Path::new("")), output);
     }
@@ -32,7 +32,7 @@ pub(crate) fn run(
     }
     let workload = workload::from_argument(workload)?;
     if workload.is_http() {
-        return Err(CliError::usage(format!(
+        return Err(FatalError::usage(format!(
             "{0} uses HTTP, but the starters use stdin and stdout. Run `splitbrain explain {0}` to \
              see the requests that your server must handle.",
             workload.name
@@ -58,11 +58,11 @@ pub(crate) fn run(
     );
     let mut files =
         starters::write(language, &workload_arg, docs, dir).map_err(|e| match e.kind() {
-            std::io::ErrorKind::AlreadyExists => CliError::new(
+            std::io::ErrorKind::AlreadyExists => FatalError::new(
                 Exit::CannotCreate,
                 format!("{e}. No files were written. Choose another directory."),
             ),
-            _ => CliError::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
+            _ => FatalError::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
         })?;
     if let Some(file) = file {
         files.extend(copy_workload(Path::new(name_or_path), &dir.join(file))?);
@@ -123,11 +123,11 @@ fn write_server(
     files: &[(&str, &str)],
     dir: &Path,
     output: &Output,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     if language.name != "python" {
         let message = "the starters for servers are in Python: use `splitbrain new python server`. \
                        You can port the adapter to any language";
-        return Err(CliError::usage(message));
+        return Err(FatalError::usage(message));
     }
     let paths = Vec::from_iter(files.iter().map(|(name, _)| dir.join(name)));
     if let Some(path) = paths.iter().find(|path| path.exists()) {
@@ -135,12 +135,12 @@ fn write_server(
             "{} already exists. Choose another directory.",
             path.display()
         );
-        return Err(CliError::new(Exit::CannotCreate, message));
+        return Err(FatalError::new(Exit::CannotCreate, message));
     }
     for (path, (_, text)) in paths.iter().zip(files) {
         let written = std::fs::create_dir_all(dir).and_then(|()| std::fs::write(path, text));
         written
-            .map_err(|e| CliError::new(Exit::CannotCreate, format!("{}: {e}", path.display())))?;
+            .map_err(|e| FatalError::new(Exit::CannotCreate, format!("{}: {e}", path.display())))?;
         output.print(&format!("{}\n", path.display()))?;
     }
     output.info(&format!(
@@ -155,18 +155,18 @@ fn write_model(
     language: &starters::Language,
     dir: &Path,
     output: &Output,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     if language.name != "python" {
         let message = "the starter for a custom model is in Python: use `splitbrain new python model`. \
                        You can port it to any language";
-        return Err(CliError::usage(message));
+        return Err(FatalError::usage(message));
     }
     let path = dir.join("model.py");
     let write = || {
         std::fs::create_dir_all(dir)?;
         std::fs::File::create_new(&path)?.write_all(starters::MODEL.as_bytes())
     };
-    write().map_err(|e| CliError::new(Exit::CannotCreate, format!("{}: {e}", path.display())))?;
+    write().map_err(|e| FatalError::new(Exit::CannotCreate, format!("{}: {e}", path.display())))?;
     output.print(&format!("{}\n", path.display()))?;
     output.info("\nEdit `step`, then check a history:");
     output.info(&format!(

@@ -16,7 +16,7 @@ use workloads::options::unknown_name_message;
 use workloads::{built_in_bug_names, workload_names};
 
 use crate::batch::mutation::reference::ACK_ONLY_NODE;
-use crate::cli::CliError;
+use crate::cli::FatalError;
 
 /// Returns the name of the workload that the reference node `name` implements.
 fn workload_of(name: &str) -> &str {
@@ -25,17 +25,17 @@ fn workload_of(name: &str) -> &str {
 }
 
 /// Runs `splitbrain node`.
-pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
     if crate::supervisor::sandbox_policy::is_started_by_grader() {
         let message = "the reference nodes are not available to submissions";
-        return Err(CliError::new(Exit::Config, message));
+        return Err(FatalError::new(Exit::Config, message));
     }
     let name = workloads::canonical_workload_name(name);
     match name {
         QUORUM_KV => map_http_result(run_replica(bug), name, bug),
         QUORUM_CLIENT if bug.is_none() => map_http_result(run_client(), name, bug),
         _ if bug.is_some_and(|bug| built_in_bug_names(workload_of(name)).all(|it| it != bug)) => {
-            Err(CliError::usage(unknown_node_message(name, bug)))
+            Err(FatalError::usage(unknown_node_message(name, bug)))
         }
         ACK_ONLY_NODE => run_ack_only_node(),
         _ => match nodes::exercise_program(name) {
@@ -45,7 +45,7 @@ pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
     }
 }
 
-fn run_ack_only_node() -> Result<Exit, CliError> {
+fn run_ack_only_node() -> Result<Exit, FatalError> {
     for line in io::stdin().lines() {
         let message: Value = serde_json::from_str(&line?).unwrap_or_default();
         let request = message.get("body").unwrap_or(&message);
@@ -58,22 +58,22 @@ fn run_ack_only_node() -> Result<Exit, CliError> {
     Ok(Exit::Valid)
 }
 
-fn exec_python_node(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+fn exec_python_node(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
     let error = Command::new("python3")
         .args(["-S", "-c", program])
         .args(bug)
         .exec();
-    Err(CliError::new(
+    Err(FatalError::new(
         Exit::Config,
         format!("cannot start python3, which the {name} node requires: {error}"),
     ))
 }
 
-fn run_stdio_node(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+fn run_stdio_node(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
     match nodes::run_stdio(name, bug, poll_stdin) {
         Ok(()) => Ok(Exit::Valid),
-        Err(StdioError::Build(_)) => Err(CliError::usage(unknown_node_message(name, bug))),
-        Err(error) => Err(CliError::new(Exit::Io, error.to_string())),
+        Err(StdioError::Build(_)) => Err(FatalError::usage(unknown_node_message(name, bug))),
+        Err(error) => Err(FatalError::new(Exit::Io, error.to_string())),
     }
 }
 
@@ -92,17 +92,17 @@ fn map_http_result(
     result: Result<(), HttpError>,
     name: &str,
     bug: Option<&str>,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     let Err(error) = result else {
         return Ok(Exit::Valid);
     };
     let exit = match error {
-        HttpError::UnknownBug(_) => return Err(CliError::usage(unknown_node_message(name, bug))),
+        HttpError::UnknownBug(_) => return Err(FatalError::usage(unknown_node_message(name, bug))),
         HttpError::Environment(_) => Exit::Config,
         HttpError::Client(_) => Exit::Invalid,
         HttpError::Listen { .. } | HttpError::StorageInUse | HttpError::Io(_) => Exit::Io,
     };
-    Err(CliError::new(exit, error.to_string()))
+    Err(FatalError::new(exit, error.to_string()))
 }
 
 /// Returns the error message for an unknown node or bug, with suggestions of similar names.

@@ -9,7 +9,7 @@ use crate::batch::executor::{Executor, LimitFlags};
 use crate::batch::rerun::replay::{Replay, replay};
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
-use crate::cli::{CliError, store};
+use crate::cli::{FatalError, store};
 use crate::explore::replay::{format_report, is_reproduced};
 use crate::run::ClockMode;
 use crate::run::recorded_run::RecordedRun;
@@ -41,7 +41,7 @@ pub(crate) struct ReplayArgs {
 }
 
 /// Runs `splitbrain replay`.
-pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "replay", output)?;
     let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
     let program = args.program.resolve(&recorded, "replay", &run)?;

@@ -9,7 +9,7 @@ use results::render::{self, ReportComparison, TestReport};
 use results::run_dir::REPORT_FILE;
 use results::{Exit, RunDir, store};
 
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::Output;
@@ -44,8 +44,9 @@ pub(crate) struct ReportArgs {
 }
 
 /// Runs `splitbrain report`.
-pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> {
-    let open = |path: &PathBuf| Ok::<_, CliError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
+pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError> {
+    let open =
+        |path: &PathBuf| Ok::<_, FatalError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
     let has_files = args.bundle.is_some() || args.reports.has_report_files();
     let results = match args.results.is_empty() {
         true => vec![latest_result("report")?],
@@ -53,12 +54,12 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
     };
     if has_files && (results.len() > 1 || args.compare.is_some()) {
         let error = "cannot write several results to one report file: specify a single result";
-        return Err(CliError::usage(error));
+        return Err(FatalError::usage(error));
     }
     if let Some(before) = &args.compare {
         let [after] = &results[..] else {
             let error = "--compare requires exactly two results: splitbrain report --compare A B";
-            return Err(CliError::usage(error));
+            return Err(FatalError::usage(error));
         };
         let [before, after] = [open(before)?, open(after)?].map(|it| TestReport::from_outcome(&it));
         let comparison = ReportComparison::new(&before, &after);
@@ -91,12 +92,13 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> 
     Ok(Exit::Valid)
 }
 
-fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), CliError> {
+fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), FatalError> {
     let ResultDocument::Run(_) = &outcome.document else {
-        return Err(CliError::usage(
+        return Err(FatalError::usage(
             "--bundle requires a single run (see `splitbrain list runs`)",
         ));
     };
-    store::pack(RunDir::open(&outcome.dir)?.path(), file)
-        .map_err(|error| CliError::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
+    store::pack(RunDir::open(&outcome.dir)?.path(), file).map_err(|error| {
+        FatalError::new(Exit::CannotCreate, format!("{}: {error}", file.display()))
+    })
 }

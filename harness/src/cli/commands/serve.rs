@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 
 use crate::batch::executor::build_runtime;
 use crate::batch::store::DEFAULT_STORE_DIR;
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::dashboard;
 
@@ -26,9 +26,9 @@ pub(crate) struct ServeArgs {
 }
 
 /// Prints the URL, then serves the store until the process is terminated.
-pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, FatalError> {
     let dir_error = |error: &dyn std::fmt::Display| {
-        CliError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
+        FatalError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
     };
     let root = args.dir.canonicalize().map_err(|error| dir_error(&error))?;
     let routes = dashboard::routes(root).map_err(|error| dir_error(&error))?;
@@ -36,7 +36,7 @@ pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, CliError> {
     let bind_error = |error| {
         let message =
             format!("cannot listen on port {port}: {error}. Use --port 0 for any free port.");
-        CliError::new(Exit::Io, message)
+        FatalError::new(Exit::Io, message)
     };
     build_runtime()?.block_on(async {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;

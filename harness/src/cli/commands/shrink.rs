@@ -12,7 +12,7 @@ use crate::batch::rerun::shrink::{shrink, shrink_target};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
-use crate::cli::{CliError, store};
+use crate::cli::{FatalError, store};
 use crate::explore::shrink::report;
 use crate::run::recorded_run::RecordedRun;
 
@@ -49,7 +49,7 @@ pub(crate) struct ShrinkArgs {
 }
 
 /// Runs `splitbrain shrink`.
-pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
     let recorded = RecordedRun::open(&run)?;
     // Refuse a run without a failure before building its program.

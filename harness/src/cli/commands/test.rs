@@ -20,7 +20,7 @@ use crate::cli::flags::program_args::{ProgramArgs, random_seed};
 use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
-use crate::cli::{CliError, scenario, workload};
+use crate::cli::{FatalError, scenario, workload};
 use crate::run::{self, RunLocation, RunRequest};
 use crate::supervisor::Program;
 
@@ -76,7 +76,7 @@ pub(crate) struct TestArgs {
 }
 
 /// Runs `splitbrain test`.
-pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> {
     let (name, base) = (
         args.run.workload().unwrap_or(DEFAULT_WORKLOAD),
         Path::new(""),
@@ -105,11 +105,11 @@ fn run_seeds(
     scenario: &Scenario,
     program: Program,
     output: &Output,
-) -> Result<Exit, CliError> {
+) -> Result<Exit, FatalError> {
     let mut options = args.run.to_options(&scenario.options)?;
     if args.crash_points.is_some() && options.power_at_sync.replace(0).is_some() {
         let error = "--crash-points cannot be combined with the option `power_at_sync`";
-        return Err(CliError::usage(error));
+        return Err(FatalError::usage(error));
     }
     let program = crate::cli::program::prepare(program, &scenario.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
@@ -181,7 +181,7 @@ fn print_summary(
     tests: &MultiRunDocument,
     args: &TestArgs,
     output: &Output,
-) -> Result<(), CliError> {
+) -> Result<(), FatalError> {
     let done = tests.runs.len();
     let requested = args.test_count;
     match (args.program.format, &tests.failed[..]) {
@@ -201,7 +201,7 @@ fn print_result(
     verdict: &VerdictDocument,
     args: &TestArgs,
     output: &Output,
-) -> Result<(), CliError> {
+) -> Result<(), FatalError> {
     match args.program.format {
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.test_count > 1 => {}

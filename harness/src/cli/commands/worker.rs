@@ -9,7 +9,7 @@ use crate::batch::campaign::{CalibrationTask, RunTask};
 use crate::batch::class::GradeTask;
 use crate::batch::executor::{Task, serve_task};
 use crate::batch::rerun::Rerun;
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::cli::suite::SuiteSelection;
 
@@ -25,13 +25,13 @@ pub(crate) struct WorkerArgs {
 }
 
 /// Reads a task from stdin, executes it, and prints the result as JSON.
-pub(crate) fn run(args: &WorkerArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &WorkerArgs, output: &Output) -> Result<Exit, FatalError> {
     let serve = match args.kind.as_str() {
         CalibrationTask::KIND => serve_task::<CalibrationTask>,
         RunTask::KIND => serve_task::<RunTask>,
         GradeTask::<SuiteSelection>::KIND => serve_task::<GradeTask<SuiteSelection>>,
         Rerun::KIND => serve_task::<Rerun>,
-        kind => return Err(CliError::usage(format!("unknown kind of task `{kind}`"))),
+        kind => return Err(FatalError::usage(format!("unknown kind of task `{kind}`"))),
     };
     output.print(&serve(args.parent_pid, &args.dir, *output)?)?;
     Ok(Exit::Valid)

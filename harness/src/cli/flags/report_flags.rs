@@ -15,7 +15,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::batch::grade::exit_code;
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, write_file};
 use crate::run::report::{render_html, save_grade, save_html};
@@ -62,11 +62,12 @@ pub(crate) struct ReportFlags {
     classroom: bool,
 }
 
-fn append_to_file(file: &Path, text: &str) -> Result<(), CliError> {
+fn append_to_file(file: &Path, text: &str) -> Result<(), FatalError> {
     let opened = File::options().create(true).append(true).open(file);
     let written = opened.and_then(|mut opened| opened.write_all(text.as_bytes()));
-    written
-        .map_err(|error| CliError::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
+    written.map_err(|error| {
+        FatalError::new(Exit::CannotCreate, format!("{}: {error}", file.display()))
+    })
 }
 
 impl ReportFlags {
@@ -99,7 +100,7 @@ impl ReportFlags {
 
     /// Appends a JSON line to the `--events` file, if one was requested. `payload` must serialize
     /// to an object, which gets `kind` as its `event` field.
-    pub(crate) fn log_event(&self, kind: &str, payload: &impl Serialize) -> Result<(), CliError> {
+    pub(crate) fn log_event(&self, kind: &str, payload: &impl Serialize) -> Result<(), FatalError> {
         let Some(file) = &self.events else {
             return Ok(());
         };
@@ -113,7 +114,7 @@ impl ReportFlags {
     pub(crate) fn write_partial_grade(
         &self,
         grade: &results::GradeDocument,
-    ) -> Result<(), CliError> {
+    ) -> Result<(), FatalError> {
         let file = self.gradescope.as_ref();
         file.map_or(Ok(()), |file| {
             write_file(file, render::grade_to_gradescope(grade))
@@ -127,7 +128,7 @@ impl ReportFlags {
         outcome: &CommandOutcome,
         format: Format,
         output: &Output,
-    ) -> Result<Exit, CliError> {
+    ) -> Result<Exit, FatalError> {
         let (style, dir) = (output.style(), CampaignDir(&outcome.dir));
         let (table, exit) = match &outcome.document {
             ResultDocument::Run(run) => (output.render_run_report(run), run.verdict.into()),
@@ -154,7 +155,7 @@ impl ReportFlags {
         outcome: &CommandOutcome,
         format: Format,
         output: &Output,
-    ) -> Result<(), CliError> {
+    ) -> Result<(), FatalError> {
         let saved = match &outcome.document {
             ResultDocument::Grade(grade) => save_grade(&outcome.dir, grade),
             _ => save_html(outcome),
@@ -179,8 +180,8 @@ impl ReportFlags {
         outcome: &CommandOutcome,
         format: Format,
         output: &Output,
-    ) -> Result<(), CliError> {
-        type Render<'a> = &'a dyn Fn(&Path) -> Result<Vec<u8>, CliError>;
+    ) -> Result<(), FatalError> {
+        type Render<'a> = &'a dyn Fn(&Path) -> Result<Vec<u8>, FatalError>;
         let report = TestReport::from_outcome(outcome);
         let junit = || match &outcome.document {
             ResultDocument::Run(run) => render::run_to_junit(run),
@@ -233,7 +234,7 @@ fn write_gradescope(
     path: &Path,
     outcome: &CommandOutcome,
     report: &TestReport,
-) -> Result<(), CliError> {
+) -> Result<(), FatalError> {
     let class = match &outcome.document {
         ResultDocument::Class(class) => class,
         ResultDocument::Grade(grade) => {
@@ -246,7 +247,7 @@ fn write_gradescope(
             "cannot create the directory {}, for one Gradescope file per submission: {error}",
             path.display()
         );
-        CliError::new(Exit::CannotCreate, message)
+        FatalError::new(Exit::CannotCreate, message)
     })?;
     class.submissions.iter().try_for_each(|submission| {
         let file = path.join(format!("{}.json", submission.dir_name()));

@@ -8,7 +8,7 @@ use results::quote::{escape_control, shell_quote};
 use results::run_dir::SCENARIO_FILE;
 use workloads::resolve_scenario;
 
-use crate::cli::{CliError, scenario};
+use crate::cli::{FatalError, scenario};
 use crate::run::recorded_run::RecordedRun;
 use crate::supervisor::sandbox_policy::restore_environment;
 use crate::supervisor::{Program, program_argv};
@@ -45,12 +45,12 @@ impl RerunProgram {
         recorded: &RecordedRun,
         command: &str,
         run: &Path,
-    ) -> Result<Program, CliError> {
+    ) -> Result<Program, FatalError> {
         self.dir
             .as_deref()
             .map(scenario::validate_dir)
             .transpose()?;
-        let scenario = resolve_scenario(&recorded.plan.options).map_err(CliError::usage)?;
+        let scenario = resolve_scenario(&recorded.plan.options).map_err(FatalError::usage)?;
         let has_commands = scenario.commands(false).next().is_some();
         if self.bin.is_some() {
             scenario::validate_bin(scenario)?;
@@ -81,7 +81,7 @@ fn confirm(
     is_scenario: bool,
     command: &str,
     run: &Path,
-) -> Result<(), CliError> {
+) -> Result<(), FatalError> {
     let quote = |word: &str| shell_quote(&escape_control(word));
     let words: Vec<String> = program_argv(&recorded.program())
         .iter()
@@ -116,7 +116,7 @@ fn confirm(
         0 | 1 => ("specify the program explicitly", "--bin PATH"),
         _ => ("specify the program explicitly", "--bin PATH -- ARGS"),
     };
-    Err(CliError::usage(format!(
+    Err(FatalError::usage(format!(
         "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} {flags}"
     )))
 }

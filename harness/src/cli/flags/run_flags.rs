@@ -7,7 +7,7 @@ use workloads::options::{
 };
 
 use super::strictness::Strictness;
-use crate::cli::CliError;
+use crate::cli::FatalError;
 
 /// Command-line overrides for the fields of [`RunOptions`]. Omitted flags keep their defaults.
 #[derive(Debug, Args)]
@@ -165,7 +165,7 @@ impl RunFlags {
     }
 
     /// Builds the run options. Omitted flags take their values from `default`.
-    pub(crate) fn to_options(&self, default: &RunOptions) -> Result<RunOptions, CliError> {
+    pub(crate) fn to_options(&self, default: &RunOptions) -> Result<RunOptions, FatalError> {
         let default = default.clone();
         let name_count = Some(self.nodes.len()).filter(|count| *count > 0);
         let mut options = RunOptions {
@@ -205,7 +205,7 @@ impl RunFlags {
         };
         self.strictness.apply(&mut options);
         for assignment in &self.assignments {
-            let invalid = |error| CliError::usage(format!("--option {assignment}: {error}"));
+            let invalid = |error| FatalError::usage(format!("--option {assignment}: {error}"));
             options.assign(assignment).map_err(invalid)?;
         }
         Ok(options)

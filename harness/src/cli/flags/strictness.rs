@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use workloads::options::{Availability, unknown_name_message};
 use workloads::{RunOptions, resolve_workload};
 
-use crate::cli::CliError;
+use crate::cli::FatalError;
 
 /// Overrides for the options of a workload, a suite or a campaign.
 #[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
@@ -55,10 +55,10 @@ impl Strictness {
     pub(crate) fn apply_all<'a>(
         &self,
         runs: impl IntoIterator<Item = &'a mut RunOptions>,
-    ) -> Result<(), CliError> {
+    ) -> Result<(), FatalError> {
         let mut known = std::collections::BTreeSet::new();
         for options in runs {
-            let workload = resolve_workload(options).map_err(CliError::usage)?;
+            let workload = resolve_workload(options).map_err(FatalError::usage)?;
             self.apply(options);
             let checks = workload.optional_checks();
             options
@@ -67,14 +67,14 @@ impl Strictness {
             known.extend(checks);
             options
                 .validate()
-                .map_err(|error| CliError::usage(error.to_string()))?;
+                .map_err(|error| FatalError::usage(error.to_string()))?;
         }
         match self
             .without
             .iter()
             .find(|name| !known.contains(name.as_str()))
         {
-            Some(name) => Err(CliError::usage(unknown_name_message(
+            Some(name) => Err(FatalError::usage(unknown_name_message(
                 "check",
                 name,
                 known.into_iter(),

@@ -12,7 +12,7 @@ use results::document::{CheckDocument, GradeDocument, VerdictDocument};
 use results::render::{self, Style, escape_workflow_commands};
 use results::run_dir::write_atomically;
 
-use super::CliError;
+use super::FatalError;
 use super::flags::format::Format;
 
 /// The output settings of a command, derived from its flags and the terminal.
@@ -55,13 +55,13 @@ impl Output {
 
     /// Prints a result to stdout. Escapes any text that a CI runner would interpret as a workflow
     /// command.
-    pub(crate) fn print(&self, text: &str) -> Result<(), CliError> {
+    pub(crate) fn print(&self, text: &str) -> Result<(), FatalError> {
         Self::write_stdout(&escape_workflow_commands(text))
     }
 
     /// Prints workflow commands for a CI runner, unescaped. With JSON output they go to stderr, so
     /// that stdout remains valid JSON.
-    pub(crate) fn print_ci_commands(&self, text: &str, format: Format) -> Result<(), CliError> {
+    pub(crate) fn print_ci_commands(&self, text: &str, format: Format) -> Result<(), FatalError> {
         match format {
             Format::Human => Self::write_stdout(text),
             Format::Json => Ok(io::stderr().write_all(text.as_bytes())?),
@@ -69,14 +69,14 @@ impl Output {
     }
 
     /// Writes to stdout, ignoring a broken pipe (as with `| head`).
-    pub(crate) fn write_stdout(text: &str) -> Result<(), CliError> {
+    pub(crate) fn write_stdout(text: &str) -> Result<(), FatalError> {
         let mut stdout = anstream::stdout().lock();
         match stdout
             .write_all(text.as_bytes())
             .and_then(|()| stdout.flush())
         {
             Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-            other => other.map_err(CliError::from),
+            other => other.map_err(FatalError::from),
         }
     }
 
@@ -149,11 +149,11 @@ fn detect_width() -> usize {
 
 /// Writes a report file, atomically if possible. Falls back to a direct write for symlinks and
 /// special files, or if the atomic write fails.
-pub(crate) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), CliError> {
+pub(crate) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), FatalError> {
     let is_special = file.symlink_metadata().is_ok_and(|found| !found.is_file());
     if !is_special && write_atomically(file, text.as_ref()).is_ok() {
         return Ok(());
     }
     std::fs::write(file, text)
-        .map_err(|e| CliError::new(Exit::CannotCreate, format!("{}: {e}", file.display())))
+        .map_err(|e| FatalError::new(Exit::CannotCreate, format!("{}: {e}", file.display())))
 }

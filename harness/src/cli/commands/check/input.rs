@@ -10,7 +10,7 @@ use std::time::Duration;
 use results::Exit;
 use results::run_dir::HISTORY_FILE;
 
-use crate::cli::CliError;
+use crate::cli::FatalError;
 
 /// The maximum time to wait for a writer. Opening a FIFO blocks until its other end is opened.
 const FIFO_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -33,7 +33,7 @@ pub(super) fn find_history(dir: &Path) -> Option<PathBuf> {
 }
 
 /// Opens a history file, the history in a directory, or stdin if `file` is `-`.
-pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, CliError> {
+pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, FatalError> {
     if file.is_dir() {
         let missing = || {
             read_error(
@@ -67,6 +67,6 @@ pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, CliError> {
 }
 
 /// Creates the error for an input file that cannot be read.
-pub(super) fn read_error(file: &Path, reason: impl std::fmt::Display) -> CliError {
-    CliError::new(Exit::NoInput, format!("{}: {reason}", file.display()))
+pub(super) fn read_error(file: &Path, reason: impl std::fmt::Display) -> FatalError {
+    FatalError::new(Exit::NoInput, format!("{}: {reason}", file.display()))
 }

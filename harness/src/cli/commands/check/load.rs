@@ -6,7 +6,7 @@ use checker::report::Anomaly;
 
 use super::args::CheckArgs;
 use super::{CheckLimits, bad_data_error, input, online};
-use crate::cli::CliError;
+use crate::cli::FatalError;
 
 /// The position at which checking stopped before the end of the file, and the reason.
 pub(super) struct Truncation {
@@ -38,7 +38,7 @@ pub(super) fn load(
     args: &CheckArgs,
     online_model: Option<ModelKind>,
     limits: &CheckLimits,
-) -> Result<LoadedHistory, CliError> {
+) -> Result<LoadedHistory, FatalError> {
     let online::ReadOutcome {
         parsed: (history, error),
         violation,

@@ -21,7 +21,7 @@ use results::document::CheckDocument;
 use results::run_dir::{PLAN_FILE, VERDICT_FILE};
 use serde_json::json;
 
-use crate::cli::CliError;
+use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::ModelName;
 use crate::cli::output::{Output, write_file};
@@ -34,7 +34,7 @@ use document::build_document;
 use load::{LoadedHistory, Truncation};
 
 /// Runs `splitbrain check` on a history file, a store directory or a run directory.
-pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     let has = |name| args.file.join(name).exists();
     let is_run = has(PLAN_FILE) || has(VERDICT_FILE) || input::find_history(&args.file).is_none();
     match args.model.is_none() && args.file.is_dir() && is_run {
@@ -44,7 +44,7 @@ pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
 }
 
 /// Rechecks a run directory with the checks of its workload.
-fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
+fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     let recorded = RecordedRun::open(&args.file)?;
     let Some(verdict) = &recorded.verdict else {
         let message = "the run has no verdict.json, so it may not have finished. Pass `--model` to \
@@ -63,7 +63,7 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
     clippy::disallowed_methods,
     reason = "measures the elapsed time for the report"
 )]
-fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
+fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     let (read_start, limits) = (Instant::now(), CheckLimits::new(args));
     let requested = requested_guarantee(args)?;
     let online_model = requested
@@ -127,7 +127,7 @@ fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
 }
 
 /// Returns the guarantee that the flags name, unless the model is custom or must be detected.
-fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, CliError> {
+fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, FatalError> {
     match &args.model {
         Some(ModelName::BuiltIn(model, level)) => with_level(args, *model, *level).map(Some),
         Some(ModelName::Program(path)) if !path.exists() => {
@@ -137,7 +137,7 @@ fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, CliError> 
             if args.level.is_some_and(|it| it.0 != Level::Linearizable)
                 || args.stop_on_violation =>
         {
-            Err(CliError::usage(
+            Err(FatalError::usage(
                 "a custom model supports neither --level nor --stop-on-violation",
             ))
         }
@@ -145,15 +145,15 @@ fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, CliError> 
     }
 }
 
-fn with_level(args: &CheckArgs, model: ModelKind, default: Level) -> Result<Guarantee, CliError> {
+fn with_level(args: &CheckArgs, model: ModelKind, default: Level) -> Result<Guarantee, FatalError> {
     let level = args.level.map_or(default, |level| level.0);
-    Guarantee::new(model, level).map_err(|error| CliError::usage(format!("--level: {error}")))
+    Guarantee::new(model, level).map_err(|error| FatalError::usage(format!("--level: {error}")))
 }
 
-fn detect_guarantee(args: &CheckArgs, loaded: &mut LoadedHistory) -> Result<Guarantee, CliError> {
+fn detect_guarantee(args: &CheckArgs, loaded: &mut LoadedHistory) -> Result<Guarantee, FatalError> {
     let Some(Guarantee { model, level }) = Guarantee::detect(&loaded.history) else {
         let models: Vec<_> = ModelKind::ALL.iter().map(|model| model.as_str()).collect();
-        return Err(CliError::usage(format!(
+        return Err(FatalError::usage(format!(
             "--model is required, because the functions in this history do not determine one. \
              Available models: {}",
             models.join(", ")
@@ -198,7 +198,7 @@ fn check_built_in(
     guarantee: Guarantee,
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
-) -> Result<Checked, CliError> {
+) -> Result<Checked, FatalError> {
     let mut settings = build_settings(args, &mut loaded.history.values)?;
     let mut report = match loaded.violation.clone() {
         Some(violation) => online::violation_report(violation, &loaded.history),
@@ -274,7 +274,7 @@ fn check_supported_prefix(
         ..
     }: &mut LoadedHistory,
     limits: &CheckLimits,
-) -> Result<Report, CliError> {
+) -> Result<Report, FatalError> {
     let mut first_error: Option<UnsupportedOp> = None;
     loop {
         settings.is_complete = truncation.is_none();
@@ -295,13 +295,13 @@ fn check_supported_prefix(
     }
 }
 
-fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> CliError {
-    CliError::new(Exit::BadData, format!("{}: {reason}", args.file.display()))
+fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> FatalError {
+    FatalError::new(Exit::BadData, format!("{}: {reason}", args.file.display()))
 }
 
-fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, CliError> {
+fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, FatalError> {
     let initial = serde_json::from_str(&args.initial)
-        .map_err(|error| CliError::usage(format!("--initial {}: {error}", args.initial)))?;
+        .map_err(|error| FatalError::usage(format!("--initial {}: {error}", args.initial)))?;
     Ok(Settings {
         initial: values.intern(&initial),
         failed_cas: if args.failed_cas_found_another {

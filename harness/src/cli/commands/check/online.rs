@@ -13,7 +13,7 @@ use checker::report::{Anomaly, Report};
 
 use super::args::CheckArgs;
 use super::{CheckLimits, build_settings, input};
-use crate::cli::CliError;
+use crate::cli::FatalError;
 
 /// The size of the buffer for each read.
 const BLOCK_BYTES: usize = 1 << 16;
@@ -37,7 +37,7 @@ pub(super) fn read_until_violation(
     args: &CheckArgs,
     model: ModelKind,
     limits: &CheckLimits,
-) -> Result<ReadOutcome, CliError> {
+) -> Result<ReadOutcome, FatalError> {
     let (blocks, thread) = spawn_reader(&args.file)?;
     let mut stream = StreamChecker {
         args,
@@ -93,7 +93,7 @@ struct StreamChecker<'a> {
 }
 
 impl StreamChecker<'_> {
-    fn feed(&mut self, block: &[u8]) -> Result<Option<Anomaly<u32>>, CliError> {
+    fn feed(&mut self, block: &[u8]) -> Result<Option<Anomaly<u32>>, FatalError> {
         self.reader.feed(block);
         if self.online.is_none()
             && let Some(values) = self.reader.values_mut()
@@ -132,7 +132,7 @@ impl StreamChecker<'_> {
 
 /// Spawns a thread that reads `file` in blocks, so that checking can continue while the read is
 /// blocked.
-fn spawn_reader(file: &Path) -> Result<(Receiver<Block>, JoinHandle<()>), CliError> {
+fn spawn_reader(file: &Path) -> Result<(Receiver<Block>, JoinHandle<()>), FatalError> {
     let input = input::open(file)?;
     let (sender, receiver) = sync_channel(MAX_QUEUED_BLOCKS);
     let thread = std::thread::Builder::new()

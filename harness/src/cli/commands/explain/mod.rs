@@ -8,11 +8,11 @@ use workloads::options::similar_names;
 use workloads::workload_names;
 
 use crate::cli::output::{Output, Row};
-use crate::cli::{CliError, names, workload};
+use crate::cli::{FatalError, names, workload};
 
 /// Runs `splitbrain explain`. With `as_file`, prints the workload's TOML file instead of a
 /// description.
-pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, CliError> {
+pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, FatalError> {
     // Some names, such as `g-set`, are both a workload and a model.
     let concept = concepts::explain(name, output);
     let is_workload = workloads::workload_by_name(name).is_ok();
@@ -56,7 +56,7 @@ fn usage_hint(name: &str) -> Option<String> {
     ))
 }
 
-fn unknown_name_error(name: &str) -> CliError {
+fn unknown_name_error(name: &str) -> FatalError {
     let anomalies = anomaly_rows();
     let mut known: Vec<&str> = concepts::names().chain(workload_names()).collect();
     known.extend(anomalies.iter().map(|(name, _)| name.as_str()));
@@ -66,7 +66,7 @@ fn unknown_name_error(name: &str) -> CliError {
         near if near.is_empty() => near,
         near => format!(": did you mean {near}?"),
     };
-    CliError::usage(format!("unknown name `{name}`{suggestion}")).with_hint(
+    FatalError::usage(format!("unknown name `{name}`{suggestion}")).with_hint(
         "To see all names, run one of:\n  splitbrain list anomalies\n  \
          splitbrain list workloads\n  \
          splitbrain list models\n  splitbrain list faults",
