@@ -26,7 +26,7 @@ impl Engine<'_> {
                 NemesisAction::BreakConnections(FaultId(fault), route, effect) => {
                     self.router.connection_faults.insert(fault, (route, effect));
                     self.connections
-                        .on_faults_changed(&mut self.cx, &mut self.router);
+                        .on_faults_changed(&self.cx, &mut self.router);
                     self.handle_connection_events();
                 }
                 NemesisAction::Healed(FaultId(fault)) => {
@@ -80,10 +80,10 @@ impl Engine<'_> {
                     self.connections.send_request(cx, router, id, &request);
                 }
                 ClientAction::Disconnect(id) => {
-                    drop(self.connections.cancel_request(cx, router, id))
+                    drop(self.connections.cancel_request(cx, router, id));
                 }
                 ClientAction::AdapterResult(client, result) => {
-                    self.on_adapter_result(client, result)
+                    self.on_adapter_result(client, result);
                 }
             }
         }
@@ -195,7 +195,7 @@ impl Engine<'_> {
         };
         match receiver {
             Address::Node(node) => {
-                self.transmit(self.router.service_endpoint(service), node, &reply)
+                self.transmit(self.router.service_endpoint(service), node, &reply);
             }
             // The node forwarded a client's request with the client as `src`.
             Address::Client(client) => self.deliver_to_client(client, sender, &reply),

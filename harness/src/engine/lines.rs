@@ -14,6 +14,7 @@ use super::recorder::{Message, ProblemDetails};
 use super::services::report_forbidden_service;
 
 /// The participant that a `src` or `dest` string refers to.
+#[derive(Clone, Copy)]
 pub(super) enum Address {
     Node(usize),
     Service(Service),

@@ -345,7 +345,7 @@ impl<'a> Engine<'a> {
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Socket(node, event) => {
                 self.connections
-                    .on_socket_event(cx, &mut self.router, &nodes[node], event)
+                    .on_socket_event(cx, &mut self.router, &nodes[node], event);
             }
             Input::Sync(node, end_ns) => self.nemesis.on_sync(cx, node, end_ns),
             Input::ChangesLost(node, changes) => nemesis::record_lost_changes(cx, node, &changes),

@@ -125,7 +125,7 @@ impl Plan {
             LinkFault::Cut { .. } => effect.cut = true,
             LinkFault::Delay { latency_ms } => effect.delay_ms = latency_ms.ceil() as u64,
             LinkFault::Loss { probability, .. } => {
-                effect.loss_percent = (probability * 100.0).round().max(1.0) as u64
+                effect.loss_percent = (probability * 100.0).round().max(1.0) as u64;
             }
             LinkFault::Slow { .. } => unreachable!("the scenario was validated against the layout"),
         }

@@ -118,7 +118,7 @@ impl Connections {
             }
             SocketEvent::Refused(id) => {
                 self.streams
-                    .on_refused(&mut step(cx, router), id, DropReason::ConnectionRefused)
+                    .on_refused(&mut step(cx, router), id, DropReason::ConnectionRefused);
             }
             SocketEvent::Data(end, bytes) => {
                 self.record_sent(cx, end, &bytes);
@@ -131,7 +131,7 @@ impl Connections {
             SocketEvent::Reset(end) => self.streams.reset(&mut step(cx, router), end),
             SocketEvent::Congested(end, is_on) => {
                 self.streams
-                    .set_congested(&mut step(cx, router), end, is_on)
+                    .set_congested(&mut step(cx, router), end, is_on);
             }
         }
     }
@@ -171,7 +171,7 @@ impl Connections {
 
     /// Applies a change of the faults on connections.
     pub(super) fn on_faults_changed(&mut self, cx: &Context<'_>, router: &mut Router) {
-        self.streams.on_faults_changed(&mut step(cx, router));
+        self.streams.on_faults_changed(&step(cx, router));
     }
 
     pub(super) fn on_timer(&mut self, cx: &Context<'_>, router: &mut Router, sender: End) {
@@ -233,7 +233,7 @@ impl Connections {
                 self.events.extend(arrival);
             }
             Effect::Established(id) => {
-                self.command_end(cx, End::client(id), SocketCommand::Establish(id))
+                self.command_end(cx, End::client(id), SocketCommand::Establish(id));
             }
             Effect::Failed(id, error) => {
                 self.command_end(cx, End::client(id), SocketCommand::Fail(id, error));
@@ -254,7 +254,7 @@ impl Connections {
                 self.fail_request(cx, router, end, HttpFailure::Closed);
             }
             Effect::Throttle(end, is_on) => {
-                self.command_end(cx, end, SocketCommand::Throttle(end, is_on))
+                self.command_end(cx, end, SocketCommand::Throttle(end, is_on));
             }
             Effect::Timer(sender, at_ns) => cx.timers.schedule(at_ns, Timer::Stream(sender)),
             Effect::Closed(id, reason) => {

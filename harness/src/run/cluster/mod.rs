@@ -174,7 +174,7 @@ impl<'a> Preparation<'a> {
         match self.error {
             Some((_, BuildError::Stopped(_))) => return Setup::Stopped,
             Some((process, BuildError::Failed(symptom))) => {
-                failures.push((process, Problem::BuildFailed, *symptom))
+                failures.push((process, Problem::BuildFailed, *symptom));
             }
             None => {}
         }

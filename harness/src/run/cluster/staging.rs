@@ -46,7 +46,7 @@ pub(super) fn stage(
         for check in &programs.scenario.checks {
             match &check.target {
                 CheckTarget::File { path, .. } if !files.contains_key(path) => {
-                    remove_if_exists(path, to)?
+                    remove_if_exists(path, to)?;
                 }
                 _ => {}
             }

@@ -91,7 +91,7 @@ impl Scenario {
         match self.transport {
             None => {
                 (options.node_count, options.rate, options.time_limit) =
-                    (1, 0.0, DEFAULT_TIME_LIMIT_S)
+                    (1, 0.0, DEFAULT_TIME_LIMIT_S);
             }
             // Servers take longer to start and to recover than nodes, and every client costs a
             // process.
