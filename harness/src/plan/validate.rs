@@ -157,7 +157,7 @@ mod tests {
             (|p| p.options.rate = -1.0, "--rate must be"),
             (
                 |p| p.layout.ids.clear(),
-                "node_ids (length 0) must be n0, n1, ... and match node_count (5)",
+                "the processes and clients do not match",
             ),
             (
                 |p| p.faults[0].action = FaultAction::Kill(vec![7]),

@@ -122,7 +122,7 @@ fn exercises_section() -> String {
     };
     let rows = table(
         &["Exercise", "Bug", "Description", "Check"],
-        bugs.filter_map(row),
+        bugs.filter(|bug| bug.node != QUORUM_KV).filter_map(row),
     );
     format!("## Exercises\n\n{intro}\n{rows}")
 }
