@@ -30,6 +30,8 @@ pub(super) struct Node {
     pub(super) incarnation: u32,
     /// The time at which the current process became ready.
     pub(super) ready_ns: TimeNs,
+    /// The time of the first exit since the node was last ready.
+    pub(super) failing_since_ns: Option<TimeNs>,
     held: Vec<Message>,
     held_bytes: usize,
     /// The first line that the node wrote while `init` was pending.
@@ -79,6 +81,7 @@ impl Node {
             paused: false,
             incarnation: 0,
             ready_ns: 0,
+            failing_since_ns: None,
             held: Vec::new(),
             held_bytes: 0,
             first_line: None,

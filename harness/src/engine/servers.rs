@@ -96,7 +96,7 @@ impl Engine<'_> {
         }
         let is_forming =
             self.plan.layout.has_adapters() && matches!(self.cx.phase, Phase::Boot | Phase::Setup);
-        let policy = self.plan.layout.processes[node].on_exit;
+        let policy = self.exit_policy(node);
         if policy != ExitPolicy::Fail && !is_forming {
             if policy == ExitPolicy::Restart {
                 self.nodes[node].state = NodeState::Down;
@@ -126,6 +126,19 @@ impl Engine<'_> {
             output: exit.output,
         };
         self.report_process_problem(node, problem, symptom);
+    }
+
+    /// Returns the policy for the exit of a process. If the run waits for the process to become
+    /// ready, it is restarted only until its timeout has passed, because the run must end.
+    fn exit_policy(&mut self, node: usize) -> ExitPolicy {
+        let (state, spec) = (&mut self.nodes[node], &self.plan.layout.processes[node]);
+        let since_ns = *state.failing_since_ns.get_or_insert(self.cx.now_ns);
+        let is_awaited = self.cx.phase == Phase::Boot || state.role == Role::Node;
+        let is_overdue = self.cx.now_ns - since_ns >= spec.timeout_ms * NS_PER_MS;
+        match spec.on_exit {
+            ExitPolicy::Restart if is_awaited && is_overdue => ExitPolicy::Fail,
+            policy => policy,
+        }
     }
 
     /// Reports a server that is not ready in time, or stops a task that has not exited.

@@ -6,13 +6,13 @@ use std::path::Path;
 
 use vtime::World;
 use workloads::Event;
+use workloads::scenario::{Layout, ipv4_address};
 
 use super::clock::{Reproducibility, SelectedClock};
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::engine::EngineOutcome;
 use crate::plan::Plan;
-use workloads::scenario::{Layout, ipv4_address};
 
 /// The machine that the programs of a run see.
 pub(super) enum Host {

@@ -137,3 +137,18 @@ fn http_workload_runs_through_an_adapter() {
     let verdict = run(&env, &scenario(", '--bug', 'read-one'"), "");
     assert_eq!(failed_checks(&verdict), ["consistency"], "{verdict:#}");
 }
+
+#[test]
+fn restarts_before_a_process_is_ready_end_at_its_timeout() {
+    let Some(env) = set_up() else { return };
+    let process = "[options]\ninit_timeout = 3000\nnode_count = 1\n\
+                   [[process]]\nname = 'a'\ncommand = ['false']\non_exit = 'restart'\n";
+    for scenario in [
+        format!("workload = 'echo'\n{process}"),
+        format!("workload = 'quorum-kv'\n{process}ports = 1\n"),
+    ] {
+        let verdict = run(&env, &scenario, "--wall-limit 60");
+        assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
+        assert_eq!(verdict["nodes"][0]["starts"], 4, "{verdict:#}");
+    }
+}

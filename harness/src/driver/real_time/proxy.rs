@@ -13,11 +13,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use vtime::{End, SocketCommand, SocketEvent};
+use workloads::scenario::{Layout, ipv4_address};
 
 use super::ports::PortReservation;
 use super::relay::Relay;
 use crate::supervisor::task_output;
-use workloads::scenario::{Layout, ipv4_address};
 
 /// Interval between attempts to connect to a starting server, or to accept after an error.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use nix::unistd::Pid;
 use vtime::{Command, EventKind, Host, LostChange, SocketCommand, World};
+use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
 use super::work_dirs::WorkDirs;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
@@ -23,7 +24,6 @@ use crate::supervisor::{
     BUILD_DISK_FACTOR, ExitStatus, LineSplitter, NodeLimits, OutputSegment, Program, ResourceLimit,
     StartError, StderrLog, StopReason, exceeds_disk_limit,
 };
-use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
 /// The backend that runs nodes as traced processes in virtual time.
 pub(super) struct VirtualBackend<'a> {

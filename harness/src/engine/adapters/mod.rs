@@ -69,16 +69,11 @@ impl Engine<'_> {
     /// Returns whether `process` is an adapter that must wait until the first one has responded to
     /// `init`, and thereby created its tables.
     pub(super) fn waits_for_first_adapter(&self, process: usize) -> bool {
-        let first = &self
-            .plan
-            .layout
-            .adapter(0)
-            .map(|first| self.nodes[first].state);
-        self.plan
-            .layout
+        let is_later = self
+            .cx
             .client_of(process)
-            .is_some_and(|client| client > 0)
-            && *first != Some(NodeState::Initialized)
+            .is_some_and(|it| it != ClientId(0));
+        is_later && self.nodes[self.adapter_process(ClientId(0))].state != NodeState::Initialized
     }
 
     /// Sends `init` to an adapter, unless it has already succeeded or is pending.

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use protocol::Service;
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
-use workloads::scenario::LinkFault;
+use workloads::scenario::{LinkFault, PROBE_NAME};
 
 use super::context::{Context, ForkWatch};
 use super::recorder::Message;
@@ -23,7 +23,6 @@ use super::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
 use link_table::LinkTable;
 use streams::Route;
-use workloads::scenario::PROBE_NAME;
 
 /// Maximum total size of all link queues. Further messages are dropped, so that a message storm
 /// cannot exhaust memory.
