@@ -84,7 +84,7 @@ struct RawHeader {
     #[schemars(example = &"lin-kv")]
     workload: Option<String>,
     /// The way in which clients send their requests. Defaults to "adapter" if there is an
-    /// [adapter], to "http" if the workload's requests have a path, and to "stdio" otherwise.
+    /// `[adapter]`, to "http" if the workload's requests have a path, and to "stdio" otherwise.
     transport: Option<Transport>,
     /// The nodes that must keep completing requests during the scheduled faults.
     #[serde(default)]
