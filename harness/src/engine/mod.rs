@@ -52,6 +52,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use checker::history::EndReason;
+use results::document::TrafficCounts;
 use serde::{Deserialize, Serialize};
 use vtime::{LostChange, SocketCommand, SocketEvent};
 use workloads::checks::RunReport;
@@ -61,7 +62,6 @@ use workloads::{Event, Scenario, Workload};
 
 use crate::plan::{ClockSkew, Plan};
 use clients::Clients;
-pub use connections::TrafficCounts;
 use connections::{Connections, HttpFailure};
 use context::Context;
 pub use diagnose::infinite_loop::{Computation, ComputeLimits};

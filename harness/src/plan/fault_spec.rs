@@ -1,7 +1,6 @@
 //! Converts a planned fault, which refers to nodes by index, to the form that events record.
 
-use workloads::event::{ConnectionEffect, FaultEffect, FaultSpec, Partition, Selection};
-use workloads::scenario::LinkFault;
+use workloads::event::{FaultEffect, FaultSpec, Partition, Selection};
 
 use super::{FaultAction, LinkEffect, Plan, PlannedFault, Trigger};
 
@@ -57,7 +56,7 @@ fn action_effect(action: &FaultAction, names: &[&str]) -> Option<FaultEffect> {
             drift_ppm: change.drift_ppm,
         },
         FaultAction::Connections { link, effect } => {
-            let ((from, to), effect) = (name_link(link), connection_effect(*effect));
+            let ((from, to), effect) = (name_link(link), *effect);
             FaultEffect::Connections { from, to, effect }
         }
     })
@@ -84,25 +83,6 @@ fn message_effect(effect: LinkEffect, link_count: usize) -> FaultEffect {
         _ => FaultEffect::Delay {
             link_count,
             delay_ms: effect.delay_ms,
-        },
-    }
-}
-
-fn connection_effect(fault: LinkFault) -> ConnectionEffect {
-    match fault {
-        LinkFault::Cut { how } => ConnectionEffect::Cut(how),
-        LinkFault::Delay { latency_ms } => ConnectionEffect::Delay { latency_ms },
-        LinkFault::Slow { bytes_per_s } => ConnectionEffect::Slow { bytes_per_s },
-        LinkFault::Loss {
-            probability,
-            how: mode,
-            after_bytes,
-            count,
-        } => ConnectionEffect::Loss {
-            probability,
-            mode,
-            after_bytes,
-            count,
         },
     }
 }

@@ -2,18 +2,16 @@
 
 use checker::Verdict;
 use checker::report::CheckResult;
-use results::document::{
-    DeterminismLevel, Evidence, LinkCounts, NodeExit, NodeReport, Stats, TimeMode,
-};
+use results::document::{DeterminismLevel, Evidence, NodeExit, NodeReport, Stats, TimeMode};
 use results::run_dir::EvidenceQuery;
 use results::run_dir::RecordingSummary;
 use results::{RunDir, VerdictDocument};
-use workloads::{Scenario, checks};
+use workloads::Scenario;
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
 use crate::driver;
-use crate::engine::{EngineOutcome, TrafficCounts};
+use crate::engine::EngineOutcome;
 use crate::plan::Plan;
 use crate::supervisor::{ExitStatus, Program, StopReason};
 
@@ -74,13 +72,17 @@ pub(super) fn write_verdict(
             test_command(program, plan.seed, &plan.options, directory.path())
         },
         options: plan.options.to_fields().into(),
-        stats: build_stats(
-            report.stats,
-            plan.layout.has_network.then_some(traffic),
+        stats: Stats {
             syncs,
-            run.wall_s,
-            run.reproducibility.virtual_s,
-        ),
+            ops: report.stats.ops,
+            by_f: report.stats.by_f,
+            during_faults: report.stats.during_faults,
+            messages: report.stats.messages,
+            links: plan.layout.has_network.then_some(traffic),
+            latency_ms: report.stats.latency_ms,
+            virtual_s: run.reproducibility.virtual_s,
+            wall_s: run.wall_s,
+        },
         nodes: node_reports(plan, run.nodes),
         ..base
     };
@@ -189,32 +191,4 @@ fn to_node_exit(status: ExitStatus) -> NodeExit {
         ExitStatus::Unknown | ExitStatus::LimitExceeded(_) => (None, None),
     };
     NodeExit { code, signal }
-}
-
-/// Combines the checkers' statistics with the wall-clock and virtual durations of the run.
-fn build_stats(
-    stats: checks::Stats,
-    traffic: Option<TrafficCounts>,
-    syncs: Option<u64>,
-    wall_s: f64,
-    virtual_s: Option<f64>,
-) -> Stats {
-    Stats {
-        syncs,
-        ops: stats.ops,
-        by_f: stats.by_f,
-        during_faults: stats.during_faults,
-        messages: stats.messages,
-        links: traffic.map(|traffic| LinkCounts {
-            connections: traffic.connections,
-            broken: traffic.broken,
-            requests: traffic.requests,
-            answers: traffic.responses,
-            lost: traffic.lost,
-            bytes: traffic.bytes,
-        }),
-        latency_ms: stats.latency_ms,
-        virtual_s,
-        wall_s,
-    }
 }

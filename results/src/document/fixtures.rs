@@ -113,11 +113,11 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         options: serde_json::Value::Null,
         checks,
         stats: Stats {
-            links: Some(LinkCounts {
+            links: Some(TrafficCounts {
                 connections: 6,
                 broken: 1,
                 requests: 6,
-                answers: 5,
+                responses: 5,
                 lost: 1,
                 bytes: 440_912,
             }),

@@ -25,7 +25,7 @@ pub use evidence::{
 pub use grade::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch};
 pub use multi_run::MultiRunDocument;
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
-pub use stats::{LinkCounts, Stats};
+pub use stats::{Stats, TrafficCounts};
 pub use suite_check::{ItemCoverage, SuiteCheckDocument, VariantOutcome, VariantResult};
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 

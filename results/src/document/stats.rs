@@ -19,7 +19,7 @@ pub struct Stats {
     pub messages: MessageCounts,
     /// The traffic on the links of a cluster. Null for nodes that communicate over stdin and
     /// stdout.
-    pub links: Option<LinkCounts>,
+    pub links: Option<TrafficCounts>,
     /// The number of syncs, such as `fsync`, in the main phase. Present only if the run can lose
     /// power.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -34,7 +34,7 @@ pub struct Stats {
 
 /// The traffic on the links between the programs of a cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LinkCounts {
+pub struct TrafficCounts {
     /// The number of connections opened.
     pub connections: u64,
     /// The number of connections that did not close normally.
@@ -42,7 +42,7 @@ pub struct LinkCounts {
     /// The number of HTTP requests sent.
     pub requests: u64,
     /// The number of HTTP responses sent.
-    pub answers: u64,
+    pub responses: u64,
     /// The number of requests and responses that were not delivered.
     pub lost: u64,
     /// The number of bytes delivered, in both directions.

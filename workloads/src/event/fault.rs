@@ -67,27 +67,39 @@ pub enum FaultEffect {
     Connections {
         from: String,
         to: String,
-        effect: ConnectionEffect,
+        effect: LinkFault,
     },
 }
 
-/// The effect of a fault on TCP connections.
+/// A fault on one link.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[expect(missing_docs, reason = "the variants describe their fields")]
-pub enum ConnectionEffect {
-    /// All connections fail.
-    Cut(FailureMode),
-    /// Latency is added in each direction.
-    Delay { latency_ms: f64 },
-    /// The bandwidth is limited in each direction.
-    Slow { bytes_per_s: f64 },
-    /// Each connection fails with `probability` after `after_bytes`, until `count` have failed.
+#[serde(rename_all = "lowercase")]
+pub enum LinkFault {
+    /// Blocks all traffic.
+    Cut {
+        /// How the failure appears to the client.
+        how: FailureMode,
+    },
+    /// Adds latency.
+    Delay {
+        /// The added latency in each direction, in milliseconds.
+        latency_ms: f64,
+    },
+    /// Drops a fraction of the connections.
     Loss {
+        /// The probability that a connection is dropped, from 0 to 1.
         probability: f64,
-        mode: FailureMode,
+        /// How the failure appears to the client.
+        how: FailureMode,
+        /// Number of bytes that are delivered in one direction before the connection is dropped.
         after_bytes: u64,
+        /// Maximum number of connections to drop.
         count: Option<u64>,
+    },
+    /// Limits bandwidth.
+    Slow {
+        /// Maximum bytes per second in each direction.
+        bytes_per_s: f64,
     },
 }
 
@@ -264,7 +276,7 @@ impl fmt::Display for FaultSpec {
     }
 }
 
-impl fmt::Display for ConnectionEffect {
+impl fmt::Display for LinkFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verb = |mode| match mode {
             FailureMode::Reset => "reset",
@@ -272,17 +284,17 @@ impl fmt::Display for ConnectionEffect {
             FailureMode::Close => "closed",
         };
         match *self {
-            Self::Cut(mode) => write!(f, "connections are {}", verb(mode)),
+            Self::Cut { how } => write!(f, "connections are {}", verb(how)),
             Self::Delay { latency_ms } => write!(f, "{latency_ms} ms each way"),
             Self::Slow { bytes_per_s } => write!(f, "limited to {bytes_per_s} bytes/s"),
             Self::Loss {
                 probability,
-                mode,
+                how,
                 after_bytes,
                 count,
             } => {
                 let percent = (probability * 1e4).round() / 1e2;
-                write!(f, "{percent}% of connections are {}", verb(mode))?;
+                write!(f, "{percent}% of connections are {}", verb(how))?;
                 if after_bytes > 0 {
                     write!(f, " after {after_bytes} bytes")?;
                 }

@@ -22,7 +22,7 @@ pub use check::{CheckEvent, CheckFailure, LineDifference, Mismatch, PartialRespo
 pub use excerpt::Excerpt;
 pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRestriction};
 pub use fault::{
-    ConnectionEffect, FailureMode, FaultEffect, FaultEvent, FaultSpec, Partition, PartitionShape,
+    FailureMode, FaultEffect, FaultEvent, FaultSpec, LinkFault, Partition, PartitionShape,
     Selection, TriggerMessage,
 };
 pub use language::Language;

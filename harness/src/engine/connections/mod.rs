@@ -9,6 +9,7 @@ mod requests;
 mod traffic;
 
 use core::net::{IpAddr, SocketAddr};
+use results::document::TrafficCounts;
 use std::collections::{BTreeMap, VecDeque};
 
 use vtime::{ConnectError, ConnectionId, End, Side, SocketCommand, SocketEvent};
@@ -22,7 +23,6 @@ use super::router::streams::{Effect, Route, Step, Streams};
 use super::{Output, Timer};
 pub(super) use requests::{HttpFailure, HttpResult, PartialResponse, Requester};
 use traffic::Traffic;
-pub use traffic::TrafficCounts;
 
 /// Something that the engine must pass on to another part.
 #[derive(Debug)]

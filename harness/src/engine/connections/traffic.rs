@@ -32,23 +32,6 @@ const DATA_PREVIEW_BYTES: usize = 120;
 /// Number of bytes of an HTTP body that the journal shows.
 const BODY_PREVIEW_BYTES: usize = 4096;
 
-/// Totals of the traffic between the nodes and clients of a run.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct TrafficCounts {
-    /// The number of connections opened.
-    pub connections: u64,
-    /// The number of connections that did not close normally.
-    pub broken: u64,
-    /// The number of HTTP requests sent.
-    pub requests: u64,
-    /// The number of final HTTP responses sent.
-    pub responses: u64,
-    /// The number of requests and responses that were not delivered.
-    pub lost: u64,
-    /// The number of bytes delivered.
-    pub bytes: u64,
-}
-
 /// The messages of one connection. Arrays are indexed by the side that sends.
 pub(super) struct Traffic {
     opening: Message,

@@ -4,7 +4,7 @@ use checker::formatting::pluralize;
 
 use super::style::Style;
 use super::text::{format_duration_ms, format_paragraph};
-use crate::document::{LatencyMs, LinkCounts, Stats};
+use crate::document::{LatencyMs, Stats, TrafficCounts};
 
 /// Renders the statistics of a run, prefixed with the name of its workload or scenario.
 pub(super) fn render_stats(name: &str, stats: &Stats, style: Style) -> String {
@@ -73,7 +73,7 @@ fn operation_lines(stats: &Stats, duration_s: f64) -> Vec<String> {
 }
 
 /// Summarizes the traffic on the links of a cluster, which may or may not be HTTP.
-fn link_lines(links: &LinkCounts, duration_s: Option<f64>) -> Vec<String> {
+fn link_lines(links: &TrafficCounts, duration_s: Option<f64>) -> Vec<String> {
     let duration = duration_s.map_or(String::new(), |lasted_s| format!(" in {lasted_s:.1} s"));
     if links.connections == 0 {
         return vec![format!("no connections between programs{duration}")];
@@ -85,7 +85,7 @@ fn link_lines(links: &LinkCounts, duration_s: Option<f64>) -> Vec<String> {
     let connections = pluralize(links.connections, "connection");
     let bytes = pluralize(links.bytes, "byte");
     let traffic = format!("{connections}{broken}, {bytes}{duration}");
-    if links.requests == 0 && links.answers == 0 {
+    if links.requests == 0 && links.responses == 0 {
         return vec![format!("{traffic}, no HTTP traffic")];
     }
     let lost = match links.lost {
@@ -93,7 +93,7 @@ fn link_lines(links: &LinkCounts, duration_s: Option<f64>) -> Vec<String> {
         n => format!(", {n} lost"),
     };
     let requests = pluralize(links.requests, "HTTP request");
-    let responses = pluralize(links.answers, "response");
+    let responses = pluralize(links.responses, "response");
     vec![traffic, format!("{requests}, {responses}{lost}")]
 }
 
@@ -118,19 +118,19 @@ mod tests {
     #[test]
     fn cluster_stats_summarize_link_traffic() {
         let text = |links| link_lines(&links, Some(1.5)).join("; ");
-        let quiet = LinkCounts::default();
+        let quiet = TrafficCounts::default();
         insta::assert_snapshot!(text(quiet), @"no connections between programs in 1.5 s");
-        let non_http = LinkCounts {
+        let non_http = TrafficCounts {
             connections: 1,
             bytes: 6,
             ..quiet
         };
         insta::assert_snapshot!(text(non_http), @"1 connection, 6 bytes in 1.5 s, no HTTP traffic");
-        let http = LinkCounts {
+        let http = TrafficCounts {
             connections: 12,
             broken: 2,
             requests: 11,
-            answers: 10,
+            responses: 10,
             lost: 1,
             bytes: 5310,
         };
@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn cluster_stats_omit_op_counts_without_ops() {
         let mut stats = Stats {
-            links: Some(LinkCounts::default()),
+            links: Some(TrafficCounts::default()),
             wall_s: 1.25,
             ..Stats::default()
         };

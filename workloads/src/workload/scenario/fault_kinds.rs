@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::expected::ExpectedText;
 use super::layout::Target;
-pub use crate::event::FailureMode;
+pub use crate::event::{FailureMode, LinkFault};
 use crate::options::{Fault, MAX_RATE};
 
 /// A fault with the conditions that start and end it.
@@ -34,38 +34,6 @@ pub enum FaultEffect {
         to: Vec<String>,
         /// The effect on each link.
         fault: LinkFault,
-    },
-}
-
-/// A fault on one link.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum LinkFault {
-    /// Blocks all traffic.
-    Cut {
-        /// How the failure appears to the client.
-        how: FailureMode,
-    },
-    /// Adds latency.
-    Delay {
-        /// The added latency in each direction, in milliseconds.
-        latency_ms: f64,
-    },
-    /// Drops a fraction of the connections.
-    Loss {
-        /// The probability that a connection is dropped, from 0 to 1.
-        probability: f64,
-        /// How the failure appears to the client.
-        how: FailureMode,
-        /// Number of bytes that are delivered in one direction before the connection is dropped.
-        after_bytes: u64,
-        /// Maximum number of connections to drop.
-        count: Option<u64>,
-    },
-    /// Limits bandwidth.
-    Slow {
-        /// Maximum bytes per second in each direction.
-        bytes_per_s: f64,
     },
 }
 
