@@ -2,53 +2,62 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::{Display, EnumMessage, EnumString, IntoStaticStr, VariantArray};
+use strum::{Display, EnumMessage, IntoStaticStr, VariantArray};
 
 use super::unknown_name_message;
 
-/// A fault that the nemesis can inject.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    Display,
-    EnumMessage,
-    EnumString,
-    IntoStaticStr,
-    VariantArray,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_fault)]
-pub enum Fault {
-    /// Splits the nodes into groups that cannot reach each other.
-    Partition,
-    /// Drops all messages in one direction on some links.
-    Oneway,
-    /// Drops a fraction of the messages.
-    Loss,
-    /// Delivers a fraction of the messages twice.
-    Duplicate,
-    /// Delays a fraction of the messages so that later messages overtake them.
-    Reorder,
-    /// Adds latency to links.
-    Delay,
-    /// Kills a node with SIGKILL and restarts it later.
-    Kill,
-    /// Suspends a node and resumes it later.
-    Pause,
-    /// Shifts a node's wall clock or makes its clocks run fast or slow (virtual time only).
-    Skew,
-    /// Isolates one node from all others during the middle half of the run.
-    Isolate,
-    /// Kills nodes, discards data that they have not synced, and restarts them (virtual time only).
-    Power,
+/// Defines an enum whose variants are lowercase keywords in flags and files. The error for an
+/// unknown keyword calls it a `$noun`.
+macro_rules! keyword_enum {
+    ($(#[$attribute:meta])* pub enum $name:ident as $noun:literal $variants:tt) => {
+        $(#[$attribute])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        #[derive(Serialize, Deserialize, JsonSchema, Display, IntoStaticStr, VariantArray)]
+        #[serde(rename_all = "lowercase")]
+        #[strum(serialize_all = "lowercase")]
+        pub enum $name $variants
+
+        impl std::str::FromStr for $name {
+            type Err = String;
+
+            fn from_str(text: &str) -> Result<Self, String> {
+                let names = Self::VARIANTS.iter().map(<&str>::from);
+                match names.clone().position(|name| name == text) {
+                    Some(index) => Ok(Self::VARIANTS[index]),
+                    None => Err(unknown_name_message($noun, text, names)),
+                }
+            }
+        }
+    };
+}
+
+keyword_enum! {
+    /// A fault that the nemesis can inject.
+    #[derive(EnumMessage)]
+    pub enum Fault as "fault" {
+        /// Splits the nodes into groups that cannot reach each other.
+        Partition,
+        /// Drops all messages in one direction on some links.
+        Oneway,
+        /// Drops a fraction of the messages.
+        Loss,
+        /// Delivers a fraction of the messages twice.
+        Duplicate,
+        /// Delays a fraction of the messages so that later messages overtake them.
+        Reorder,
+        /// Adds latency to links.
+        Delay,
+        /// Kills a node with SIGKILL and restarts it later.
+        Kill,
+        /// Suspends a node and resumes it later.
+        Pause,
+        /// Shifts a node's wall clock or makes its clocks run fast or slow (virtual time only).
+        Skew,
+        /// Isolates one node from all others during the middle half of the run.
+        Isolate,
+        /// Kills nodes, discards data that they have not synced, and restarts them (virtual time only).
+        Power,
+    }
 }
 
 impl Fault {
@@ -80,155 +89,59 @@ impl Fault {
     }
 }
 
-fn unknown_fault(text: &str) -> String {
-    unknown_name_message("fault", text, Fault::VARIANTS.iter().map(<&str>::from))
+keyword_enum! {
+    /// The nodes that must make progress at the end of a run.
+    pub enum Liveness as "liveness mode" {
+        /// All faults are healed.
+        All,
+        /// Only a majority is healed. The other nodes stay paused, killed or cut off.
+        Majority,
+    }
 }
 
-/// The nodes that must make progress at the end of a run.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantArray,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_liveness)]
-pub enum Liveness {
-    /// All faults are healed.
-    All,
-    /// Only a majority is healed. The other nodes stay paused, killed or cut off.
-    Majority,
+keyword_enum! {
+    /// A target for faults.
+    pub enum NemesisTarget as "target" {
+        /// Random nodes.
+        Node,
+        /// The node that the adapters report as the leader, or else the one that receives most
+        /// messages.
+        Leader,
+        /// A node that has just sent a rare kind of message. `delay` holds that message back.
+        Sender,
+        /// A random client and its adapter. Applies only to `pause`.
+        Client,
+    }
 }
 
-fn unknown_liveness(text: &str) -> String {
-    unknown_name_message(
-        "liveness mode",
-        text,
-        Liveness::VARIANTS.iter().map(<&str>::from),
-    )
+keyword_enum! {
+    /// The distribution of message latencies.
+    pub enum LatencyDist as "latency distribution" {
+        /// Every message has the mean latency.
+        Constant,
+        /// Uniform distribution between 0 and twice the mean.
+        Uniform,
+        /// Exponential distribution with the given mean.
+        Exponential,
+    }
 }
 
-/// A target for faults.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantArray,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_target)]
-pub enum NemesisTarget {
-    /// Random nodes.
-    Node,
-    /// The node that the adapters report as the leader, or else the one that receives most
-    /// messages.
-    Leader,
-    /// A node that has just sent a rare kind of message. `delay` holds that message back.
-    Sender,
-    /// A random client and its adapter. Applies only to `pause`.
-    Client,
-}
-
-fn unknown_target(text: &str) -> String {
-    unknown_name_message(
-        "target",
-        text,
-        NemesisTarget::VARIANTS.iter().map(<&str>::from),
-    )
-}
-
-/// The distribution of message latencies.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantArray,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_latency)]
-pub enum LatencyDist {
-    /// Every message has the mean latency.
-    Constant,
-    /// Uniform distribution between 0 and twice the mean.
-    Uniform,
-    /// Exponential distribution with the given mean.
-    Exponential,
-}
-
-fn unknown_latency(text: &str) -> String {
-    unknown_name_message(
-        "latency distribution",
-        text,
-        LatencyDist::VARIANTS.iter().map(<&str>::from),
-    )
-}
-
-/// The topology that determines each node's neighbors.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantArray,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase", parse_err_ty = String, parse_err_fn = unknown_topology)]
-pub enum Topology {
-    /// A square grid, with up to four neighbors per node.
-    Grid,
-    /// A line, with up to two neighbors per node.
-    Line,
-    /// A fully connected network.
-    Total,
-    /// A tree with two children per node.
-    Tree,
-    /// Alias for `tree`.
-    Tree2,
-    /// A tree with three children per node.
-    Tree3,
-    /// A tree with four children per node.
-    Tree4,
-}
-
-fn unknown_topology(text: &str) -> String {
-    unknown_name_message(
-        "topology",
-        text,
-        Topology::VARIANTS.iter().map(<&str>::from),
-    )
+keyword_enum! {
+    /// The topology that determines each node's neighbors.
+    pub enum Topology as "topology" {
+        /// A square grid, with up to four neighbors per node.
+        Grid,
+        /// A line, with up to two neighbors per node.
+        Line,
+        /// A fully connected network.
+        Total,
+        /// A tree with two children per node.
+        Tree,
+        /// Alias for `tree`.
+        Tree2,
+        /// A tree with three children per node.
+        Tree3,
+        /// A tree with four children per node.
+        Tree4,
+    }
 }
