@@ -188,7 +188,10 @@ impl ProblemEvent {
                  `{{\"type\": \"{reply_kind}\", \"in_reply_to\": {msg_id}}}`."
             ),
             Symptom::AdapterTimeout { server, error, .. } => match error {
-                Some(_) => format!("See nodes/{server}.stderr.log and nodes/{server}.stdout.log."),
+                Some(_) => format!(
+                    "See nodes/{server}.stderr.log and nodes/{server}.stdout.log. If {server} \
+                     serves no clients, list the nodes that do in `to` of a [[client]] table."
+                ),
                 None => format!(
                     "It must respond to `init` with one line on stdout, and flush it. If it waits \
                      for the server, see nodes/{server}.stderr.log."

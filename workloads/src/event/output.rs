@@ -32,7 +32,8 @@ const KNOWN_ERRORS: &[(&str, &str)] = &[
     ),
     (
         "ModuleNotFoundError",
-        "a required module is not installed for this Python interpreter",
+        "a required module is not installed for this Python interpreter. In a scenario, \
+         env = { PYTHONPATH = \"{project}\" } makes your own modules available",
     ),
     (
         "Cannot find module",
