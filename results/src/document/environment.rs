@@ -44,7 +44,7 @@ pub struct EnvironmentDocument {
 pub struct BuildInfo {
     /// The version number.
     pub version: String,
-    /// The hash of the executable, or an empty string if it could not be read.
+    /// The hash of the executable's headers, or an empty string if it could not be read.
     pub hash: String,
 }
 

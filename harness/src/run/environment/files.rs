@@ -1,7 +1,7 @@
 //! Finds and hashes the files that make up a node's program.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read};
 use std::path::Path;
 
 use results::document::{FileRole, ProgramFile};
@@ -11,6 +11,9 @@ use crate::supervisor::{Program, shebang_interpreters};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
+
+/// The start of an executable, which holds the sizes of its segments and the linker's build ID.
+const HEADER_BYTES: u64 = 1 << 20;
 
 /// Lists and hashes the executable, its interpreters, any arguments that name files, and the
 /// sources of a cluster.
@@ -54,24 +57,27 @@ pub(super) fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),
         bytes: fs::metadata(path).map_or(0, |m| m.len()),
-        hash: hash_file(path),
+        hash: hash_file(path, u64::MAX),
     }
 }
 
-/// Returns the hash of the running executable, or an empty string if it cannot be read.
+/// Returns a hash that identifies this build of Splitbrain, or an empty string if the executable
+/// cannot be read. Hashing all of it would take longer than a short run.
 pub(super) fn current_exe_hash() -> String {
-    std::env::current_exe().map_or_else(|_| String::new(), |path| hash_file(&path))
+    let path = std::env::current_exe();
+    path.map_or_else(|_| String::new(), |path| hash_file(&path, HEADER_BYTES))
 }
 
-/// Returns a file's hash as `blake3:<hex>`, or an empty string if the file cannot be read.
-fn hash_file(path: &Path) -> String {
+/// Returns the hash of a file's first `max_bytes` as `blake3:<hex>`, or an empty string if the file
+/// cannot be read.
+fn hash_file(path: &Path, max_bytes: u64) -> String {
     if !path.is_file() {
         // Reading a FIFO or a device might never finish.
         return String::new();
     }
     let read = || -> io::Result<String> {
         let mut hasher = blake3::Hasher::new();
-        hasher.update_reader(File::open(path)?)?;
+        hasher.update_reader(File::open(path)?.take(max_bytes))?;
         Ok(format!("blake3:{}", hasher.finalize().to_hex()))
     };
     read().unwrap_or_default()
