@@ -95,7 +95,8 @@ impl ElectionChecker {
     /// Returns whether a leader appended `entry`. Any other entry is a placeholder or a bootstrap
     /// entry at the start of every log.
     pub(super) fn is_real_entry(&self, entry: LogPosition) -> bool {
-        self.terms.contains(&entry.term) && Some(entry) > self.bootstrap
+        // A sole voter can win a term and append entries without sending any message.
+        self.terms.first().is_some_and(|first| entry.term >= *first) && Some(entry) > self.bootstrap
     }
 
     /// Returns the number of terms that had a candidate.
@@ -106,6 +107,12 @@ impl ElectionChecker {
     /// Returns the node that has acted as leader in `term`.
     pub(super) fn leader(&self, term: i64) -> Option<usize> {
         Some(self.leaders.get(&term)?.0)
+    }
+
+    /// Returns whether `node` may have appended entries in `term`. A leader that is killed before
+    /// its first request leaves no trace in the messages.
+    pub(super) fn may_have_led(&self, node: usize, term: i64) -> bool {
+        self.leader(term).is_none_or(|leader| leader == node)
     }
 
     /// Returns the votes that `node` may have received in `term`, by voter.

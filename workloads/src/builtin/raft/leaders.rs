@@ -23,7 +23,9 @@ impl Rules {
             }
             None => request.base,
         };
-        let Some(config) = self.membership.config_at(last, elections) else {
+        let config = self.membership.config_at(last, elections);
+        let Some(config) = config.filter(|_| !self.membership.may_hide_change(last, elections))
+        else {
             return Ok(());
         };
         // Nothing is acknowledged in this term yet, so the candidate had the same commit index.

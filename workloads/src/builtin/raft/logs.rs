@@ -164,7 +164,7 @@ impl LogChecker {
         if elections.is_real_entry(base)
             && Some(base.index) > node.snapshot_index
             && offered.is_none_or(|count| *count == 0)
-            && elections.leader(base.term) != Some(action.node)
+            && !elections.may_have_led(action.node, base.term)
         {
             let text = format!(
                 "{} accepted entries that follow {base} without ever accepting that entry",

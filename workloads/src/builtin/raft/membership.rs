@@ -157,6 +157,12 @@ impl Membership {
         }
     }
 
+    /// Returns whether `entry` may be a configuration that no message has shown.
+    pub(super) fn may_hide_change(&self, entry: LogPosition, elections: &ElectionChecker) -> bool {
+        let is_known = self.parents.contains_key(&entry) || self.configs.contains_key(&entry);
+        self.may_change && elections.is_real_entry(entry) && !is_known
+    }
+
     /// Returns the latest configuration in a log that ends with `last`, if it is known. Takes
     /// amortized logarithmic time because of path compression.
     pub(super) fn config_at(

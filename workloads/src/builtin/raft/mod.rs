@@ -4,6 +4,7 @@
 //!
 //! The monitor stops at the first violation, because later ones are usually its consequences. It
 //! makes no assumptions about the first log index, no-op entries, or the order of a node's threads.
+//! It sees only messages, so it allows for entries that a leader appended but never sent.
 //!
 //! - `table` and `template` map a program's messages to Raft's, and `message` parses them.
 //!   `coverage` reports the parts of the table that matched nothing.
