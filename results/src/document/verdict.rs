@@ -1,7 +1,9 @@
 //! `splitbrain/verdict/1`: the result of one run.
 
+use std::cmp::Reverse;
+
 use checker::Verdict;
-use checker::report::{CheckCategory, CheckResult};
+use checker::report::{AnomalyCategory, CheckCategory, CheckResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -121,28 +123,16 @@ impl VerdictDocument {
         !self.interrupted && self.limit.is_none()
     }
 
-    /// Returns the checks that did not pass, with invalid ones before unknown ones.
+    /// Returns the checks that did not pass, with the worst finding first.
     #[must_use]
     pub fn failed_checks(&self) -> Vec<&CheckResult> {
-        let with_verdict = |verdict| {
-            self.checks
-                .iter()
-                .filter(move |check| check.verdict == verdict)
-        };
-        with_verdict(Verdict::Invalid)
-            .chain(with_verdict(Verdict::Unknown))
-            .collect()
+        rank_failures(&self.checks)
     }
 
-    /// Returns the first check with the worst verdict, or `None` if all passed. The `crash` check
-    /// takes precedence, because a crash causes other violations.
+    /// Returns the check with the worst finding, or `None` if all passed.
     #[must_use]
     pub fn primary_failure(checks: &[CheckResult]) -> Option<&CheckResult> {
-        let verdict = Verdict::merge(checks.iter().map(|check| check.verdict));
-        let failed = checks
-            .iter()
-            .filter(|check| check.verdict == verdict && verdict != Verdict::Valid);
-        failed.min_by_key(|check| check.category != CheckCategory::Crash)
+        rank_failures(checks).first().copied()
     }
 
     /// Returns the summary of the check that `primary_failure` selects, or a message that all
@@ -157,6 +147,21 @@ impl VerdictDocument {
             (None, n) => format!("all {n} checks passed"),
         }
     }
+}
+
+/// Returns the checks that did not pass, with invalid ones before unknown ones. A crash comes first,
+/// because it causes other violations. A missing or slow response comes after a wrong one.
+fn rank_failures(checks: &[CheckResult]) -> Vec<&CheckResult> {
+    let mut failed = Vec::from_iter(checks.iter().filter(|it| it.verdict != Verdict::Valid));
+    failed.sort_by_key(|check| {
+        let category = check.anomalies.first().map(|it| it.kind.category());
+        (
+            Reverse(check.verdict),
+            check.category != CheckCategory::Crash,
+            category == Some(AnomalyCategory::Liveness),
+        )
+    });
+    failed
 }
 
 /// The clock that a run used.

@@ -14,7 +14,7 @@ pub struct FailureSignature {
 }
 
 impl FailureSignature {
-    /// Returns the signature of the first failed check in `verdict`.
+    /// Returns the signature of the worst finding in `verdict`.
     ///
     /// # Errors
     ///
@@ -28,10 +28,11 @@ impl FailureSignature {
             .ok_or_else(|| format!("its result is {label}, and only a failed run can be shrunk"))
     }
 
-    /// Returns the signature of the first failed check, or `None` if no check failed.
+    /// Returns the signature of the worst finding, or `None` if no check failed.
     #[must_use]
     pub fn from_checks(checks: &[CheckResult]) -> Option<Self> {
-        let check = checks.iter().find(|c| c.verdict == Verdict::Invalid)?;
+        let check =
+            VerdictDocument::primary_failure(checks).filter(|it| it.verdict == Verdict::Invalid)?;
         Some(Self {
             check: check.name.clone(),
             anomaly: first_anomaly_kind(check),

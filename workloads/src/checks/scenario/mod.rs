@@ -66,7 +66,7 @@ impl ScenarioResults {
             let mut explanations = self.scenario.explanations.iter();
             let text = explanations.find(|(kind, _)| *kind == anomaly.kind);
             let step = text.map(|(_, text)| Step {
-                text: text.clone(),
+                text: format!("Note from the scenario: {text}"),
                 edge: None,
             });
             anomaly.steps.extend(step);
