@@ -35,6 +35,8 @@ pub enum ErrorCause {
     NodeExited,
     /// The node has not responded to `init`, so no request was sent.
     NodeNotInitialized,
+    /// The adapter keeps responding to `init` with the error in `text`.
+    InitRefused,
     /// The nemesis killed the node while the request was pending.
     KilledWhilePending,
     /// The node exited while the request was pending.
@@ -128,6 +130,7 @@ impl OpError {
             ErrorCause::NodeStarting => "the node is starting".into(),
             ErrorCause::NodeExited => "the node has exited".into(),
             ErrorCause::NodeNotInitialized => "the node has not responded to init".into(),
+            ErrorCause::InitRefused => format!("init failed: {}", self.text),
             ErrorCause::KilledWhilePending => "the node was killed before it responded".into(),
             ErrorCause::ExitedWhilePending => "the node exited before it responded".into(),
             ErrorCause::RunEnded(reason) => reason.to_string(),
@@ -156,6 +159,7 @@ impl From<ErrorCause> for OpError {
             ErrorCause::NodeDown
             | ErrorCause::NodeStarting
             | ErrorCause::NodeExited
+            | ErrorCause::InitRefused
             | ErrorCause::NodeNotInitialized => "node-down",
             ErrorCause::KilledWhilePending | ErrorCause::ExitedWhilePending => "node-lost",
             ErrorCause::RunEnded(_) => "interrupted",

@@ -230,6 +230,7 @@ impl Engine<'_> {
             self.nodes[node].state = NodeState::Up;
             self.nodes[node].ready_ns = self.cx.now_ns;
             self.nodes[node].failing_since_ns = None;
+            self.nodes[node].init_error = None;
             self.cx.record_node_event(node, NodeEventKind::Ready);
             self.nodes[node].release_held(&mut self.cx);
             if let Some(client) = self.cx.client_of(node) {

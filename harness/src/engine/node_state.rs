@@ -36,6 +36,8 @@ pub(super) struct Node {
     held_bytes: usize,
     /// The first line that the node wrote while `init` was pending.
     first_line: Option<Excerpt>,
+    /// The last error with which an adapter has responded to `init` since it was last ready.
+    pub(super) init_error: Option<Excerpt>,
     /// The node's output after its last newline, if that output looks like a message.
     pub(super) unterminated: Option<Vec<u8>>,
     /// The last message delivered to the node.
@@ -85,6 +87,7 @@ impl Node {
             held: Vec::new(),
             held_bytes: 0,
             first_line: None,
+            init_error: None,
             unterminated: None,
             last_message: None,
             compute_time: Duration::ZERO,

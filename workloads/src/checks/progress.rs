@@ -280,8 +280,10 @@ impl FinalTally {
         if is_answered {
             self.unanswered.clear();
         } else {
-            let has_reply = completion.message.is_some();
-            let error = completion.error.clone().filter(|_| has_reply);
+            let is_from_program = |it: &OpError| {
+                completion.message.is_some() || it.cause == Some(ErrorCause::InitRefused)
+            };
+            let error = completion.error.clone().filter(is_from_program);
             self.unanswered
                 .insert(invocation.process, (invocation.index, error));
         }

@@ -37,8 +37,6 @@ pub(super) struct Adapters {
 struct Adapter {
     /// Whether the client's next operation is due, and waits for the adapter.
     is_awaited: bool,
-    /// The text of the last error in response to `init`.
-    init_error: Option<Excerpt>,
     /// The last time at which the adapter worked, or had a reason not to.
     excused_ns: TimeNs,
     /// The time by which the pending `leader` request must have a response.
@@ -112,8 +110,9 @@ impl Engine<'_> {
         if is_retried {
             let text = reply.get("text").and_then(|text| text.as_str());
             let text = text.unwrap_or(message.body.get());
-            self.adapters.all[client.0].init_error = Some(Excerpt::new(text.as_bytes()));
-            let retry = Timer::AdapterInit(self.adapter_process(client));
+            let process = self.adapter_process(client);
+            self.nodes[process].init_error = Some(Excerpt::new(text.as_bytes()));
+            let retry = Timer::AdapterInit(process);
             self.cx.schedule_in(INIT_RETRY_NS, retry);
         }
         is_retried
@@ -196,7 +195,7 @@ impl Engine<'_> {
         let symptom = Symptom::AdapterTimeout {
             timeout_ms: self.plan.options.init_timeout,
             server: self.nodes[self.plan.layout.node_of(process)].id.to_string(),
-            error: self.adapters.all[client.0].init_error.clone(),
+            error: self.nodes[self.adapter_process(client)].init_error.clone(),
         };
         self.cx
             .report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);

@@ -94,12 +94,17 @@ impl Clients {
         reason: DropReason,
     ) {
         cx.emit(Event::Invoke(Box::new(invocation.clone())));
-        let error = OpError::from(match reason {
+        let init_error = &nodes[self.all[client.0].handler()].init_error;
+        let mut error = OpError::from(match reason {
+            _ if init_error.is_some() => ErrorCause::InitRefused,
             DropReason::NodeRestarting => ErrorCause::NodeStarting,
             DropReason::NodeExited => ErrorCause::NodeExited,
             DropReason::InitTimedOut => ErrorCause::NodeNotInitialized,
             _ => ErrorCause::NodeDown,
         });
+        error
+            .text
+            .extend(init_error.iter().map(ToString::to_string));
         let context = self.generator_context(cx, client);
         self.generator.on_op_error(context, op, &error);
         let state = &mut self.all[client.0];
