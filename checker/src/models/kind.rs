@@ -107,6 +107,18 @@ impl Default for Settings {
 }
 
 impl ModelKind {
+    /// Returns whether [`Settings::initial`] applies to this model.
+    #[must_use]
+    pub fn has_initial_value(self) -> bool {
+        self.is_plain_register() || matches!(self, Self::RwRegister | Self::Bank)
+    }
+
+    /// Returns whether [`Settings::permits`] applies to this model.
+    #[must_use]
+    pub fn has_permits(self) -> bool {
+        matches!(self, Self::Semaphore | Self::CountingSemaphore)
+    }
+
     /// All models.
     pub const ALL: &'static [Self] = Self::VARIANTS;
 

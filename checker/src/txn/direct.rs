@@ -115,7 +115,7 @@ impl Scanner<'_, '_> {
     }
 
     fn scan_read(&mut self, mut read: Read, result: Val) {
-        let Some(elements) = elements(self.values, self.txns.is_list_append, &result) else {
+        let Some(elements) = elements(self.txns, &result) else {
             let reason = || "that is not a list".to_owned();
             return self.findings.push_read(
                 self.txns,
@@ -234,7 +234,7 @@ impl Scanner<'_, '_> {
                 )
             });
         } else if let (Some((earlier, _)), Some(rest)) = (&state.last_result, rest)
-            && Some(rest) != elements(self.values, txns.is_list_append, earlier)
+            && Some(rest) != elements(txns, earlier)
         {
             self.findings.push_read(txns, subject, &[], || {
                 format!(
@@ -249,9 +249,10 @@ impl Scanner<'_, '_> {
 
 /// Returns the written values that the result of a read contains. Returns `None` if a list is
 /// expected and the result is something else.
-fn elements<'v>(values: &'v ValueTable, is_list: bool, result: &'v Val) -> Option<&'v [Val]> {
-    match is_list || *result == Val::NULL {
-        true => values.collection_items(*result),
+fn elements<'v>(txns: &Transactions<'v>, result: &'v Val) -> Option<&'v [Val]> {
+    match txns.is_list_append {
+        true => txns.history.values.collection_items(*result),
+        false if *result == txns.initial => Some(&[]),
         false => Some(std::slice::from_ref(result)),
     }
 }

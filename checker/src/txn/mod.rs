@@ -68,7 +68,8 @@ pub(super) fn check(
     history: &History,
     budget: &Budget<'_>,
 ) -> Result<Report, UnsupportedOp> {
-    let (mut txns, mut findings) = (Transactions::parse(model, history)?, Findings::default());
+    let mut txns = Transactions::parse(model, settings.initial, history)?;
+    let mut findings = Findings::default();
     direct::resolve_reads(&mut txns, &mut findings);
     let versions = VersionOrder::new(&mut txns, &mut findings);
     let graph = DependencyGraph::new(&txns, &versions);

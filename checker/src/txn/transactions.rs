@@ -60,6 +60,8 @@ pub(super) struct Update {
 pub(super) struct Transactions<'a> {
     pub(super) history: &'a History,
     pub(super) is_list_append: bool,
+    /// The value of a register before its first write.
+    pub(super) initial: Val,
     /// The distinct keys. Other fields refer to a key by its index here.
     pub(super) keys: Vec<Val>,
     key_ids: FxHashMap<Val, u32>,
@@ -91,13 +93,22 @@ impl<'a> Transactions<'a> {
     ///
     /// # Errors
     ///
-    /// Fails if a request is malformed, writes null, or repeats a value already written to the same
-    /// key.
-    pub(super) fn parse(model: ModelKind, history: &'a History) -> Result<Self, UnsupportedOp> {
+    /// Fails if a request is malformed, writes the initial value, or repeats a value already
+    /// written to the same key.
+    pub(super) fn parse(
+        model: ModelKind,
+        initial: Val,
+        history: &'a History,
+    ) -> Result<Self, UnsupportedOp> {
         let outcomes = history.ops.iter().map(|op| op.outcome == EventKind::Ok);
         let mut txns = Self {
             history,
             is_list_append: model == ModelKind::ListAppend,
+            initial: if model == ModelKind::ListAppend {
+                Val::NULL
+            } else {
+                initial
+            },
             keys: Vec::new(),
             key_ids: FxHashMap::default(),
             writes: Vec::new(),
@@ -136,12 +147,14 @@ impl<'a> Transactions<'a> {
             false => MicroFunction::Write,
         };
         let values = &self.history.values;
-        let is_valid = |op: &MicroOp| op.is_read() || op.function == write && op.value != Val::NULL;
+        let is_valid =
+            |op: &MicroOp| op.is_read() || op.function == write && op.value != self.initial;
         if values.read_micro_ops(op.argument, steps).is_none() || !steps.iter().all(is_valid) {
             return Err(format!(
                 "a transaction must be a list of [\"r\", key, null] and [\"{}\", key, value] with \
-                 a value other than null, got {}",
+                 a value other than {}, got {}",
                 write.as_str(),
+                values.display(self.initial),
                 values.display(op.argument)
             ));
         }

@@ -40,12 +40,12 @@ pub(super) fn build_checks(
         let error = "`level` requires a model, such as model = \"kv\"";
         file.cursor("workload").error("level", error);
     }
-    let is_semaphore =
-        |model: &ModelKind| matches!(model, ModelKind::Semaphore | ModelKind::CountingSemaphore);
-    if header.permits.is_some()
-        && !operations.models().iter().any(is_semaphore)
-        && !file.has_errors()
-    {
+    let lacks = |has: fn(ModelKind) -> bool| !operations.models().into_iter().any(has);
+    if !header.initial.is_null() && lacks(ModelKind::has_initial_value) && !file.has_errors() {
+        let error = "`initial` applies only to registers and banks: remove it";
+        file.cursor("workload").error("initial", error);
+    }
+    if header.permits.is_some() && lacks(ModelKind::has_permits) && !file.has_errors() {
         let error = "`permits` applies only to semaphores: for other limits, use a rule with \
                      `at_most`";
         file.cursor("workload").error("permits", error);

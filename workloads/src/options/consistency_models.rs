@@ -22,6 +22,21 @@ impl ConsistencyModels {
     pub fn levels(&self) -> &[Level] {
         &self.0
     }
+
+    /// Returns the levels that any of `lists` requires, or `None` if there are no lists.
+    #[must_use]
+    pub fn union(lists: &[Self]) -> Option<Self> {
+        let levels = Vec::from_iter(lists.iter().flat_map(Self::levels).copied());
+        (!levels.is_empty()).then(|| Self::strongest(&levels))
+    }
+
+    fn strongest(requested: &[Level]) -> Self {
+        let is_strongest = |level: &Level| {
+            let mut stronger = requested.iter().filter(|other| other.implies(*level));
+            requested.contains(level) && stronger.all(|other| other == level)
+        };
+        Self(known_levels().filter(is_strongest).collect())
+    }
 }
 
 fn known_levels() -> impl Iterator<Item = Level> {
@@ -47,11 +62,7 @@ impl FromStr for ConsistencyModels {
         };
         let requested = text.split(',').map(str::trim).map(level);
         let requested = requested.collect::<Result<Vec<_>, _>>()?;
-        let is_strongest = |level: &Level| {
-            let mut stronger = requested.iter().filter(|other| other.implies(*level));
-            requested.contains(level) && stronger.all(|other| other == level)
-        };
-        Ok(Self(known_levels().filter(is_strongest).collect()))
+        Ok(Self::strongest(&requested))
     }
 }
 

@@ -172,7 +172,8 @@ fn exhausted_budget_is_not_a_pass() {
 #[test]
 fn components_yield_a_cycle_without_a_budget() {
     let history = large_history(ModelKind::ListAppend, Reads::Snapshot, 1);
-    let mut txns = Transactions::parse(ModelKind::ListAppend, &history).expect("well-formed");
+    let mut txns = Transactions::parse(ModelKind::ListAppend, crate::history::Val::NULL, &history)
+        .expect("well-formed");
     direct::resolve_reads(&mut txns, &mut Findings::default());
     let versions = VersionOrder::new(&mut txns, &mut Findings::default());
     let graph = &DependencyGraph::new(&txns, &versions);

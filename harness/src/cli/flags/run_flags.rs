@@ -57,7 +57,7 @@ pub(crate) struct RunFlags {
     ///
     /// See `splitbrain list faults` [default: none]
     #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
-    nemesis: Option<FaultList>,
+    nemesis: Option<Vec<FaultList>>,
 
     /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
@@ -94,7 +94,7 @@ pub(crate) struct RunFlags {
     /// Comma-separated isolation levels that transactions must satisfy, such as read-committed or
     /// serializable (see `splitbrain list models`) [default: strict-serializable]
     #[arg(long, value_name = "MODELS")]
-    consistency_models: Option<ConsistencyModels>,
+    consistency_models: Vec<ConsistencyModels>,
 
     /// Probability that a message between nodes is lost [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
@@ -175,10 +175,9 @@ impl RunFlags {
             time_limit: self.time_limit.unwrap_or(default.time_limit),
             latency: self.latency.or(default.latency),
             latency_dist: self.latency_dist.unwrap_or(default.latency_dist),
-            nemesis: self
-                .nemesis
-                .as_ref()
-                .map_or(default.nemesis, |f| f.0.clone()),
+            nemesis: self.nemesis.as_ref().map_or(default.nemesis, |lists| {
+                lists.iter().flat_map(|it| it.0.clone()).collect()
+            }),
             nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
             nemesis_target: self
                 .nemesis_target
@@ -191,9 +190,7 @@ impl RunFlags {
                 .max_writes_per_key
                 .unwrap_or(default.max_writes_per_key),
             max_txn_length: self.max_txn_length.unwrap_or(default.max_txn_length),
-            consistency_models: self
-                .consistency_models
-                .clone()
+            consistency_models: ConsistencyModels::union(&self.consistency_models)
                 .or(default.consistency_models),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),

@@ -2,11 +2,15 @@
 
 use std::path::PathBuf;
 
+use checker::{Guarantee, Level, ModelKind};
 use clap::Args;
 
+use crate::batch::error::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::level_name::LevelName;
 use crate::cli::flags::model_name::{ModelName, ModelNameParser};
+
+const DEFAULT_MEMORY_LIMIT_MIB: usize = 1024;
 
 /// Arguments for `splitbrain check`.
 #[derive(Debug, Args)]
@@ -29,7 +33,7 @@ pub(crate) struct CheckArgs {
     /// If you omit this option and the history is invalid, the report shows which weaker levels
     /// hold. See `splitbrain list models` for the levels that each model supports.
     #[arg(long, value_enum, hide_possible_values = true)]
-    pub(super) level: Option<LevelName>,
+    level: Vec<LevelName>,
 
     /// Let the checks of the other levels use the full time and memory limits.
     #[arg(long)]
@@ -71,7 +75,7 @@ pub(crate) struct CheckArgs {
     pub(super) timeout: Option<u64>,
 
     /// Memory limit for the search, in MiB.
-    #[arg(long, value_name = "MIB", default_value_t = 1024)]
+    #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MEMORY_LIMIT_MIB)]
     pub(super) memory_limit: usize,
 
     /// Write an HTML report that visualizes the violation.
@@ -89,4 +93,85 @@ pub(crate) struct CheckArgs {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
+}
+
+/// The specification that the input is checked against.
+#[derive(Clone, Copy)]
+pub(super) enum Subject {
+    /// The checks of a recorded run's workload.
+    Run,
+    /// A model that a program implements.
+    CustomModel,
+    /// A built-in model at one level.
+    BuiltIn(Guarantee),
+}
+
+impl CheckArgs {
+    /// Returns the value of `--level`.
+    pub(super) fn level(&self) -> Option<Level> {
+        self.level.first().map(|name| name.0)
+    }
+
+    /// Returns a usage error if one of the given flags would have no effect on `subject`.
+    pub(super) fn validate(&self, subject: Subject) -> Result<(), FatalError> {
+        if self.level.iter().any(|it| Some(it.0) != self.level()) {
+            let hint = "Check each level separately, or see all of them with --all-levels.";
+            return Err(FatalError::usage("--level takes only one level").with_hint(hint));
+        }
+        let Some(flag) = self.find_ignored_flag(subject) else {
+            return Ok(());
+        };
+        Err(FatalError::usage(match subject {
+            Subject::Run => format!(
+                "{flag} does not apply to a run, which is checked as it was recorded. To check only \
+                 its history, add --model."
+            ),
+            Subject::CustomModel => format!("{flag} does not apply to a custom model"),
+            Subject::BuiltIn(Guarantee { model, level }) => {
+                let (model, level) = (model.as_str(), level.as_str());
+                format!("{flag} does not apply to the model {model} at the level {level}")
+            }
+        }))
+    }
+
+    fn find_ignored_flag(&self, subject: Subject) -> Option<&'static str> {
+        let (model, level) = match subject {
+            Subject::Run => (None, None),
+            Subject::CustomModel => (None, Some(Level::Linearizable)),
+            Subject::BuiltIn(it) => (Some(it.model), Some(it.level)),
+        };
+        let (is_file, is) = (level.is_some(), |test: fn(_) -> _| model.is_some_and(test));
+        let has_order = level == Some(Level::Linearizable) && !is(ModelKind::is_transactional);
+        let has_initial = is(ModelKind::has_initial_value);
+        let has_cas = matches!(model, Some(ModelKind::CasRegister | ModelKind::Kv));
+        let is_bank = model == Some(ModelKind::Bank);
+        let has_memory_limit = self.memory_limit != DEFAULT_MEMORY_LIMIT_MIB;
+        // Each row has a flag, whether it is given, and whether it applies.
+        let flags = [
+            ("--level", self.level().is_some(), self.level() == level),
+            ("--all-levels", self.all_levels, model.is_some()),
+            ("--independent", self.independent.is_some(), is_file),
+            ("--ignore-time", self.ignore_time, is_file),
+            ("--allow-negative", self.allow_negative, is_bank),
+            ("--initial", self.initial != "null", has_initial),
+            (
+                "--failed-cas-found-another",
+                self.failed_cas_found_another,
+                has_cas,
+            ),
+            (
+                "--stop-on-violation",
+                self.stop_on_violation,
+                model.is_some(),
+            ),
+            ("--permits", self.permits != 1, is(ModelKind::has_permits)),
+            ("--timeout", self.timeout.is_some(), is_file),
+            ("--memory-limit", has_memory_limit, is_file),
+            ("--html", self.html.is_some(), is_file),
+            ("--dot", self.dot.is_some(), is_file),
+            ("--order", self.order.is_some(), has_order),
+        ];
+        let mut flags = flags.into_iter();
+        flags.find_map(|(flag, is_given, applies)| (is_given && !applies).then_some(flag))
+    }
 }

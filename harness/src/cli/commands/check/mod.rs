@@ -30,6 +30,7 @@ use crate::run::recorded_run::RecordedRun;
 use crate::run::report::{Linearizer, render_history_html};
 use crate::supervisor::{MODEL_TIMEOUT, start_model};
 pub(crate) use args::CheckArgs;
+use args::Subject;
 use document::build_document;
 use load::{LoadedHistory, Truncation};
 
@@ -46,6 +47,7 @@ pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError>
 /// Rechecks a run directory with the checks of its workload.
 fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     let recorded = RecordedRun::open(&args.file)?;
+    args.validate(Subject::Run)?;
     let Some(verdict) = &recorded.verdict else {
         let message = "the run has no verdict.json, so it may not have finished. Pass `--model` to \
                    check the recorded history";
@@ -118,7 +120,7 @@ fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
         write_file(file, page)?;
     }
     let is_isolation = report.level.is_isolation();
-    let shows_levels = args.all_levels || args.level.is_some() && !is_isolation;
+    let shows_levels = args.all_levels || args.level().is_some() && !is_isolation;
     match args.format {
         Format::Human => output.print(&output.render_history_report(&document, shows_levels))?,
         Format::Json => output.print(&results::render::to_json(&document)?)?,
@@ -133,21 +135,16 @@ fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, FatalError
         Some(ModelName::Program(path)) if !path.exists() => {
             Err(input::read_error(path, "no such model"))
         }
-        Some(ModelName::Program(_))
-            if args.level.is_some_and(|it| it.0 != Level::Linearizable)
-                || args.stop_on_violation =>
-        {
-            Err(FatalError::usage(
-                "a custom model supports neither --level nor --stop-on-violation",
-            ))
-        }
-        _ => Ok(None),
+        Some(ModelName::Program(_)) => args.validate(Subject::CustomModel).map(|()| None),
+        None => Ok(None),
     }
 }
 
 fn with_level(args: &CheckArgs, model: ModelKind, default: Level) -> Result<Guarantee, FatalError> {
-    let level = args.level.map_or(default, |level| level.0);
-    Guarantee::new(model, level).map_err(|error| FatalError::usage(format!("--level: {error}")))
+    let guarantee = Guarantee::new(model, args.level().unwrap_or(default))
+        .map_err(|error| FatalError::usage(format!("--level: {error}")))?;
+    args.validate(Subject::BuiltIn(guarantee))?;
+    Ok(guarantee)
 }
 
 fn detect_guarantee(args: &CheckArgs, loaded: &mut LoadedHistory) -> Result<Guarantee, FatalError> {
@@ -205,7 +202,7 @@ fn check_built_in(
         None => check_supported_prefix(args, guarantee, &mut settings, loaded, limits)?,
     };
     let is_default_level =
-        args.level.is_none() && guarantee.level == guarantee.model.default_level();
+        args.level().is_none() && guarantee.level == guarantee.model.default_level();
     if let (Some(violation), None) = (report.violations.first(), &report.levels)
         && (is_default_level && !args.stop_on_violation || args.all_levels)
     {
