@@ -185,11 +185,15 @@ impl HistoryBuilder {
             op.response = event.value;
             self.history.pending.record(false);
         }
-        if event.origin.is_final || event.origin.commit_ts != Val::NULL {
+        if event.origin.is_final
+            || event.origin.is_unavailable
+            || event.origin.commit_ts != Val::NULL
+        {
             let origins = &mut self.history.origins;
             origins.resize(origins.len().max(pending as usize + 1), Origin::default());
             origins[pending as usize].is_final |= event.origin.is_final;
             origins[pending as usize].commit_ts = event.origin.commit_ts;
+            origins[pending as usize].is_unavailable = event.origin.is_unavailable;
         }
         self.pending[process as usize] = None;
         Ok(())

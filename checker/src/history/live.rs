@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::origin::means_empty;
 use super::{Event, EventError, HistoryBuilder, Origin, Val};
 use crate::history::event_kind::EventKind;
 use crate::history::operation::{Invocation, Operation};
@@ -16,7 +17,7 @@ impl HistoryBuilder {
         let origin = Origin {
             node: self.values_mut().intern_str(&op.node),
             is_final: op.is_final,
-            commit_ts: Val::NULL,
+            ..Origin::default()
         };
         self.skip_to(op.index);
         self.push_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
@@ -36,6 +37,12 @@ impl HistoryBuilder {
                 .commit_ts
                 .and_then(Val::from_integer)
                 .unwrap_or_default(),
+            is_unavailable: completion.kind == EventKind::Fail
+                && op.invocation.f == "dequeue"
+                && completion
+                    .error
+                    .as_ref()
+                    .is_some_and(|it| !means_empty(&it.name) && !means_empty(&it.text)),
             ..Origin::default()
         };
         self.push_live(&op.invocation, completion.kind, value_and_time, origin)

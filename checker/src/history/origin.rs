@@ -14,6 +14,19 @@ pub struct Origin {
     pub is_final: bool,
     /// The commit timestamp that the store reported for a transaction, or null.
     pub commit_ts: Val,
+    /// Whether a dequeue failed for a reason other than an empty queue.
+    pub is_unavailable: bool,
+}
+
+/// Returns whether the error of a failed dequeue, in any notation, allows that the queue was empty.
+/// Jepsen's clients give no error in that case, or one such as `:empty` or `:exhausted`.
+pub(super) fn means_empty(error: &str) -> bool {
+    // `refused` is a match of a `fail` pattern in a workload file.
+    const NAMES: [&str; 3] = ["refused", "key-does-not-exist", "precondition-failed"];
+    let error = error.to_ascii_lowercase();
+    ["nil", "null"].contains(&error.trim())
+        || ["empty", "exhausted"].iter().any(|it| error.contains(it))
+        || error.split('"').any(|it| NAMES.contains(&it))
 }
 
 /// The replicas of an object, and the replica that served each operation.

@@ -160,7 +160,7 @@ impl<V: Version> FinalState<V> {
                 origin: Origin {
                     node: history.values_mut().intern(&node.into()),
                     is_final: true,
-                    commit_ts: Val::NULL,
+                    ..Origin::default()
                 },
             };
             for kind in [EventKind::Invoke, outcome] {

@@ -29,6 +29,7 @@ pub(super) fn parse_event<'a>(
             Lexeme::Atom(name) => name,
             other => lexer.skip_rest(other).map(|()| &[][..])?,
         };
+        let value_start = lexer.at;
         match (name, lexer.next()?) {
             (_, Lexeme::Close(b'}')) => return Err(MISSING_VALUE),
             (_, Lexeme::Close(_)) => return Err(UNMATCHED),
@@ -47,6 +48,10 @@ pub(super) fn parse_event<'a>(
             (b":node", first) => event.node = lexer.value(first, tokens)?,
             (b":commit-ts", first) => event.commit_ts = lexer.value(first, tokens)?,
             (b":final" | b":final?", Lexeme::Atom(b"true")) => event.is_final = true,
+            (b":error", first) => {
+                lexer.skip_rest(first)?;
+                event.error = Some(&lexer.input[value_start..lexer.at]);
+            }
             (_, first) => lexer.skip_rest(first)?,
         }
     }

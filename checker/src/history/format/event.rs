@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::error::{LineError, explain_value_error};
 use super::tokens::{FieldValue, Tokens};
+use crate::history::origin::means_empty;
 use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
 
 /// The function name of a transaction.
@@ -20,6 +21,8 @@ pub(super) struct ParsedEvent<'a> {
     pub(super) node: FieldValue<'a>,
     pub(super) is_final: bool,
     pub(super) commit_ts: FieldValue<'a>,
+    /// The source text of the `error` field.
+    pub(super) error: Option<&'a [u8]>,
 }
 
 impl Default for ParsedEvent<'_> {
@@ -34,6 +37,7 @@ impl Default for ParsedEvent<'_> {
             node: FieldValue::NULL,
             is_final: false,
             commit_ts: FieldValue::NULL,
+            error: None,
         }
     }
 }
@@ -93,6 +97,11 @@ impl EventSink {
             },
             is_final: event.is_final,
             commit_ts: intern(self, event.commit_ts)?,
+            is_unavailable: event.kind == EventKind::Fail
+                && function == "dequeue"
+                && event
+                    .error
+                    .is_some_and(|it| !means_empty(&String::from_utf8_lossy(it))),
         };
         let event = Event {
             line,

@@ -89,7 +89,9 @@ pub(super) fn parse_line_fast<'a>(
     }
     cursor.expect("}")?;
     let null = FieldValue::NULL;
-    cursor.0.is_empty().then_some(ParsedEvent {
+    // Only the general parser reads the reason why a dequeue failed.
+    let needs_error = kind == Some(EventKind::Fail) && f == Some("dequeue");
+    (cursor.0.is_empty() && !needs_error).then_some(ParsedEvent {
         process: Some(FieldValue::Inline(process?)),
         kind: kind?,
         f: f.map(Cow::Borrowed),
@@ -99,6 +101,7 @@ pub(super) fn parse_line_fast<'a>(
         node: node.unwrap_or(null),
         is_final: is_final.is_some(),
         commit_ts: null,
+        error: None,
     })
 }
 

@@ -33,6 +33,8 @@ struct RawEvent<'a> {
     is_final: &'a RawValue,
     #[serde(borrow, default = "null", alias = "commit-ts")]
     commit_ts: &'a RawValue,
+    #[serde(borrow)]
+    error: Option<&'a RawValue>,
 }
 
 /// Deserializes a field that is present, even if it is null.
@@ -57,6 +59,7 @@ impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
             node: FieldValue::Json(raw.node.get()),
             is_final: raw.is_final.get() == "true",
             commit_ts: FieldValue::Json(raw.commit_ts.get()),
+            error: raw.error.map(|error| error.get().as_bytes()),
         }
     }
 }

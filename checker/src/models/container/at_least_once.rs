@@ -106,6 +106,7 @@ impl Queue {
                 self.unknown_removals = self.unknown_removals.saturating_add(count);
                 return Ok(());
             }
+            ("dequeue", _) if history.origin(index).is_unavailable => return Ok(()),
             // Jepsen's clients report an empty queue as a failed dequeue.
             ("dequeue", outcome) if outcome == EventKind::Fail || op.response == Val::NULL => &[],
             ("dequeue", _) => std::slice::from_ref(&op.response),
