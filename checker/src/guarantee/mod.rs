@@ -14,11 +14,12 @@ pub(crate) mod model_tests;
 #[cfg(test)]
 mod properties;
 mod recheck;
+mod vacuity;
 
 use crate::budget::Budget;
 use crate::consistency::build_level_report;
 use crate::eventual::check_each_key;
-use crate::history::{EventKind, History, Val};
+use crate::history::{History, Val};
 use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
 use crate::models::{ModelKind, Settings, container, counter, grow_set, register, set};
@@ -105,8 +106,8 @@ impl Guarantee {
         }
     }
 
-    /// Checks a history against this guarantee. A history in which no operation succeeded is never
-    /// valid. The verdict is unknown if the model does not support the level.
+    /// Checks a history against this guarantee. A history in which nothing was written or nothing
+    /// was read is never valid. The verdict is unknown if the model does not support the level.
     ///
     /// Uses a near-linear fast path if one applies, and a search bounded by `budget` otherwise.
     ///
@@ -120,8 +121,9 @@ impl Guarantee {
         budget: &Budget<'_>,
     ) -> Result<Report, UnsupportedOp> {
         let mut report = self.dispatch(settings, history, budget)?;
-        if !history.ops.iter().any(|op| op.outcome == EventKind::Ok) {
-            report.unknown_reason = Some("Nothing was checked: no operation succeeded.".to_owned());
+        if let Some(reason) = vacuity::find_reason(self.model, settings, history) {
+            report.unknown_reason = Some(format!("Nothing was checked: {reason}."));
+            report.is_untested = true;
         }
         Ok(report)
     }

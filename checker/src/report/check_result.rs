@@ -55,6 +55,10 @@ pub struct CheckResult {
     pub category: CheckCategory,
     /// The check's verdict.
     pub verdict: Verdict,
+    /// Whether the verdict is unknown only because the run gave the check nothing to examine.
+    #[serde(rename = "untested", default)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_untested: bool,
     /// A short explanation of the verdict.
     pub summary: String,
     /// The anomalies found, most informative first. Only the first few are kept.
@@ -109,6 +113,7 @@ impl CheckResult {
             name: name.to_owned(),
             category: CheckCategory::Workload,
             verdict: Verdict::Valid,
+            is_untested: false,
             summary: summary.into(),
             anomalies: Vec::new(),
             score: None,
@@ -122,6 +127,15 @@ impl CheckResult {
         Self {
             verdict: Verdict::Unknown,
             ..Self::valid(name, summary)
+        }
+    }
+
+    /// Creates the result of a check that had nothing to examine, but might with another seed.
+    #[must_use]
+    pub fn untested(name: &str, summary: impl Into<String>) -> Self {
+        Self {
+            is_untested: true,
+            ..Self::unknown(name, summary)
         }
     }
 
@@ -144,6 +158,7 @@ impl CheckResult {
         }
         Self {
             verdict: Verdict::Unknown,
+            is_untested: true,
             summary: not_tested_summary(reason),
             ..self
         }

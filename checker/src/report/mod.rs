@@ -88,6 +88,8 @@ pub struct Report {
     pub levels: Option<LevelReport>,
     /// The reason why the verdict is unknown even though no object is invalid or undecided.
     pub unknown_reason: Option<String>,
+    /// Whether that reason is that no result in the history could have shown a violation.
+    pub is_untested: bool,
     /// A more specific summary that replaces the default one if the history is valid.
     pub valid_summary: Option<String>,
     /// Sentences about how the history was checked, such as how much of it could be inferred.
@@ -175,6 +177,7 @@ impl Report {
             .collect();
         let count = self.violation_count.max(anomalies.len() as u64);
         let mut result = match verdict {
+            Verdict::Unknown if self.is_untested => CheckResult::untested(name, summary),
             Verdict::Unknown => CheckResult::unknown(name, summary),
             _ => AnomalyCollector::from_sample(anomalies, count).into_result(name, &summary),
         };
