@@ -94,6 +94,12 @@ impl Property for AtMost {
             }
         });
         status.for_each_trigger(message, context, |status, bindings| {
+            if let Some(name) = self.sum.filter(|it| !bindings.get_or_null(it).is_number()) {
+                let value = bindings.get_or_null(name).to_string();
+                status.unknown_reason = Some(format!(
+                    "Not tested: `sum` needs numbers, but {name} was {value:.100}."
+                ));
+            }
             let amount = self.amount(bindings);
             let count = self.groups.get_or_insert(0, &rule.per, bindings);
             if let Some(within_ns) = rule.within_ns {

@@ -11,9 +11,11 @@
 //! - `message`, `context` and `happened_before` provide the inputs to a rule.
 //! - `property` defines the state of a rule. `values`, `bounds`, `precedence` and `response`
 //!   implement the conditions.
+//! - `field_coverage` finds misspelled field names.
 
 mod bounds;
 mod context;
+mod field_coverage;
 mod happened_before;
 mod index;
 mod message;

@@ -12,6 +12,7 @@ use protocol::RawValue;
 
 use super::bounds::{Allowlist, AtMost};
 use super::context::RuleContext;
+use super::field_coverage::FieldCoverage;
 use super::happened_before::VectorClock;
 use super::index::RuleIndex;
 use super::message::{Fields, Message, MessageMeta, ParticipantId, RawFields};
@@ -80,6 +81,7 @@ impl RulesMonitor {
         let status = |rule| RuleStatus {
             rule,
             checked_count: 0,
+            fields: FieldCoverage::new(rule),
             anomalies: AnomalyCollector::new(),
             unknown_reason: None,
         };
@@ -124,6 +126,9 @@ impl RulesMonitor {
         };
         let raw = RawFields::from_body(&event.body);
         let kind = raw.message_type();
+        for (.., status) in &mut self.rules {
+            status.fields.on_message(&kind, &raw);
+        }
         if self.context.is_node(src) {
             self.context.merge_read_messages(src);
             if !self.types.contains(&*kind)
@@ -246,6 +251,7 @@ impl RulesMonitor {
         let RuleStatus {
             rule,
             checked_count: tested,
+            fields,
             anomalies: violations,
             unknown_reason: inconclusive_reason,
         } = status;
@@ -269,8 +275,12 @@ impl RulesMonitor {
                 types.join(", ")
             )
         };
-        let result = match inconclusive_reason.or_else(|| (!is_tested).then(not_tested)) {
-            Some(reason) if violations.is_empty() => CheckResult::unknown(name, reason),
+        let gap = fields
+            .describe_gap()
+            .or_else(|| (!is_tested).then(not_tested));
+        let result = match (inconclusive_reason, gap) {
+            (Some(reason), _) if violations.is_empty() => CheckResult::unknown(name, reason),
+            (_, Some(gap)) if violations.is_empty() => CheckResult::untested(name, gap),
             _ => violations.into_result(name, &format!("{}.", rule.title)),
         };
         result.with_stat("messages", tested)

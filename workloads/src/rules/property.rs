@@ -6,6 +6,7 @@ use rustc_hash::FxHashMap;
 use serde_json::Value;
 
 use super::context::RuleContext;
+use super::field_coverage::FieldCoverage;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::rule::Rule;
 use crate::syntax::pattern::{Bindings, VarName};
@@ -39,6 +40,7 @@ pub(super) struct RuleStatus {
     pub(super) rule: &'static Rule,
     /// The number of times that the rule could have been violated.
     pub(super) checked_count: u64,
+    pub(super) fields: FieldCoverage,
     pub(super) anomalies: AnomalyCollector,
     /// The reason that the result is unknown, if it is.
     pub(super) unknown_reason: Option<String>,
