@@ -19,6 +19,7 @@ use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 
 mod adapter;
 pub(crate) mod availability;
+mod coverage;
 mod deadline;
 mod guarantee;
 mod limits;
@@ -52,6 +53,7 @@ pub struct RunChecks {
     availability: Option<PanicGuard>,
     rules: PanicGuard<Vec<CheckResult>>,
     scenario: ScenarioResults,
+    coverage: coverage::Coverage,
     adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<SideChannelResult>>,
     causes: Option<CauseAnalyzer>,
@@ -69,6 +71,7 @@ pub struct RunReport {
     /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
     /// `availability` if it failed or was requested, and `limits` if any were set. A run over TCP
     /// starts with `start` and `crash`. The `[[check]]` tables of a scenario follow `crash`.
+    /// `coverage` comes last.
     pub checks: Vec<CheckResult>,
     /// Counts and latencies.
     pub stats: Stats,
@@ -124,6 +127,7 @@ impl RunChecks {
             availability: availability::new_monitor(workload, options).map(PanicGuard::new),
             rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, all_ids))),
             scenario: ScenarioResults::new(scenario),
+            coverage: coverage::Coverage::new(scenario, options, layout),
             adapters: adapter::AdapterMonitor::new(scenario, layout),
             side_channel: SideChannelMonitor::new(workload, all_ids)
                 .filter(|_| can_track_values && options.is_check_enabled(SIDE_CHANNEL))
@@ -140,6 +144,7 @@ impl RunChecks {
     /// Passes the next event to all checks.
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
+        self.coverage.on_event(event);
         if self.adapters.as_mut().is_some_and(|it| !it.on_event(event)) {
             return;
         }
@@ -203,7 +208,9 @@ impl RunChecks {
                 .with_category(category)
         };
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
-        checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
+        let rules = self.rules.finish().unwrap_or_else(|unknown| vec![unknown]);
+        let matched_rules = RulesMonitor::matched_rules(&rules);
+        checks.extend(rules);
         let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
         let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
         checks.extend(self.side_channel.and_then(|monitor| {
@@ -244,8 +251,10 @@ impl RunChecks {
             .rposition(is_leading)
             .map_or(0, |last| last + 1);
         checks.splice(at..at, self.scenario.results());
-        if let Some(adapters) = self.adapters {
-            adapters.complete(&mut checks);
+        let coverage = self.coverage.finish(&stats, &matched_rules, &checks);
+        match self.adapters {
+            Some(adapters) => adapters.complete(&mut checks, coverage),
+            None => checks.extend(coverage),
         }
         self.scenario.explain(&mut checks);
         RunReport { checks, stats }

@@ -378,9 +378,10 @@ impl Monitor for ProgressCheck {
                 (AnomalyCollector::new(), unknown_reason.or(unacknowledged));
         }
         match unknown_reason {
-            Some(unknown_reason) if anomalies.is_empty() => {
-                CheckResult::unknown(Self::NAME, unknown_reason)
-            }
+            Some(unknown_reason) if anomalies.is_empty() => CheckResult {
+                is_untested: !self.is_interrupted,
+                ..CheckResult::unknown(Self::NAME, unknown_reason)
+            },
             _ => anomalies.into_result(Self::NAME, "Every node started and kept responding."),
         }
     }

@@ -28,6 +28,9 @@ use crate::monitor::Monitor;
 /// The maximum number of message types to list when a rule was not tested.
 const MAX_TYPES: usize = 20;
 
+/// The statistic that counts the messages to which a rule applied.
+const MATCHES_STAT: &str = "messages";
+
 /// The monitor that checks all message rules of a workload.
 pub(crate) struct RulesMonitor {
     rules: Vec<(&'static str, Box<dyn Property>, RuleStatus)>,
@@ -97,6 +100,17 @@ impl RulesMonitor {
             types: BTreeSet::new(),
             is_interrupted: false,
         }
+    }
+
+    /// Returns the names of the rules that applied to a message, given the results of all rules.
+    pub(crate) fn matched_rules(results: &[CheckResult]) -> Vec<String> {
+        let has_matched =
+            |it: &&CheckResult| it.stats.get(MATCHES_STAT).is_some_and(|count| count != 0);
+        results
+            .iter()
+            .filter(has_matched)
+            .map(|it| it.name.clone())
+            .collect()
     }
 
     /// Returns the scope in which a request's `msg_id` is unique. Nodes may number their requests
@@ -283,7 +297,7 @@ impl RulesMonitor {
             (_, Some(gap)) if violations.is_empty() => CheckResult::untested(name, gap),
             _ => violations.into_result(name, &format!("{}.", rule.title)),
         };
-        result.with_stat("messages", tested)
+        result.with_stat(MATCHES_STAT, tested)
     }
 }
 

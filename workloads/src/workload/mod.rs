@@ -24,13 +24,15 @@ use variant::VariantTables;
 pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
 
 /// The names of the checks that are available for every workload.
-pub(crate) const COMMON_CHECKS: [&str; 6] = [
+pub(crate) const COMMON_CHECKS: [&str; 8] = [
     "protocol",
     "crash",
     "progress",
     "side-channel",
     "availability",
     "limits",
+    "coverage",
+    "simulation",
 ];
 
 /// A workload, as parsed from its file.
@@ -241,6 +243,9 @@ pub struct Requirement {
 
 /// The error code of a transaction that was aborted because of a conflict.
 pub(crate) const TXN_CONFLICT: i64 = 30;
+
+/// The error code with which a program declines an optional request.
+pub(crate) const NOT_SUPPORTED: i64 = 10;
 
 /// The requests that nodes must complete, as set by `[availability]` in a workload file.
 #[derive(Debug, Clone, Default, PartialEq)]

@@ -225,6 +225,7 @@ impl Monitor for RaftMonitor {
         let followers = rules.membership.min_quorum().saturating_sub(1);
         let end = end.or_else(|| rules.writes.violation(followers).map(Ok));
         let result = match (end, gap) {
+            (None, Some(reason)) => CheckResult::untested(NAME, reason),
             (Some(Err(reason)), _) | (_, Some(reason)) => CheckResult::unknown(NAME, reason),
             (Some(Ok(mut anomaly)), None) => {
                 anomaly.summary += &self.coverage.unseen_fields_note();

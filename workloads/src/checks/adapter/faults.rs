@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::formatting::{format_list, format_truncated_list, pluralize};
+use checker::formatting::format_truncated_list;
 use checker::history::Operation;
 
 use crate::event::FaultEvent;
-use crate::options::Fault;
 
 /// Maximum number of faults that an anomaly lists.
 const MAX_LISTED_FAULTS: usize = 3;
@@ -31,10 +30,6 @@ struct FaultWindow {
 }
 
 impl FaultLog {
-    pub(super) fn count(&self) -> usize {
-        self.windows.len()
-    }
-
     pub(super) fn on_fault(&mut self, fault: &FaultEvent) {
         if fault.is_start {
             self.active += 1;
@@ -71,23 +66,6 @@ impl FaultLog {
             self.recovered.insert(invocation.node.clone());
         }
         self.healed_ns.is_none() || self.recovered.contains(&invocation.node)
-    }
-
-    /// Returns a sentence that counts the faults of each kind.
-    pub(super) fn summary(&self) -> String {
-        let describe = |kind: &Fault| {
-            let count = self
-                .windows
-                .iter()
-                .filter(|it| it.start.spec.kind == *kind)
-                .count();
-            (count > 0).then(|| format!("{count} {kind}"))
-        };
-        let kinds: Vec<String> = Fault::ALL.iter().filter_map(describe).collect();
-        match self.count() {
-            0 => "No faults.".to_owned(),
-            count => format!("{} ({}).", pluralize(count, "fault"), format_list(&kinds)),
-        }
     }
 
     /// Describes the first faults that were active between the operations with these indices.

@@ -26,8 +26,6 @@ use outcomes::Outcomes;
 
 /// The name of the check that is `unknown` if the test is broken.
 const SETUP: &str = "setup";
-/// The name of the check that reports what the run exercised.
-const COVERAGE: &str = "coverage";
 /// Maximum number of leaders that the summary lists.
 const MAX_LISTED_LEADERS: usize = 8;
 
@@ -158,10 +156,9 @@ impl AdapterMonitor {
         Some(format!("Not tested: {reason}"))
     }
 
-    fn coverage(&self) -> CheckResult {
-        let (faults, during) = (self.faults.count(), self.faults.ok_during_faults);
-        let during_faults = (faults > 0).then_some(during);
-        let mut sentences = vec![self.faults.summary()];
+    /// Adds the leaders and the errors of the adapters to the result of the `coverage` check.
+    fn extend_coverage(&self, mut result: CheckResult) -> CheckResult {
+        let mut sentences = vec![result.summary];
         let changes = self.leaders.len().checked_sub(1);
         sentences.extend(match changes {
             None => (self.node_count > 1).then(|| "The adapter named no leader.".to_owned()),
@@ -179,25 +176,28 @@ impl AdapterMonitor {
                 pluralize(self.replacements, "adapter restart")
             ));
         }
-        sentences.push(self.outcomes.summary(during_faults));
-        let result = CheckResult::valid(COVERAGE, sentences.join(" "))
-            .with_category(CheckCategory::Setup)
-            .with_stat("faults", faults)
-            .with_stat("ok_during_faults", during)
+        result.summary = sentences.join(" ") + &self.outcomes.describe_errors();
+        let result = result
+            .with_stat("ok_during_faults", self.faults.ok_during_faults)
             .with_stat("adapter_restarts", self.replacements);
         changes.into_iter().fold(result, |result, count| {
             result.with_stat("leader_changes", count)
         })
     }
 
-    /// Adds the results of this monitor to those of the other checks.
-    pub(super) fn complete(self, results: &mut Vec<CheckResult>) {
+    /// Adds the results of this monitor and `coverage` to those of the other checks.
+    pub(super) fn complete(self, results: &mut Vec<CheckResult>, coverage: Option<CheckResult>) {
         if let Some(failure) = self.find_failure(results) {
             // A crash of the server is certain, and may be the reason why the adapter failed.
             results.retain(|check| {
                 check.category == CheckCategory::Crash && !check.anomalies.is_empty()
             });
-            results.push(CheckResult::unknown(SETUP, failure).with_category(CheckCategory::Setup));
+            results.push(CheckResult {
+                // If the cluster formed, heavy faults may be the reason why nothing succeeded.
+                is_untested: self.failure.is_none() && self.has_formed,
+                category: CheckCategory::Setup,
+                ..CheckResult::unknown(SETUP, failure)
+            });
             return;
         }
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
@@ -211,6 +211,6 @@ impl AdapterMonitor {
             0,
             CheckResult::valid(SETUP, summary).with_category(CheckCategory::Setup),
         );
-        results.push(self.coverage());
+        results.extend(coverage.map(|it| self.extend_coverage(it)));
     }
 }

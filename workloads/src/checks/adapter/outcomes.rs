@@ -8,14 +8,13 @@ use serde_json::Value;
 
 use super::has_server_response;
 use crate::client::operations::RequiredOp;
+use crate::workload::NOT_SUPPORTED;
 use crate::workload::Workload;
 
 /// The number of operations from which a pattern in their outcomes counts.
 const MIN_EVIDENCE: u64 = 3;
 /// Maximum number of distinct error texts that are kept for one request type.
 const MAX_ERROR_TEXTS: usize = 100;
-/// The error code with which an adapter declines an optional request.
-const NOT_SUPPORTED: i64 = 10;
 
 /// The outcomes of all operations of a run.
 pub(super) struct Outcomes {
@@ -143,13 +142,11 @@ impl Outcomes {
         in_function.or_else(in_types).or_else(in_final_phase)
     }
 
-    /// Returns sentences that count the operations, given the number that succeeded during faults.
-    pub(super) fn summary(&self, during_faults: Option<u64>) -> String {
+    /// Returns sentences about declined requests and frequent errors, each with a leading space.
+    pub(super) fn describe_errors(&self) -> String {
         let all = || self.by_function.iter();
         let sum = |count: fn(&Tally) -> u64| all().map(|(_, tally)| count(tally)).sum::<u64>();
-        let (ok, total) = (sum(|it| it.ok), sum(|it| it.total - it.declined));
-        let during = during_faults.map_or_else(String::new, |it| format!(", {it} during faults"));
-        let mut text = format!("{ok} of {total} operations succeeded{during}.");
+        let (total, mut text) = (sum(|it| it.total - it.declined), String::new());
         let (declined, used): (Vec<_>, Vec<_>) =
             all().partition(|(_, it)| it.declined > 0 && it.answered == 0);
         if !declined.is_empty() {

@@ -9,16 +9,11 @@ use checker::report::{Anomaly, CheckResult, Score, Step};
 use crate::event::{CheckEvent, Event, NodeEventKind};
 use crate::workload::scenario::{Check, Scenario};
 
-/// Name of the check that is added when a planned fault never started.
-const FAULTS_CHECK: &str = "faults";
-
 /// Collects the outcomes that the engine reports for the checks of a scenario.
 pub(super) struct ScenarioResults {
     scenario: &'static Scenario,
     /// Each outcome, with the process that the check is about.
     outcomes: Vec<(CheckEvent, Arc<str>)>,
-    /// The description of the faults that never started, if there are any.
-    unstarted_faults: Option<String>,
 }
 
 impl ScenarioResults {
@@ -26,38 +21,27 @@ impl ScenarioResults {
         Self {
             scenario,
             outcomes: Vec::new(),
-            unstarted_faults: None,
         }
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        let Event::Node(event) = event else { return };
-        match &event.kind {
-            NodeEventKind::Checked(outcome) => self
-                .outcomes
-                .push(((**outcome).clone(), event.node.clone())),
-            NodeEventKind::FaultsNotStarted { .. } => {
-                self.unstarted_faults = Some(event.describe());
-            }
-            _ => {}
+        if let Event::Node(event) = event
+            && let NodeEventKind::Checked(outcome) = &event.kind
+        {
+            self.outcomes
+                .push(((**outcome).clone(), event.node.clone()));
         }
     }
 
-    /// Returns the results of the `[[check]]` tables, after the report of any faults that never
-    /// started.
+    /// Returns the results of the `[[check]]` tables.
     pub(super) fn results(&self) -> impl Iterator<Item = CheckResult> {
         let outcome = |index| {
             self.outcomes
                 .iter()
                 .find(|outcome| outcome.0.index == index)
         };
-        let faults = self
-            .unstarted_faults
-            .as_ref()
-            .map(|it| CheckResult::unknown(FAULTS_CHECK, it));
         let checks = self.scenario.checks.iter().enumerate();
-        let checks = checks.map(move |(index, check)| to_result(check, outcome(index)));
-        faults.into_iter().chain(checks)
+        checks.map(move |(index, check)| to_result(check, outcome(index)))
     }
 
     /// Adds the texts of the `[explain]` table to the anomalies in `results`.

@@ -1,0 +1,121 @@
+//! The `coverage` check, which reports what a run exercised. It keeps a run from passing if none of
+//! its faults took effect, or if almost none of its operations succeeded.
+//!
+//! A rule or a model that had nothing to examine reports that itself, as an untested check.
+
+mod faults;
+
+use checker::Verdict;
+use checker::formatting::format_list;
+use checker::history::Operation;
+use checker::report::{CheckCategory, CheckResult};
+
+use super::Stats;
+use crate::event::{Event, NodeEventKind};
+use crate::options::RunOptions;
+use crate::workload::scenario::{Layout, Scenario};
+use crate::workload::{AvailabilityRule, NOT_SUPPORTED, TXN_CONFLICT};
+use faults::FaultCoverage;
+
+const NAME: &str = "coverage";
+
+/// A run must complete this percentage of its operations, or else [`ENOUGH_OPS`] of them.
+const MIN_COMPLETED_PERCENT: u64 = 10;
+
+/// The number of completed operations that make a test, however many others failed.
+const ENOUGH_OPS: u64 = 100;
+
+/// Observes the faults and the operations of a run, in `O(log n)` time per event.
+pub(super) struct Coverage {
+    faults: FaultCoverage,
+    needs_faults: bool,
+    /// The description of the scheduled faults that never started, if there are any.
+    unstarted_faults: Option<String>,
+    rule: &'static AvailabilityRule,
+    /// The operations before the final phase, whose retries would distort the ratio.
+    attempted: u64,
+    /// Those that succeeded, or were refused because of the data.
+    completed: u64,
+}
+
+impl Coverage {
+    pub(super) fn new(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> Self {
+        Self {
+            faults: FaultCoverage::new(layout),
+            // With `power_at_sync = 0`, syncs are only counted.
+            needs_faults: !options.nemesis.is_empty() || options.power_at_sync > Some(0),
+            unstarted_faults: None,
+            rule: &scenario.workload.availability,
+            attempted: 0,
+            completed: 0,
+        }
+    }
+
+    pub(super) fn on_event(&mut self, event: &Event) {
+        self.faults.on_event(event);
+        match event {
+            Event::Complete(op) if !op.invocation.is_final => self.on_complete(op),
+            // `shrink` can remove scheduled faults, so only the events show whether there are any.
+            Event::Fault(fault) => self.needs_faults |= !fault.spec.is_final,
+            Event::Node(it) if matches!(it.kind, NodeEventKind::FaultsNotStarted { .. }) => {
+                self.unstarted_faults = Some(it.describe());
+            }
+            _ => {}
+        }
+    }
+
+    fn on_complete(&mut self, op: &Operation) {
+        let code = op.completion.error.as_ref().and_then(|error| error.code);
+        self.attempted += u64::from(code != Some(NOT_SUPPORTED));
+        self.completed += u64::from(self.rule.is_completed(op) && code != Some(TXN_CONFLICT));
+    }
+
+    /// Returns the reason why the run tested too little, with a remedy.
+    fn find_gap(&self) -> Option<String> {
+        let (completed, attempted) = (self.completed, self.attempted);
+        if completed < ENOUGH_OPS && 100 * completed < MIN_COMPLETED_PERCENT * attempted {
+            let remedy = match self.needs_faults {
+                true => "Inject fewer or shorter faults, so that the nodes have time to recover",
+                false => "The errors are in the run's history.jsonl",
+            };
+            return Some(format!(
+                "Not tested: only {completed} of {attempted} operations completed, expected at \
+                 least {MIN_COMPLETED_PERCENT}%. {remedy}."
+            ));
+        }
+        let gap = self.faults.find_gap().filter(|_| self.needs_faults)?;
+        Some(format!("Not tested: {gap}"))
+    }
+
+    /// Returns the result, given those of the `other` checks and the names of the rules that
+    /// matched a message. Returns `None` for a gap that the failure of another check explains.
+    pub(super) fn finish(
+        self,
+        stats: &Stats,
+        matched_rules: &[String],
+        others: &[CheckResult],
+    ) -> Option<CheckResult> {
+        let result = match (&self.unstarted_faults, self.find_gap()) {
+            (Some(reason), _) => CheckResult::untested(NAME, reason),
+            (_, Some(_)) if others.iter().any(|it| it.verdict != Verdict::Valid) => return None,
+            (_, Some(reason)) => CheckResult::untested(NAME, reason),
+            (None, None) => CheckResult::valid(NAME, self.summary(stats, matched_rules)),
+        };
+        let faults: usize = self.faults.counts().values().sum();
+        let result = result.with_category(CheckCategory::Setup);
+        Some(result.with_stat("faults", faults))
+    }
+
+    fn summary(&self, stats: &Stats, matched_rules: &[String]) -> String {
+        let ops = stats.by_f.iter();
+        let ops = Vec::from_iter(ops.map(|(f, it)| format!("{} of {} {f}", it.ok, it.invoked)));
+        let mut text = self.faults.summary();
+        if !ops.is_empty() {
+            text += &format!(" {} operations succeeded.", format_list(&ops));
+        }
+        if !matched_rules.is_empty() {
+            text += &format!(" Rules that matched: {}.", format_list(matched_rules));
+        }
+        text
+    }
+}
