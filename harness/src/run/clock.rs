@@ -1,9 +1,13 @@
 //! Selects virtual or real time for a run, based on the request and on what the machine supports.
 
+use std::collections::BTreeMap;
+
+use checker::formatting::format_truncated_list;
+use checker::report::{CheckCategory, CheckResult};
 use clap::ValueEnum;
 use results::document::{DeterminismLevel, TimeMode};
 use serde::{Deserialize, Serialize};
-use vtime::{Settings, World};
+use vtime::{Impact, Settings, World};
 use workloads::Scenario;
 
 use super::RunError;
@@ -12,6 +16,9 @@ use crate::plan::Plan;
 /// The warning for a cluster in real time.
 const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
                               machine's network to bypass faults and reach other runs";
+
+/// The name of the check that reports a limit of the simulation.
+pub(super) const SIMULATION_CHECK_NAME: &str = "simulation";
 
 /// The requested clock for a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
@@ -40,6 +47,8 @@ pub(super) struct Reproducibility {
     pub(super) level: DeterminismLevel,
     pub(super) level_reasons: Vec<String>,
     pub(super) warnings: Vec<String>,
+    /// The limits of the simulation that may have hidden a failure.
+    blind_spots: Vec<String>,
     pub(super) virtual_s: Option<f64>,
 }
 
@@ -83,27 +92,14 @@ impl Reproducibility {
             level: DeterminismLevel::Real,
             level_reasons: vec![reason],
             warnings: Vec::from_iter(plan.layout.has_network.then(|| WEAK_ISOLATION.to_owned())),
+            blind_spots: Vec::new(),
             virtual_s: None,
         }
     }
 
     /// Describes a virtual-time run, using the diagnostics that `world` collected.
     pub(super) fn for_virtual_time(world: &World, plan: &Plan) -> Self {
-        let (nondeterministic, others): (Vec<_>, Vec<_>) = world
-            .diagnostics()
-            .iter()
-            .partition(|diagnostic| diagnostic.is_nondeterministic);
-        let describe = |diagnostic: &vtime::Diagnostic| {
-            let node_id = diagnostic.node.and_then(|node| plan.layout.ids.get(node));
-            let times = match diagnostic.count {
-                1 => String::new(),
-                n => format!(" ({n} times)"),
-            };
-            match node_id {
-                Some(id) => format!("{id}: {}{times}", diagnostic.message),
-                None => format!("{}{times}", diagnostic.message),
-            }
-        };
+        let describe = |impact| describe_diagnostics(world, plan, impact);
         Self {
             mode: TimeMode::Virtual,
             level: match world.determinism() {
@@ -111,9 +107,44 @@ impl Reproducibility {
                 vtime::Determinism::Virtual => DeterminismLevel::Virtual,
                 vtime::Determinism::Real => DeterminismLevel::Real,
             },
-            level_reasons: nondeterministic.iter().map(describe).collect(),
-            warnings: others.iter().map(describe).collect(),
+            level_reasons: describe(Impact::Nondeterminism),
+            warnings: describe(Impact::Difference),
+            blind_spots: describe(Impact::BlindSpot),
             virtual_s: Some(world.now_ns() as f64 / 1e9),
         }
     }
+
+    /// Returns a check that keeps the run from passing, if the simulation had a blind spot.
+    pub(super) fn simulation_check(&self) -> Option<CheckResult> {
+        let more = match self.blind_spots.len() {
+            0 | 1 => String::new(),
+            count => format!(" ({} more like this)", count - 1),
+        };
+        let summary = format!(
+            "Not tested on {}{more}. A missing sync would go unnoticed. Configure the program to \
+             avoid this, or use the fault kill instead of power.",
+            self.blind_spots.first()?
+        );
+        Some(
+            CheckResult::unknown(SIMULATION_CHECK_NAME, summary)
+                .with_category(CheckCategory::Setup),
+        )
+    }
+}
+
+/// Formats each distinct diagnostic of this impact once, with the nodes that it applies to.
+fn describe_diagnostics(world: &World, plan: &Plan, impact: Impact) -> Vec<String> {
+    let mut nodes_by_message: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for diagnostic in world.diagnostics().iter().filter(|it| it.impact == impact) {
+        let id = diagnostic.node.and_then(|node| plan.layout.ids.get(node));
+        nodes_by_message
+            .entry(diagnostic.message)
+            .or_default()
+            .extend(id.cloned());
+    }
+    let describe = |(message, nodes): (String, Vec<String>)| match nodes.is_empty() {
+        true => message,
+        false => format!("{}: {message}", format_truncated_list(nodes.into_iter(), 3)),
+    };
+    nodes_by_message.into_iter().map(describe).collect()
 }

@@ -36,13 +36,14 @@ pub(super) fn write_verdict(
     run: FinishedRun,
 ) -> VerdictDocument {
     let EngineOutcome {
-        report,
+        mut report,
         milestones,
         exceeded_limit: limit,
         traffic,
         syncs,
         ..
     } = run.outcome;
+    report.checks.extend(run.reproducibility.simulation_check());
     let limit = limit.map(StopReason::Limit);
     let cause = run.stop_reason.as_ref().or(limit.as_ref());
     let base = base_verdict(directory, report.checks, run.recording, cause);

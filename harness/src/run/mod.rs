@@ -58,7 +58,7 @@ pub use describe::DescribedLine;
 use host::Host;
 pub use journal_diff::{Comparison, Divergence, compare_journals};
 pub use recheck::recheck;
-pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, depends_on_other_runs, with_check};
+pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, is_independent_of_events, with_check};
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]

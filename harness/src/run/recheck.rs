@@ -6,7 +6,7 @@ use results::run_dir::{EventReader, EvidenceQuery, RunDirError};
 use workloads::checks::RunChecks;
 use workloads::resolve_scenario;
 
-use super::{RunError, depends_on_other_runs};
+use super::{RunError, is_independent_of_events};
 use crate::run::recorded_run::RecordedRun;
 use crate::supervisor::custom_model;
 
@@ -37,7 +37,7 @@ pub fn recheck(
     let copied = verdict
         .checks
         .iter()
-        .filter(|check| depends_on_other_runs(check));
+        .filter(|check| is_independent_of_events(check));
     check_results.extend(copied.cloned());
     updated_verdict(recorded, verdict, check_results).map_err(RunError::Directory)
 }

@@ -8,6 +8,7 @@ use results::document::{DeterminismLevel, TimeMode};
 use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
+use super::clock::SIMULATION_CHECK_NAME;
 use super::diff_summary::format_summary;
 use super::{ClockMode, RunError, RunLocation, run_plan, test_command};
 use crate::driver::cancellation::Cancellation;
@@ -21,9 +22,15 @@ const REPLAY_CHECK_NAME: &str = "replay";
 /// The name of the check that summarizes a crash-point sweep.
 pub(crate) const CRASH_POINTS_CHECK_NAME: &str = "crash-points";
 
-/// Returns whether a check describes other runs, so that the run's own events cannot reproduce it.
-pub(crate) fn depends_on_other_runs(check: &CheckResult) -> bool {
-    [REPLAY_CHECK_NAME, CRASH_POINTS_CHECK_NAME].contains(&check.name.as_str())
+/// Returns whether a check describes other runs or the simulation, so that the run's own events
+/// cannot reproduce it.
+pub(crate) fn is_independent_of_events(check: &CheckResult) -> bool {
+    [
+        SIMULATION_CHECK_NAME,
+        REPLAY_CHECK_NAME,
+        CRASH_POINTS_CHECK_NAME,
+    ]
+    .contains(&check.name.as_str())
 }
 
 /// Executes `plan` a second time, and adds a `replay` check to the verdict of the first run.

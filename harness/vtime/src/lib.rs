@@ -56,7 +56,7 @@ pub use command::{
     ClockSkew, Command, Error, Event, EventKind, ExitStatus, LostChange, Progress,
     SchedulingPolicy, Settings, TimeNs,
 };
-pub use model::determinism::{Determinism, Diagnostic, Diagnostics};
+pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
 pub use socket::{ConnectError, ConnectionId, End, Host, Side, SocketCommand, SocketEvent};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.

@@ -15,7 +15,7 @@ use crate::batch::executor::Executor;
 use crate::batch::store::now;
 use crate::explore::replay::{ReplayContext, RetestOutcome, is_reproduced};
 use crate::run::recorded_run::RecordedRun;
-use crate::run::{ClockMode, Comparison, depends_on_other_runs};
+use crate::run::{ClockMode, Comparison, is_independent_of_events};
 use crate::supervisor::Program;
 
 /// The result of a replay.
@@ -111,7 +111,10 @@ fn replay_context(
 /// Summarizes a verdict by its checks and anomaly types, excluding those about other runs.
 /// Explanations are omitted, so that a run still replays after their wording changes.
 fn summarize_verdict(verdict: &VerdictDocument) -> String {
-    let checks = verdict.checks.iter().filter(|c| !depends_on_other_runs(c));
+    let checks = verdict
+        .checks
+        .iter()
+        .filter(|c| !is_independent_of_events(c));
     let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
     let describe = |check: &CheckResult| {
         let kinds: BTreeSet<&str> = check
@@ -137,6 +140,10 @@ fn collect_warnings(recorded: Option<&VerdictDocument>, replayed: &VerdictDocume
                 warnings.push(warning.clone());
             }
         }
+    }
+    if vtime::probe().is_ok_and(|host| !host.can_hide_hardware_rng) {
+        let warning = "RDRAND cannot be disabled on this CPU, so programs that use it diverge";
+        warnings.push(warning.to_owned());
     }
     warnings
 }

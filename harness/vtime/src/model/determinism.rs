@@ -41,26 +41,42 @@ pub struct Diagnostic {
     pub message: String,
     /// The number of occurrences.
     pub count: u64,
-    /// Whether this is a possible source of nondeterminism.
-    pub is_nondeterministic: bool,
+    /// The consequence for the result of the run.
+    pub impact: Impact,
+}
+
+/// The consequence of a diagnostic for the result of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Impact {
+    /// The program may behave differently than on Linux, which can explain a failure.
+    Difference,
+    /// A replay may differ.
+    Nondeterminism,
+    /// A power loss kept changes that a real one could have lost, which can hide a failure.
+    BlindSpot,
 }
 
 /// A collection of diagnostics, deduplicated and counted by node and message.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
-    /// Maps `(node, message)` to `(count, is_nondeterministic)`.
-    entries: BTreeMap<(Option<usize>, String), (u64, bool)>,
+    /// Maps `(node, message)` to `(count, impact)`.
+    entries: BTreeMap<(Option<usize>, String), (u64, Impact)>,
 }
 
 impl Diagnostics {
     /// Records a possible source of nondeterminism.
     pub fn record_nondeterminism(&mut self, node: Option<usize>, message: impl Into<String>) {
-        self.add(node, message.into(), true);
+        self.add(node, message.into(), Impact::Nondeterminism);
     }
 
-    /// Records a diagnostic that does not affect the determinism level.
+    /// Records a difference from Linux that does not affect the determinism level.
     pub fn record_note(&mut self, node: Option<usize>, message: impl Into<String>) {
-        self.add(node, message.into(), false);
+        self.add(node, message.into(), Impact::Difference);
+    }
+
+    /// Records a limit of the simulation that may have hidden a failure.
+    pub fn record_blind_spot(&mut self, node: usize, message: impl Into<String>) {
+        self.add(Some(node), message.into(), Impact::BlindSpot);
     }
 
     /// Returns [`Determinism::Exact`], or `Determinism::Virtual` if any nondeterminism was
@@ -70,7 +86,7 @@ impl Diagnostics {
         if self
             .entries
             .values()
-            .any(|&(_, is_nondeterministic)| is_nondeterministic)
+            .any(|&(_, impact)| impact == Impact::Nondeterminism)
         {
             Determinism::Virtual
         } else {
@@ -80,22 +96,19 @@ impl Diagnostics {
 
     /// Returns all diagnostics, sorted by node and message.
     pub fn iter(&self) -> impl Iterator<Item = Diagnostic> + '_ {
-        self.entries.iter().map(
-            |((node, message), &(count, is_nondeterministic))| Diagnostic {
+        self.entries
+            .iter()
+            .map(|((node, message), &(count, impact))| Diagnostic {
                 node: *node,
                 message: message.clone(),
                 count,
-                is_nondeterministic,
-            },
-        )
+                impact,
+            })
     }
 
-    fn add(&mut self, node: Option<usize>, message: String, is_nondeterministic: bool) {
-        tracing::debug!(node, is_nondeterministic, "{message}");
-        let entry = self
-            .entries
-            .entry((node, message))
-            .or_insert((0, is_nondeterministic));
+    fn add(&mut self, node: Option<usize>, message: String, impact: Impact) {
+        tracing::debug!(node, ?impact, "{message}");
+        let entry = self.entries.entry((node, message)).or_insert((0, impact));
         entry.0 += 1;
     }
 }
@@ -114,7 +127,7 @@ mod tests {
         assert_eq!(diagnostics.determinism(), Determinism::Virtual);
         let spins = diagnostics
             .iter()
-            .find(|r| r.is_nondeterministic)
+            .find(|r| r.impact == Impact::Nondeterminism)
             .expect("a diagnostic was recorded");
         assert_eq!((spins.node, spins.count), (Some(1), 2));
     }

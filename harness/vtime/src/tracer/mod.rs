@@ -224,6 +224,10 @@ impl World {
                 leftover.display()
             );
             self.diagnostics.record_nondeterminism(Some(node), reason);
+            if self.settings.simulates_disks {
+                let reason = "a power loss cannot undo writes outside the working directory";
+                self.diagnostics.record_blind_spot(node, reason);
+            }
         }
     }
 

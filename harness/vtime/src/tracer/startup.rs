@@ -282,11 +282,6 @@ impl World {
     fn hide_cpu_features(&mut self, id: ThreadId, injector: &SyscallInjector) {
         if !arch::hide_cpu_entropy(|number, args| injector.syscall(number, args)) {
             self.capabilities.can_hide_hardware_rng = false;
-            self.diagnostics.record_note(
-                None,
-                "RDRAND cannot be disabled on this CPU, so programs that use it are not \
-                 deterministic",
-            );
             let tid = self.thread(id).tid;
             if self.executables.uses_random_device(tid) {
                 let node = self.node_index(id);

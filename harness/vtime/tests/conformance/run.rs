@@ -183,7 +183,7 @@ pub(crate) fn collect_output(world: &World, events: Vec<Event>) -> RunOutput {
     RunOutput {
         events,
         diagnostics: diagnostics().map(|diagnostic| diagnostic.message).collect(),
-        is_nondeterministic: diagnostics().any(|diagnostic| diagnostic.is_nondeterministic),
+        is_nondeterministic: diagnostics().any(|it| it.impact == vtime::Impact::Nondeterminism),
     }
 }
 

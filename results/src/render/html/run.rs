@@ -121,6 +121,7 @@ fn render_checks(run: &VerdictDocument) -> Markup {
         section #checks {
             h2 { "Checks" }
             (table("Checks", &["check", "result", "summary"], Controls::None, rows))
+            @for warning in &run.warnings { p { "Note: " (escape_and_truncate_end(warning, 400)) } }
             p.soft { (facts.join(" · ")) }
         }
     }

@@ -24,6 +24,7 @@ pub fn run_report(run: &VerdictDocument, style: Style) -> String {
             checks_table(run.checks.iter(), None, style),
             render_stats(&run.workload, &run.stats, style)
                 + &render_time_mode(run, style)
+                + &render_notes(run, style)
                 + &sandbox,
             render_footer(run, style),
         ]);
@@ -66,6 +67,7 @@ pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
         ),
         render_stats(&run.workload, &run.stats, style)
             + &render_time_mode(run, style)
+            + &render_notes(run, style)
             + &render_sandbox(&run.confinement, style),
         render_footer(run, style),
     ]);
@@ -79,6 +81,7 @@ pub(super) fn render_cause(run: &VerdictDocument, style: Style) -> String {
         Some(check) => join_sections(vec![
             render_first_anomaly(check, &run.evidence, style),
             render_relevant_stderr(run, style),
+            render_notes(run, style),
         ]),
         None => String::new(),
     }
@@ -93,7 +96,7 @@ pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> 
             .iter()
             .map(|check| render_evidence(check, &run.evidence, style)),
     );
-    parts.push(render_stderr_tails(run, style));
+    parts.extend([render_stderr_tails(run, style), render_notes(run, style)]);
     join_sections(parts)
 }
 
@@ -155,19 +158,18 @@ fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
         (_, None) if run.level_reasons.is_empty() => "Real time".to_owned(),
         (_, None) => format!("Real time: {}", run.level_reasons.join("; ")),
     };
-    // A cluster's warnings concern its network, such as a socket type that is not simulated.
-    let warnings = run.warnings.iter().filter(|_| run.stats.links.is_some());
-    let notes = warnings
-        .take(MAX_NOTES)
-        .map(|warning| format!("Note: {warning}"));
-    let paragraphs = std::iter::once(text).chain(notes);
-    paragraphs
-        .map(|text| format_paragraph(&text, 0, style.columns()))
-        .collect()
+    format_paragraph(&text, 0, style.columns())
 }
 
-/// Maximum number of a cluster's warnings that the report shows.
-const MAX_NOTES: usize = 3;
+/// Lists the differences from real Linux that the programs met. One of them may explain a failure.
+fn render_notes(run: &VerdictDocument, style: Style) -> String {
+    const MAX_NOTES: usize = 5;
+    let shown = run.warnings.iter().take(MAX_NOTES).cloned();
+    let more =
+        (run.warnings.len() > MAX_NOTES).then(|| "verdict.json has more warnings".to_owned());
+    let render = |note| format_paragraph(&format!("Note: {note}"), 0, style.columns());
+    shown.chain(more).map(render).collect()
+}
 
 /// Returns a warning if the run passed without a full sandbox, because the program could have
 /// cheated. Returns an empty string otherwise.

@@ -18,7 +18,7 @@ pub(crate) use file::{Rollback, Survivors, UndoLog};
 
 /// Limit on the memory of a disk's undo logs, and on the bytes that one change may replace. Beyond
 /// it, the file that is being changed becomes durable, as with the kernel's `dirty_bytes`.
-const MAX_UNDO_BYTES: usize = 128 << 20;
+pub(crate) const MAX_UNDO_BYTES: usize = 128 << 20;
 
 /// Limit on the directory changes that can be undone. Each may hold a file descriptor.
 const MAX_DIRECTORY_CHANGES: usize = 64;
@@ -68,6 +68,8 @@ pub(crate) struct Disk<C> {
     pending_syncs: Vec<PendingSync>,
     sync_count: u64,
     next_writeback_ns: TimeNs,
+    /// Whether a change has become durable only because the undo logs were full.
+    pub(crate) has_overflowed: bool,
 }
 
 /// The changes that are at risk in one power loss.
@@ -89,6 +91,7 @@ impl<C> Disk<C> {
             pending_syncs: Vec::new(),
             sync_count: 0,
             next_writeback_ns: WRITEBACK_INTERVAL_NS,
+            has_overflowed: false,
         }
     }
 
@@ -104,6 +107,7 @@ impl<C> Disk<C> {
         let replaced_bytes = range.end.min(len).saturating_sub(range.start);
         let mut log = self.take_file(file).unwrap_or_default();
         log.writers.insert(node);
+        self.has_overflowed |= replaced_bytes > MAX_UNDO_BYTES as u64;
         if replaced_bytes <= MAX_UNDO_BYTES as u64 && log.save(len, range, read).is_ok() {
             self.put_file(file, log);
         }
@@ -118,7 +122,9 @@ impl<C> Disk<C> {
 
     fn put_file(&mut self, file: FileId, log: UndoLog) {
         let bytes = log.memory_bytes();
-        if bytes > 0 && self.memory_bytes + bytes <= MAX_UNDO_BYTES {
+        if self.memory_bytes + bytes > MAX_UNDO_BYTES {
+            self.has_overflowed = true;
+        } else if bytes > 0 {
             self.memory_bytes += bytes;
             self.files.insert(file, log);
         }

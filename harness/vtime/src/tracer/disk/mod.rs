@@ -4,6 +4,7 @@
 //! tracer keeps enough information to undo that. `syscalls::disk` reports each change before the
 //! kernel makes it, and `model::disk` decides what is durable.
 
+mod blind_spot;
 pub(crate) mod entries;
 mod rollback;
 
@@ -21,12 +22,8 @@ use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use crate::model::entropy::Entropy;
 use entries::EntryChange;
 
-/// Stores to a shared mapping cannot be trapped, so the whole file is saved at each of its syncs.
-/// Stores to a file that is larger than this are durable immediately.
-const MAX_MAPPED_BYTES: u64 = 4 << 20;
-
-/// Limit on the mapped files of a disk whose stores can be undone. Each holds a file descriptor.
-const MAX_MAPPED_FILES: usize = 32;
+pub(crate) use blind_spot::BlindSpot;
+use blind_spot::{MAX_MAPPED_BYTES, MAX_MAPPED_FILES};
 
 /// The tracer's state for one disk.
 pub(crate) struct TrackedDisk {
@@ -38,8 +35,10 @@ pub(crate) struct TrackedDisk {
     unconfirmed: Option<(usize, EntryChange)>,
     /// The files that have been written with `O_SYNC` or `O_DSYNC`. They are never rolled back.
     write_through: BTreeSet<FileId>,
-    /// The files that have a writable shared mapping, with the node that mapped them.
-    mapped: BTreeMap<FileId, (usize, File)>,
+    /// The files that have a writable shared mapping, with the node that mapped them and their path.
+    mapped: BTreeMap<FileId, (usize, File, PathBuf)>,
+    /// The changes since the last power loss that the next one cannot undo.
+    pub(crate) blind_spots: BTreeSet<BlindSpot>,
     random: Entropy,
 }
 
@@ -57,6 +56,7 @@ impl World {
                 unconfirmed: None,
                 write_through: BTreeSet::new(),
                 mapped: BTreeMap::new(),
+                blind_spots: BTreeSet::new(),
                 // No process has this stream, because starts are numbered from 1.
                 random: Entropy::new(seed, node, 0, u32::MAX),
             });
@@ -82,9 +82,14 @@ impl World {
             .collect();
         let (disk, mut lost) = (self.disk(node), Vec::new());
         let is_running = |node| running.contains(&node);
-        disk.mapped.retain(|_, (node, _)| is_running(*node));
+        let blind_spots = disk.take_blind_spots();
+        disk.mapped.retain(|_, (node, ..)| is_running(*node));
         let loss = disk.model.lose_power(is_running, &mut disk.random);
         let result = rollback::apply(&root, &loss, &mut disk.random, &mut lost);
+        for blind_spot in blind_spots {
+            self.diagnostics
+                .record_blind_spot(node, blind_spot.to_string());
+        }
         if running.is_empty() {
             // `/dev/shm` is in memory. The directory is missing unless the node has used it.
             let shm = entries::confine(&root, Path::new(NODE_SHM_DIR));
@@ -133,19 +138,40 @@ impl TrackedDisk {
         self.model.take_file(file);
     }
 
-    /// Records that `node` is about to map a file for writing.
-    pub(crate) fn before_mmap(&mut self, node: usize, id: FileId, file: File) {
-        if self.mapped.len() < MAX_MAPPED_FILES && !self.write_through.contains(&id) {
-            self.mapped.insert(id, (node, file));
+    /// Records that the file at `path` is about to be changed without `O_SYNC`.
+    pub(crate) fn before_buffered_write(&mut self, id: FileId, path: &Path) {
+        if self.write_through.contains(&id) {
+            self.blind_spots
+                .insert(BlindSpot::MixedWrites(path.to_owned()));
+        }
+    }
+
+    /// Records that `node` is about to map the file at `path` for writing.
+    pub(crate) fn before_mmap(&mut self, node: usize, id: FileId, file: File, path: PathBuf) {
+        self.before_buffered_write(id, &path);
+        if self.mapped.len() >= MAX_MAPPED_FILES && !self.mapped.contains_key(&id) {
+            self.blind_spots.insert(BlindSpot::TooManyMappings);
+        } else if !self.write_through.contains(&id) {
+            self.mapped.insert(id, (node, file, path));
             self.save_mapped_files(SyncScope::File(id));
         }
     }
 
+    fn take_blind_spots(&mut self) -> BTreeSet<BlindSpot> {
+        let mut all = std::mem::take(&mut self.blind_spots);
+        let has_overflowed = std::mem::take(&mut self.model.has_overflowed);
+        all.extend(has_overflowed.then_some(BlindSpot::UndoLogFull));
+        all
+    }
+
     fn save_mapped_files(&mut self, scope: SyncScope) {
-        for (id, (node, file)) in self.mapped.range(scope.files()) {
+        for (id, (node, file, path)) in self.mapped.range(scope.files()) {
             if let Ok(len @ ..=MAX_MAPPED_BYTES) = file.metadata().map(|it| it.len()) {
                 let read = |offset, block: &mut [u8]| read_block(file, offset, block);
                 self.model.before_write((*node, *id), len, 0..len, read);
+            } else {
+                self.blind_spots
+                    .insert(BlindSpot::LargeMapping(path.clone()));
             }
         }
     }

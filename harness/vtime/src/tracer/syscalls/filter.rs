@@ -189,6 +189,7 @@ pub(super) const TRAPPED_ON_DISKS: &[i64] = &[
     libc::SYS_fsync,
     libc::SYS_fdatasync,
     libc::SYS_msync,
+    libc::SYS_io_submit,
     libc::SYS_sync,
     libc::SYS_syncfs,
     libc::SYS_ftruncate,
@@ -204,6 +205,20 @@ pub(super) const TRAPPED_ON_DISKS: &[i64] = &[
     legacy::SYS_rmdir,
     legacy::SYS_symlink,
     libc::SYS_symlinkat,
+];
+
+/// The socket options that change how a real connection behaves, but are not simulated. Each has
+/// its level, its number and its name in diagnostics. `SO_KEEPALIVE` alone is absent, because it
+/// sends nothing for two hours.
+pub(super) const IGNORED_OPTIONS: [(i32, i32, &str); 4] = [
+    (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE, "TCP keepalive"),
+    (
+        libc::IPPROTO_TCP,
+        libc::TCP_USER_TIMEOUT,
+        "TCP_USER_TIMEOUT",
+    ),
+    (libc::SOL_SOCKET, libc::SO_LINGER, "SO_LINGER"),
+    (libc::SOL_SOCKET, libc::SO_REUSEPORT, "SO_REUSEPORT"),
 ];
 
 /// Returns whether a system call is trapped regardless of its arguments.
@@ -265,19 +280,7 @@ pub(crate) fn build_program(has_hosts: bool, has_disks: bool) -> Vec<sock_filter
             stmt(BPF_LOAD, NR_OFFSET),
         ]);
     }
-    // TCP and IP options, and `SO_REUSEPORT`, succeed without effect. Unix sockets lack them.
-    code.extend([
-        jump(BPF_JEQ, libc::SYS_setsockopt as u32, 0, 9),
-        stmt(BPF_LOAD, ARG1_OFFSET),
-        jump(BPF_JEQ, libc::IPPROTO_IPV6 as u32, 0, 1),
-        stmt(BPF_RET, TRAP),
-        jump(BPF_JEQ, libc::SOL_SOCKET as u32, 1, 0),
-        stmt(BPF_RET, SKIP),
-        stmt(BPF_LOAD, ARG2_OFFSET),
-        jump(BPF_JEQ, libc::SO_REUSEPORT as u32, 0, 1),
-        stmt(BPF_RET, SKIP),
-        stmt(BPF_RET, ALLOW),
-    ]);
+    code.extend(filter_socket_options());
     code.extend([
         jump(BPF_JEQ, libc::SYS_sendto as u32, 1, 0),
         jump(BPF_JEQ, libc::SYS_write as u32, 0, 3),
@@ -306,6 +309,32 @@ fn allow_page_syscalls() -> Vec<sock_filter> {
     }
     code.push(stmt(BPF_LOAD, NR_OFFSET));
     code
+}
+
+/// Returns the BPF instructions for `setsockopt`. They trap IPv6 options and
+/// [`IGNORED_OPTIONS`]. Other TCP and IP options succeed without effect, because Unix sockets lack
+/// them.
+fn filter_socket_options() -> Vec<sock_filter> {
+    let mut code = Vec::new();
+    for (level, option, _) in IGNORED_OPTIONS {
+        code.extend([
+            stmt(BPF_LOAD, ARG1_OFFSET),
+            jump(BPF_JEQ, level as u32, 0, 3),
+            stmt(BPF_LOAD, ARG2_OFFSET),
+            jump(BPF_JEQ, option as u32, 0, 1),
+            stmt(BPF_RET, TRAP),
+        ]);
+    }
+    code.extend([
+        stmt(BPF_LOAD, ARG1_OFFSET),
+        jump(BPF_JEQ, libc::IPPROTO_IPV6 as u32, 0, 1),
+        stmt(BPF_RET, TRAP),
+        jump(BPF_JEQ, libc::SOL_SOCKET as u32, 1, 0),
+        stmt(BPF_RET, SKIP),
+        stmt(BPF_RET, ALLOW),
+    ]);
+    let test = jump(BPF_JEQ, libc::SYS_setsockopt as u32, 0, code.len() as u8);
+    [vec![test], code].concat()
 }
 
 /// Returns the BPF instructions that trap `mmap` for writable shared mappings of files.

@@ -29,7 +29,7 @@ pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction
     let range = match call.number {
         libc::SYS_mmap => {
             let mapped = world.check_resources(File::open(&file.link))?;
-            world.disk(node).before_mmap(node, id, mapped);
+            world.disk(node).before_mmap(node, id, mapped, file.path);
             return None;
         }
         libc::SYS_ftruncate => call.args[1]..u64::MAX,
@@ -39,8 +39,13 @@ pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction
             world.disk(node).set_write_through(id);
             return Some(wait_for_sync(world, call, SyncScope::File(id)));
         }
-        _ if flags & libc::O_APPEND != 0 => 0..0,
-        _ => write_range(call, position)?,
+        _ => {
+            world.disk(node).before_buffered_write(id, &file.path);
+            match flags & libc::O_APPEND {
+                0 => write_range(call, position)?,
+                _ => 0..0,
+            }
+        }
     };
     let file = (file.link.as_path(), &file.metadata);
     world.disk(node).before_write(node, file, range);

@@ -12,7 +12,11 @@ use std::path::{Path, PathBuf};
 use super::{NODE_SHM_DIR, Syscall, SyscallAction, filter};
 use crate::model::disk::SyncScope;
 use crate::tracer::World;
+use crate::tracer::disk::BlindSpot;
 use crate::tracer::state::WaitReason;
+
+/// The unit to which `msync` rounds up its length, on any architecture.
+const MIN_PAGE_BYTES: u64 = 4096;
 
 /// Records the call's effect on the node's disk. Returns `None` if another handler must decide on
 /// the action.
@@ -23,7 +27,12 @@ pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction
     let scope = match call.number {
         libc::SYS_fsync | libc::SYS_fdatasync => OpenFile::find(world, call, call.int_arg(0))
             .map(|file| SyncScope::File(file.metadata.ino())),
-        libc::SYS_msync => (call.int_arg(2) & libc::MS_SYNC != 0).then_some(SyncScope::AllFiles),
+        libc::SYS_msync => msync_scope(world, call),
+        libc::SYS_io_submit => {
+            let node = world.node_index(call.thread);
+            world.disk(node).blind_spots.insert(BlindSpot::AsyncIo);
+            return Some(SyscallAction::PassThrough);
+        }
         libc::SYS_sync | libc::SYS_syncfs => Some(SyncScope::AllFiles),
         _ => {
             names::observe(world, call);
@@ -35,6 +44,38 @@ pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction
         world.set_result(call.thread, 0);
         wait_for_sync(world, call, scope)
     }))
+}
+
+/// Returns the file that an `msync` makes durable, if it waits and the file is on the node's disk.
+fn msync_scope(world: &mut World, call: &Syscall) -> Option<SyncScope> {
+    if call.int_arg(2) & libc::MS_SYNC == 0 {
+        return None;
+    }
+    let maps = fs::read_to_string(format!("/proc/{}/maps", call.memory.0));
+    let maps = world.check_resources(maps)?;
+    let path = path_on_disk(world, call, find_mapped_file(&maps, call.args[0])?)?;
+    let node = world.node_index(call.thread);
+    // The mapping may have been made through a link that has since been removed.
+    let Ok(metadata) = fs::metadata(world.nodes[node].directory.join(&path)) else {
+        return Some(SyncScope::AllFiles);
+    };
+    if call.args[1].div_ceil(MIN_PAGE_BYTES) < metadata.len().div_ceil(MIN_PAGE_BYTES) {
+        world
+            .disk(node)
+            .blind_spots
+            .insert(BlindSpot::PartialMsync(path));
+    }
+    Some(SyncScope::File(metadata.ino()))
+}
+
+/// Returns the file that is mapped at `address`, given the contents of `/proc/PID/maps`.
+fn find_mapped_file(maps: &str, address: u64) -> Option<&Path> {
+    maps.lines().find_map(|line| {
+        let (start, end) = line.split_once(' ')?.0.split_once('-')?;
+        let [start, end] = [start, end].map(|it| u64::from_str_radix(it, 16).ok());
+        let path = Path::new(&line[line.find('/')?..]);
+        (start?..end?).contains(&address).then_some(path)
+    })
 }
 
 /// Returns whether the filter would trap the call even if disks were not simulated.
@@ -64,15 +105,21 @@ fn wait_for_sync(world: &mut World, call: &Syscall, scope: SyncScope) -> Syscall
 struct OpenFile {
     /// The descriptor's link in `/proc`.
     link: PathBuf,
+    /// The path relative to the disk.
+    path: PathBuf,
     metadata: Metadata,
 }
 
 impl OpenFile {
     fn find(world: &World, call: &Syscall, fd: i32) -> Option<Self> {
         let link = PathBuf::from(format!("/proc/{}/fd/{fd}", call.memory.0));
-        path_on_disk(world, call, &fs::read_link(&link).ok()?)?;
+        let path = path_on_disk(world, call, &fs::read_link(&link).ok()?)?;
         let metadata = fs::metadata(&link).ok()?;
-        Some(Self { link, metadata })
+        Some(Self {
+            link,
+            path,
+            metadata,
+        })
     }
 }
 

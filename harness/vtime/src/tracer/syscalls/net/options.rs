@@ -6,6 +6,7 @@ use libc::{IPPROTO_IPV6, IPPROTO_TCP, IPV6_V6ONLY, SOL_SOCKET};
 use super::{NetResult, Target};
 use crate::tracer::World;
 use crate::tracer::network::SocketState;
+use crate::tracer::syscalls::filter::IGNORED_OPTIONS;
 use crate::tracer::syscalls::{Syscall, SyscallAction};
 
 /// The reported maximum segment size, which is that of Ethernet.
@@ -18,6 +19,13 @@ pub(super) fn set(world: &mut World, call: &Syscall, mut target: Target) -> NetR
     if (call.int_arg(1), call.int_arg(2)) == (IPPROTO_IPV6, IPV6_V6ONLY) {
         target.socket.is_v6_only = call.memory.read_u32(call.args[3]).ok_or(libc::EFAULT)? != 0;
         target.save(world);
+    }
+    let mut ignored = IGNORED_OPTIONS.into_iter();
+    if let Some((.., name)) = ignored.find(|it| (it.0, it.1) == (call.int_arg(1), call.int_arg(2)))
+        && call.memory.read_u32(call.args[3]) != Some(0)
+    {
+        let description = format!("setsockopt() for {name}, which virtual time ignores");
+        super::report_unsupported(world, call, &description);
     }
     Ok(SyscallAction::Return(0))
 }

@@ -20,6 +20,8 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let address = (call.args[1], call.args[2] as u32);
     match call.number {
         libc::SYS_accept | libc::SYS_accept4 => reads::handle(world, call),
+        // Kernels differ in whether a Unix socket accepts the trapped options.
+        libc::SYS_setsockopt => SyscallAction::Return(0),
         _ if world.network.hosts.is_empty() => SyscallAction::PassThrough,
         libc::SYS_bind => {
             let result = inject(world, call, call.number, &call.args);
