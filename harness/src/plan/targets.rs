@@ -71,7 +71,7 @@ impl Plan {
             let applies = |target: &&NemesisTarget| match target {
                 NemesisTarget::Node => true,
                 NemesisTarget::Leader => fault.fault.has_target(),
-                NemesisTarget::Sender => fault.fault.has_target() || fault.fault == Fault::Delay,
+                NemesisTarget::Sender => fault.fault.has_target() || fault.fault == Fault::Reorder,
                 NemesisTarget::Client => fault.fault == Fault::Pause,
             };
             let choices = Vec::from_iter(targets.iter().filter(applies));
@@ -116,7 +116,7 @@ impl Plan {
             timeout_ns: interval_ns,
         });
         match fault.fault {
-            Fault::Delay => fault.action = FaultAction::Hold((0, 1)),
+            Fault::Reorder => fault.action = FaultAction::Hold((0, 1)),
             _ => self.retarget(fault, &Victim::Leader, random),
         }
     }

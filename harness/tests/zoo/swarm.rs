@@ -140,7 +140,7 @@ fn kill_follows_the_message_that_triggers_it() {
 #[test]
 fn held_messages_arrive_late_and_replay_from_the_plan() {
     let options = RunOptions {
-        nemesis: vec![Fault::Delay],
+        nemesis: vec![Fault::Reorder],
         nemesis_target: vec![NemesisTarget::Sender],
         ..raft_options()
     };

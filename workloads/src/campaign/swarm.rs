@@ -67,6 +67,10 @@ pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
         without: vec!["availability".to_owned()],
         ..options.clone()
     };
+    // Latencies that vary let messages overtake each other.
+    if !drawn.nemesis.contains(&Fault::Reorder) {
+        drawn.latency_dist = LatencyDist::Constant;
+    }
     let mut between = |low: f64, high: f64| round(low * (high / low).powf(random.next_f64()));
     drawn.rate = between(5.0, 150.0);
     drawn.time_limit = between(4.0, 12.0);

@@ -107,7 +107,7 @@ keyword_enum! {
         /// The node that the adapters report as the leader, or else the one that receives most
         /// messages.
         Leader,
-        /// A node that has just sent a rare kind of message. `delay` holds that message back.
+        /// A node that has just sent a rare kind of message. `reorder` holds that message back.
         Sender,
         /// A random client and its adapter. Applies only to `pause`.
         Client,

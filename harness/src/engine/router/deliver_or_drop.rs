@@ -57,10 +57,25 @@ impl Router {
             } else {
                 0
             };
-            let extra_delay_ns = reorder_ns + duplicate_delay_ns + effect.delay_ms * NS_PER_MS;
+            let mut delay_ns = duplicate_delay_ns + effect.delay_ms * NS_PER_MS;
+            if self.keeps_order {
+                delay_ns += self.wait_for_earlier(link, cx.now_ns + latency_ns + delay_ns, copy);
+            }
+            let extra_delay_ns = delay_ns + reorder_ns;
             arrived += self.send(cx, link, [latency_ns, extra_delay_ns], message);
         }
         arrived
+    }
+
+    /// Returns the delay that keeps a message, which would arrive at `at_ns`, from overtaking an
+    /// earlier one. Later messages wait only for the original, which is `copy` 0.
+    fn wait_for_earlier(&mut self, link: usize, at_ns: TimeNs, copy: usize) -> TimeNs {
+        let last_ns = &mut self.links.get_or_init(link).0.last_delayed_arrival_ns;
+        let wait_ns = last_ns.saturating_sub(at_ns);
+        if copy == 0 {
+            *last_ns = at_ns + wait_ns;
+        }
+        wait_ns
     }
 
     /// Queues one copy of a message. Returns 1 if it arrives at once instead, and otherwise 0.

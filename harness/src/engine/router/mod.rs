@@ -13,6 +13,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use protocol::Service;
+use workloads::options::Fault;
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
 use workloads::scenario::{LinkFault, PROBE_NAME};
@@ -59,6 +60,8 @@ pub(super) struct Router {
     /// immediately, without random sampling.
     is_ideal: bool,
     latency: Latency,
+    /// Whether a message waits for earlier ones that a fault has delayed.
+    keeps_order: bool,
     loss: f64,
     duplicate: f64,
     queued_bytes: usize,
@@ -105,6 +108,8 @@ pub(super) struct Link {
     queue: BinaryHeap<Reverse<QueuedMessage>>,
     /// The arrival time of the most recently sent message, ignoring faults.
     last_arrival_ns: TimeNs,
+    /// The same time including delays, if the router keeps the order.
+    last_delayed_arrival_ns: TimeNs,
 }
 
 /// A message in a link's queue, ordered by arrival time and then by send order.
@@ -163,6 +168,8 @@ impl Router {
                 && options.duplicate == 0.0
                 && plan.faults.is_empty(),
             latency: Latency::from_options(options),
+            keeps_order: !options.nemesis.contains(&Fault::Reorder)
+                && (options.latency.is_none() || options.latency_dist == LatencyDist::Constant),
             loss: options.loss,
             duplicate: options.duplicate,
             queued_bytes: 0,
