@@ -358,11 +358,7 @@ fn sample_one_way_links(nodes: usize, random: &mut RandomStream) -> Vec<(usize, 
 /// Samples the nodes that a fault targets: a minority of the cluster, but at least one node.
 fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
     let max = (nodes.saturating_sub(1) / 2).max(1) as u64;
-    let mut order: Vec<usize> = (0..nodes).collect();
-    random.shuffle(&mut order);
-    order.truncate(random.between(1, max) as usize);
-    order.sort_unstable();
-    order
+    partition::sample_nodes(nodes, random, |it| it.between(1, max) as usize)
 }
 
 #[cfg(test)]

@@ -86,6 +86,19 @@ fn majorities_ring(order: Vec<usize>) -> Sampled {
     (Partition { shape, groups }, cut)
 }
 
+/// Samples some of `nodes` nodes, in ascending order. `count` chooses their number.
+pub(super) fn sample_nodes(
+    nodes: usize,
+    random: &mut RandomStream,
+    count: impl FnOnce(&mut RandomStream) -> usize,
+) -> Vec<usize> {
+    let mut order = Vec::from_iter(0..nodes);
+    random.shuffle(&mut order);
+    order.truncate(count(random));
+    order.sort_unstable();
+    order
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

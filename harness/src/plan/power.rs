@@ -3,6 +3,7 @@
 use workloads::options::Fault;
 use workloads::random::RandomStream;
 
+use super::partition::sample_nodes;
 use super::{FaultAction, Plan, PlannedFault, Trigger};
 
 /// The time for which the nodes stay down after the power loss of `power_at_sync`.
@@ -46,11 +47,8 @@ pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
 
 /// Samples one node, a majority or all nodes, with equal probability.
 pub(super) fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..nodes).collect();
-    random.shuffle(&mut order);
-    order.truncate([1, nodes / 2 + 1, nodes][random.between(0, 2) as usize]);
-    order.sort_unstable();
-    order
+    let sizes = [1, nodes / 2 + 1, nodes];
+    sample_nodes(nodes, random, |it| sizes[it.between(0, 2) as usize])
 }
 
 /// Makes two of three power faults wait for one of the next few syncs of their nodes, which a

@@ -8,6 +8,7 @@ use workloads::random::RandomStream;
 use workloads::scenario::{Transport, Victim};
 
 use super::nemesis::delay_scale;
+use super::partition::sample_nodes;
 use super::{FaultAction, Plan, PlanError, PlannedFault, Trigger, partition};
 
 /// The longest time between a rare message and its fault, at the default `nemesis_delay`.
@@ -48,7 +49,7 @@ impl Plan {
     pub(super) fn aim_faults(&self, faults: &mut [PlannedFault]) -> Result<(), PlanError> {
         let transport = self.layout.transport;
         let is_supported = |target: &&NemesisTarget| match target {
-            NemesisTarget::Node => true,
+            NemesisTarget::Node | NemesisTarget::Majority | NemesisTarget::All => true,
             NemesisTarget::Leader => {
                 matches!(transport, Some(Transport::Stdio | Transport::Adapter))
             }
@@ -68,13 +69,7 @@ impl Plan {
             if awaits_sync && targets.contains(&NemesisTarget::Node) {
                 continue;
             }
-            let applies = |target: &&NemesisTarget| match target {
-                NemesisTarget::Node => true,
-                NemesisTarget::Leader => fault.fault.has_target(),
-                NemesisTarget::Sender => fault.fault.has_target() || fault.fault == Fault::Reorder,
-                NemesisTarget::Client => fault.fault == Fault::Pause,
-            };
-            let choices = Vec::from_iter(targets.iter().filter(applies));
+            let choices = Vec::from_iter(targets.iter().filter(|it| it.applies_to(fault.fault)));
             let target = random
                 .choose(&choices)
                 .map_or(NemesisTarget::Node, |it| **it);
@@ -84,6 +79,8 @@ impl Plan {
                 && random.random_ratio(1, 2);
             match target {
                 NemesisTarget::Node => {}
+                NemesisTarget::Majority => self.retarget(fault, &Victim::Majority, &mut random),
+                NemesisTarget::All => self.retarget(fault, &Victim::All, &mut random),
                 NemesisTarget::Leader => self.retarget(fault, &Victim::Leader, &mut random),
                 NemesisTarget::Client => self.retarget(fault, &adapters, &mut random),
                 NemesisTarget::Sender => self.await_rare_message(fault, &mut random),
@@ -144,6 +141,7 @@ impl Plan {
             Victim::OneOf(hosts) if hosts.len() == 1 => hosts.clone(),
             Victim::OneOf(hosts) => vec![hosts[random.between(0, hosts.len() as u64 - 1) as usize]],
             Victim::Leader => vec![0],
+            Victim::Majority => sample_nodes(count, random, |_| count / 2 + 1),
             Victim::All => (0..count).collect(),
         };
         fault.aim.is_at_leader = *victim == Victim::Leader;

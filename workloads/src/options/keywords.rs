@@ -111,6 +111,24 @@ keyword_enum! {
         Sender,
         /// A random client and its adapter. Applies only to `pause`.
         Client,
+        /// A random majority of the nodes at once. Applies to `kill`, `power`, `pause` and `skew`.
+        Majority,
+        /// All nodes at once. Applies to the same faults as `majority`.
+        All,
+    }
+}
+
+impl NemesisTarget {
+    /// Returns whether `fault` can be aimed at this target.
+    #[must_use]
+    pub fn applies_to(self, fault: Fault) -> bool {
+        match self {
+            Self::Node => true,
+            Self::Leader => fault.has_target(),
+            Self::Sender => fault.has_target() || fault == Fault::Reorder,
+            Self::Client => fault == Fault::Pause,
+            Self::Majority | Self::All => fault.targets_nodes(),
+        }
     }
 }
 

@@ -68,8 +68,8 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "NODES")]
     liveness: Option<Liveness>,
 
-    /// Comma-separated targets of the faults: node, leader, sender (of a rare message) or client
-    /// [default: node]
+    /// Comma-separated targets of the faults: node, leader, sender (of a rare message), client,
+    /// majority or all [default: node]
     #[arg(long, value_name = "TARGETS", value_delimiter = ',')]
     nemesis_target: Option<Vec<NemesisTarget>>,
 

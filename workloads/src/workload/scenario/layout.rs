@@ -141,6 +141,8 @@ pub enum Victim {
     OneOf(Vec<usize>),
     /// The node that is the leader when the fault starts.
     Leader,
+    /// A random majority of the nodes.
+    Majority,
     /// All nodes at once.
     All,
 }
