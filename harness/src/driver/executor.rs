@@ -35,6 +35,9 @@ pub(super) trait NodeBackend {
         Vec::new()
     }
 
+    /// Makes all changes to the nodes' files durable. By default, there are none to lose.
+    fn sync_disks(&mut self) {}
+
     /// Pauses a node's process.
     fn pause(&mut self, node: usize);
 
@@ -147,6 +150,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                     let changes = self.backend.lose_power(node, self.now_ns);
                     losses.push(Input::ChangesLost(node, changes));
                 }
+                Output::SyncDisks => self.backend.sync_disks(),
                 Output::Pause(node) => self.backend.pause(node),
                 Output::Resume(node) => self.backend.resume(node),
                 Output::Skew(node, change) => self.backend.skew(node, change, self.now_ns),

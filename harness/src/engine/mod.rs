@@ -145,6 +145,8 @@ pub enum Output {
     Kill(usize),
     /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
     LosePower(usize),
+    /// Make all changes to the nodes' files durable.
+    SyncDisks,
     /// Suspend a node's process.
     Pause(usize),
     /// Resume a suspended node's process.

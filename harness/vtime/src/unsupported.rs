@@ -78,6 +78,7 @@ impl World {
         fn set_hosts(Vec<Host>);
         fn kill(usize);
         fn lose_power(usize) -> Vec<LostChange>;
+        fn sync_disks();
         fn pause(usize);
         fn resume(usize);
         fn run(&mut Vec<Event>) -> Progress;

@@ -69,6 +69,9 @@ pub struct RunOptions {
     /// 0, syncs are only counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub power_at_sync: Option<u64>,
+    /// Let a power loss also undo the unsynced changes from the first start of the nodes. By
+    /// default, they are durable before the faults begin.
+    pub unsynced_boot: bool,
     /// The network topology that the broadcast workload sends to the nodes.
     pub topology: Topology,
     /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
@@ -135,6 +138,7 @@ impl Default for RunOptions {
             liveness: None,
             nemesis_target: Vec::new(),
             power_at_sync: None,
+            unsynced_boot: false,
             topology: Topology::Grid,
             availability: None,
             key_count: None,

@@ -275,6 +275,10 @@ impl NodeBackend for VirtualBackend<'_> {
         self.world.lose_power(node)
     }
 
+    fn sync_disks(&mut self) {
+        self.world.sync_disks();
+    }
+
     fn pause(&mut self, node: usize) {
         self.world.pause(node);
     }

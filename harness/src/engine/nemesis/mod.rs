@@ -143,6 +143,9 @@ impl<'a> Nemesis<'a> {
 
     /// Schedules the faults whose times count from the start of the main phase, which is now.
     pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
+        if self.plan.can_lose_power() && !self.plan.options.unsynced_boot {
+            cx.outputs.push(Output::SyncDisks);
+        }
         for (id, fault) in self.planned() {
             match fault.trigger {
                 Trigger::MainPhase => cx.schedule_in(fault.begin_ns, Timer::FaultStart(id)),

@@ -66,6 +66,16 @@ impl World {
         disk
     }
 
+    /// Makes all changes so far durable on every disk, at once.
+    pub fn sync_disks(&mut self) {
+        for disk in self.disks.values_mut() {
+            disk.confirm_entry_change();
+            disk.model.has_overflowed = false;
+            disk.model.begin_sync(SyncScope::AllFiles, self.now_ns);
+            disk.save_mapped_files(SyncScope::AllFiles);
+        }
+    }
+
     /// Undoes a seeded part of the unsynced changes in a node's working directory, and returns that
     /// part. The rest becomes durable, so a second call changes nothing.
     ///
