@@ -106,7 +106,12 @@ impl Engine<'_> {
                 self.connections
                     .offer_to_server(cx, &mut self.router, id, is_up);
             }
-            ConnectionEvent::DataDelivered(route) => self.final_checks.on_data_delivered(route),
+            ConnectionEvent::DataDelivered(route @ [from, to]) => {
+                if from != to && from.max(to) < cx.plan.layout.node_count {
+                    self.nemesis.on_delivery(to);
+                }
+                self.final_checks.on_data_delivered(route);
+            }
             ConnectionEvent::ResponseDelivered(route, acknowledged) => {
                 let [from, to] = route.map(|endpoint| cx.name(endpoint));
                 let (link, acknowledged) = ((&*from, &*to), acknowledged.as_deref());

@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use workloads::options::{Fault, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
+use workloads::scenario::Transport;
 use workloads::scenario::{Layout, ScenarioError};
 use workloads::{RunOptions, Scenario, resolve_scenario};
 
@@ -72,6 +73,9 @@ pub enum PlanError {
         /// Number of nodes.
         nodes: usize,
     },
+    /// Duplication was requested for a run whose nodes use only TCP.
+    #[error("`duplicate` has no effect in this run, because TCP discards duplicates. Remove it.")]
+    DuplicatesOverTcp,
     /// Clock skew was requested for a real-time run.
     #[error(
         "`--nemesis skew` requires virtual time, but this run would use real time: {reason}. Remove \
@@ -84,7 +88,7 @@ pub enum PlanError {
     /// Faults were aimed at a target that this kind of run does not have.
     #[error(
         "--nemesis-target {0} does not apply to this run: `sender` needs nodes that use stdin and \
-     stdout, `client` needs an adapter, and `leader` needs either"
+     stdout, and `client` needs an adapter"
     )]
     UnsupportedTarget(NemesisTarget),
     /// `--liveness` was requested for a workload that cannot take a write in its final phase.
@@ -162,6 +166,11 @@ impl Plan {
         drawn.extend(plan.liveness_faults());
         plan.faults.append(&mut drawn);
         plan.faults.sort_by_key(|fault| fault.begin_ns);
+        let has_duplicates = plan.options.duplicate > 0.0
+            || plan.faults.iter().any(|it| it.fault == Fault::Duplicate);
+        if has_duplicates && plan.layout.transport != Some(Transport::Stdio) {
+            return Err(PlanError::DuplicatesOverTcp);
+        }
         Ok(plan)
     }
 

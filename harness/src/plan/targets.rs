@@ -49,12 +49,9 @@ impl Plan {
     pub(super) fn aim_faults(&self, faults: &mut [PlannedFault]) -> Result<(), PlanError> {
         let transport = self.layout.transport;
         let is_supported = |target: &&NemesisTarget| match target {
-            NemesisTarget::Node | NemesisTarget::Majority | NemesisTarget::All => true,
-            NemesisTarget::Leader => {
-                matches!(transport, Some(Transport::Stdio | Transport::Adapter))
-            }
             NemesisTarget::Sender => transport == Some(Transport::Stdio),
             NemesisTarget::Client => transport == Some(Transport::Adapter),
+            _ => true,
         };
         let adapters = Victim::OneOf((0..).map_while(|slot| self.layout.adapter(slot)).collect());
         let targets = &self.options.nemesis_target;

@@ -3,6 +3,7 @@
 use workloads::RunOptions;
 use workloads::campaign::{Calibrator, Timing};
 use workloads::random::Seed;
+use workloads::resolve_scenario;
 
 use super::{ClockMode, RunError, RunLocation, RunRequest, run};
 use crate::driver::cancellation::Cancellation;
@@ -42,7 +43,15 @@ pub async fn calibrate(
         return Ok(None);
     }
     let scratch = tempfile::tempdir().map_err(RunError::Nodes)?;
-    for node_count in NODE_COUNTS {
+    // A scenario may work only with its own number of nodes.
+    let node_counts = match resolve_scenario(options)
+        .map_err(RunError::Workload)?
+        .has_network()
+    {
+        true => &[options.node_count][..],
+        false => &NODE_COUNTS,
+    };
+    for &node_count in node_counts.iter().filter(|it| **it >= NODE_COUNTS[0]) {
         let request = RunRequest {
             program: program.clone(),
             seed: Seed(0),

@@ -18,7 +18,6 @@ use crate::random::Seed;
 use crate::syntax::pattern::raw::one_or_many;
 use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
-use crate::workload::Workload;
 
 /// Maximum number of runs in a campaign.
 const MAX_RUNS: u32 = 10_000_000;
@@ -64,8 +63,7 @@ struct CampaignSection {
     /// Defaults to true. If false, every run uses all of them.
     swarm: Option<bool>,
     /// Whether each run also draws the options that its `[[run]]` omits, including the faults, on
-    /// the time scale of the program. Defaults to true for linearizable workloads if `minutes` is
-    /// set.
+    /// the time scale of the program. Defaults to true if `minutes` is set.
     vary: Option<bool>,
     /// Whether to also test every buggy node from the zoo.
     #[serde(default)]
@@ -322,24 +320,23 @@ impl CampaignFile {
 impl CampaignSection {
     /// Decides whether the runs with these options, from the table `matrix`, draw the others.
     fn to_variant(&self, mut options: RunOptions, matrix: &RunMatrix) -> Variant {
-        let workload = resolve_scenario(&options).ok();
-        let workload = workload
-            .filter(|it| it.text.is_none() && !it.has_network())
-            .map(|it| it.workload);
-        // Exercises such as `lock` depend on their own options.
-        let is_store = |it: &Workload| {
-            it.linearizable_guarantee()
-                .is_some_and(|spec| spec.guarantee.model.is_plain_register())
-        };
-        let by_default =
-            self.minutes.is_some() && self.swarm != Some(false) && workload.is_some_and(is_store);
-        let varies = workload.is_some() && self.vary.unwrap_or(by_default);
-        if varies && !matrix.0.contains_key("nemesis") {
-            options.nemesis = swarm::DEFAULT_FAULTS.to_vec();
-        }
+        let by_default = self.minutes.is_some() && self.swarm != Some(false);
+        let fixed_options = self.vary.unwrap_or(by_default).then(|| {
+            let scenario = resolve_scenario(&options).expect("the matrix has loaded it");
+            let files = [
+                &options.workload_text,
+                &scenario.workload.options.workload_text,
+            ];
+            let in_files = files.into_iter().flatten().flat_map(|it| option_keys(it));
+            let keys = BTreeSet::from_iter(in_files.chain(matrix.0.keys().cloned()));
+            if !keys.contains("nemesis") && options.nemesis.is_empty() {
+                options.nemesis = swarm::default_faults(scenario, options.node_count);
+            }
+            keys
+        });
         Variant {
             options,
-            fixed_options: varies.then(|| matrix.0.keys().cloned().collect()),
+            fixed_options,
             label: String::new(),
         }
     }
@@ -371,6 +368,13 @@ impl CampaignSection {
             };
         }
     }
+}
+
+/// Returns the keys in the `[options]` table of a workload or scenario file.
+fn option_keys(text: &str) -> Vec<String> {
+    let file: toml::Table = text.parse().expect("the file has been loaded");
+    let options = file.get("options").and_then(toml::Value::as_table);
+    Vec::from_iter(options.into_iter().flat_map(|it| it.keys().cloned()))
 }
 
 /// Returns the program of a scenario that names its own commands, and therefore needs no

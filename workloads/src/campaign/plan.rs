@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{Timing, swarm};
-use crate::loader::scenarios::resolve_workload;
+use crate::loader::scenarios::resolve_scenario;
 use crate::options::RunOptions;
 use crate::random::Seed;
 
@@ -68,7 +68,7 @@ pub struct MatrixCell {
     pub control: Option<Verdict>,
     /// Whether to use swarm testing, in which each run enables a random subset of the faults.
     pub swarm_testing: bool,
-    /// If runs also draw their other options: the keys of those that the campaign file sets.
+    /// If runs also draw their other options: the keys of those that the user has set.
     pub fixed_options: Option<BTreeSet<String>>,
     /// The program's timing, to which the drawn options are adapted.
     pub timing: Timing,
@@ -116,12 +116,16 @@ impl MatrixCell {
         };
         // `nemesis` lists the faults to choose from, so it is never fixed.
         let is_fixed = |key: &str| fixed.contains(key) && (key != "nemesis" || !self.swarm_testing);
+        let scenario = resolve_scenario(&options).expect("the campaign has loaded it");
+        if !swarm::accepts_any_load(scenario) {
+            let drawn = swarm::draw_faults(seed, &options, self.timing);
+            return options.overriding(&drawn, is_fixed);
+        }
         let drawn = options.overriding(&swarm::draw_options(seed, &self.options), is_fixed);
         let mut options = self.timing.apply(&drawn, is_fixed);
-        let workload = resolve_workload(&options).ok();
         options
             .liveness
-            .take_if(|_| workload.is_none_or(|it| it.linearizable_guarantee().is_none()));
+            .take_if(|_| scenario.workload.linearizable_guarantee().is_none());
         options
             .nemesis
             .retain(|fault| options.node_count > 1 || fault.targets_nodes());

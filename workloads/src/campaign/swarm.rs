@@ -4,13 +4,18 @@
 //! Testing*, 2012). Times, rates and the number of faults are drawn on logarithmic scales, because
 //! a bug needs the right order of magnitude. `docs/benchmarks.md` has the results on a benchmark.
 
-use super::calibration::round;
+use super::calibration::{Timing, round};
+use crate::checks::maelstrom;
 use crate::options::{Concurrency, Fault, LatencyDist, Liveness, NemesisTarget, RunOptions};
-use crate::random::Seed;
+use crate::random::{RandomStream, Seed};
+use crate::workload::scenario::{Scenario, Transport};
+
+/// The shortest run that leaves time for several elections, at the nominal timing.
+const MIN_TIME_LIMIT_S: f64 = 4.0;
 
 /// The faults of a campaign that lists none. Clock skew is absent, because a correct program may
 /// rely on leases.
-pub(super) const DEFAULT_FAULTS: [Fault; 9] = [
+const DEFAULT_FAULTS: [Fault; 9] = [
     Fault::Partition,
     Fault::Oneway,
     Fault::Loss,
@@ -22,6 +27,25 @@ pub(super) const DEFAULT_FAULTS: [Fault; 9] = [
     Fault::Power,
 ];
 
+/// Returns the default faults that can affect `scenario` if it has `node_count` nodes.
+pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
+    let applies = |fault: &Fault| match fault {
+        Fault::Duplicate if scenario.transport != Some(Transport::Stdio) => false,
+        _ => node_count > 1 || fault.targets_nodes(),
+    };
+    DEFAULT_FAULTS.into_iter().filter(applies).collect()
+}
+
+/// Returns whether `scenario` is known to work with any cluster size, load and timeout. Servers and
+/// exercises such as `lock` depend on their own, so only their faults are drawn.
+pub(super) fn accepts_any_load(scenario: &Scenario) -> bool {
+    let guarantee = scenario.workload.linearizable_guarantee();
+    let is_store = guarantee.is_some_and(|spec| spec.guarantee.model.is_plain_register());
+    (is_store || maelstrom::has_workload(scenario.workload))
+        && scenario.text.is_none()
+        && !scenario.has_network()
+}
+
 /// Returns a random subset of `faults`, in which every size is equally likely. Some bugs appear
 /// only with no fault or with one.
 pub(super) fn draw_subset(seed: Seed, faults: &[Fault]) -> Vec<Fault> {
@@ -30,14 +54,55 @@ pub(super) fn draw_subset(seed: Seed, faults: &[Fault]) -> Vec<Fault> {
     faults.iter().copied().filter(is_on).collect()
 }
 
+/// Draws the faults of a run from `options.nemesis`, with times that are fractions of the run.
+pub(super) fn draw_faults(seed: Seed, options: &RunOptions, timing: Timing) -> RunOptions {
+    let random = &mut seed.stream("swarm/options");
+    let time_limit = match timing.time_scale() {
+        ..=1.0 => options.time_limit,
+        scale => options.time_limit.max(MIN_TIME_LIMIT_S * scale),
+    };
+    let mut nemesis_target = options.nemesis_target.clone();
+    if nemesis_target.is_empty() {
+        nemesis_target.push(NemesisTarget::Node);
+        nemesis_target.extend(draw_group_target(seed));
+    }
+    RunOptions {
+        nemesis: draw_nemesis(random, &options.nemesis),
+        nemesis_target,
+        nemesis_interval: log_uniform(random, time_limit / 40.0, time_limit / 4.0),
+        nemesis_duration: Some(log_uniform(random, time_limit / 200.0, time_limit / 4.0).max(0.01)),
+        time_limit,
+        ..options.clone()
+    }
+}
+
+/// Returns a non-empty subset of `faults`, unless there are none.
+fn draw_nemesis(random: &mut RandomStream, faults: &[Fault]) -> Vec<Fault> {
+    let mut nemesis = faults.to_vec();
+    random.shuffle(&mut nemesis);
+    nemesis.truncate([1, 2, 3, 4, 6, 9][random.below(6) as usize]);
+    nemesis.sort_unstable();
+    nemesis
+}
+
+/// Lets the faults of one run in three also hit a majority or all nodes. Those expose data that is
+/// replicated but not stored. In more runs, they would cost too much of the time with a leader.
+fn draw_group_target(seed: Seed) -> Option<NemesisTarget> {
+    let index = seed.stream("swarm/group").below(6) as usize;
+    [NemesisTarget::Majority, NemesisTarget::All]
+        .get(index)
+        .copied()
+}
+
+fn log_uniform(random: &mut RandomStream, low: f64, high: f64) -> f64 {
+    round(low * (high / low).powf(random.next_f64()))
+}
+
 /// Draws all options of a run, for a program with the nominal timing. `options.nemesis` lists the
 /// faults to choose from.
 pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
     let random = &mut seed.stream("swarm/options");
-    let mut nemesis = options.nemesis.clone();
-    random.shuffle(&mut nemesis);
-    nemesis.truncate([1, 2, 3, 4, 6, 9][random.below(6) as usize]);
-    nemesis.sort_unstable();
+    let nemesis = draw_nemesis(random, &options.nemesis);
     let targets = [
         NemesisTarget::Node,
         NemesisTarget::Leader,
@@ -57,23 +122,28 @@ pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
         concurrency: Concurrency::PerNode(1 << random.below(3)),
         latency_dist: dists[random.below(3) as usize],
         nemesis,
-        nemesis_target: targets.map(|(_, target)| target).collect(),
+        nemesis_target: targets
+            .map(|(_, target)| target)
+            .chain(draw_group_target(seed))
+            .collect(),
         explore: random.random_ratio(1, 4).then(|| 2 << random.below(3)),
         liveness: Some(Liveness::All),
         recovery: 30.0,
         stop_on_violation: true,
-        // Elections under heavy faults and latency delay requests for longer than this check
-        // allows.
-        without: vec!["availability".to_owned()],
         ..options.clone()
     };
+    // Elections under heavy faults and latency delay requests for longer than the workload's
+    // availability rule allows.
+    if options.availability.is_none() {
+        drawn.without.push("availability".to_owned());
+    }
     // Latencies that vary let messages overtake each other.
     if !drawn.nemesis.contains(&Fault::Reorder) {
         drawn.latency_dist = LatencyDist::Constant;
     }
-    let mut between = |low: f64, high: f64| round(low * (high / low).powf(random.next_f64()));
+    let mut between = |low, high| log_uniform(random, low, high);
     drawn.rate = between(5.0, 150.0);
-    drawn.time_limit = between(4.0, 12.0);
+    drawn.time_limit = between(MIN_TIME_LIMIT_S, 12.0);
     drawn.timeout = between(500.0, 2000.0) as u64;
     drawn.latency = Some(between(0.5, 40.0));
     drawn.nemesis_interval = between(0.1, 1.5);

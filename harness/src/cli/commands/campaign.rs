@@ -170,7 +170,12 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
     // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
     let cells = cells.filter(|cell| cell.control.is_none());
-    (args.strictness).apply_all(cells.map(|cell| &mut cell.options))?;
+    args.strictness.apply_all(cells.map(|cell| {
+        if let (Some(fixed), Some(_)) = (&mut cell.fixed_options, args.strictness.recovery) {
+            fixed.insert("recovery".to_owned());
+        }
+        &mut cell.options
+    }))?;
     Ok(plan)
 }
 

@@ -28,7 +28,7 @@ pub(crate) struct Strictness {
     /// Maximum time to wait for the nodes to converge after the last fault, in seconds
     /// [default: 10]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
-    recovery: Option<f64>,
+    pub(crate) recovery: Option<f64>,
 
     /// Comma-separated checks to skip: progress, availability, side-channel, or any of the
     /// workload's own checks.
