@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::anomalies::{AnomalyCount, CellFailure};
+use super::records::RunRecord;
 use super::records::{Cell, Records, Shard};
 
 /// The result of a campaign, as printed by `campaign --format json`.
@@ -48,6 +49,11 @@ pub struct CellResult {
     pub invalid: usize,
     /// The number of inconclusive runs.
     pub unknown: usize,
+    /// The number of runs that exercised too little, if enough others make up for them. Otherwise
+    /// such runs count as inconclusive.
+    pub untested: usize,
+    /// Whether the cell asks for faults, but none of its runs enabled one.
+    pub lacks_faults: bool,
     /// The number of failed runs that did not fail again when retried.
     pub flaky: usize,
     /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
@@ -170,6 +176,8 @@ fn incomplete_reason(
             "Missing or unfinished shards: {}{more}.",
             names.join(", ")
         ))
+    } else if cells.iter().any(|it| it.lacks_faults) {
+        Some("No run enabled the requested faults. Use more seeds, or swarm = false.".to_owned())
     } else {
         (has_undecided_control || cells.iter().any(lacks_runs))
             .then(|| "Some runs are missing.".to_owned())
@@ -207,11 +215,25 @@ fn control_results(cells: &[CellResult]) -> Vec<ControlResult> {
     results.collect()
 }
 
+/// Returns whether at least a tenth of a cell's runs reached a verdict. If the cell asks for faults,
+/// only the runs with faults count. Drawn options leave some runs with nothing to check.
+fn has_enough_coverage<'a>(cell: &Cell, runs: impl Iterator<Item = &'a RunRecord> + Clone) -> bool {
+    let runs = runs.filter(|run| !cell.has_faults || !run.faults.is_empty());
+    let decided = runs.clone().filter(|run| run.verdict != Verdict::Unknown);
+    10 * decided.count() >= runs.count().max(1)
+}
+
 impl CellResult {
     fn from_records(records: &Records, cell_index: usize) -> Self {
         let (manifest, all) = (&records.manifest, records.cell_runs(cell_index));
         let cell = manifest.cells[cell_index].clone();
-        let with_verdict = |verdict| all.clone().filter(move |run| run.verdict == verdict);
+        let is_covered = has_enough_coverage(&cell, all.clone());
+        let counted = all.clone().filter(|run| !(run.untested && is_covered));
+        // Another shard may have the runs with faults.
+        let lacks_faults = cell.has_faults
+            && manifest.shard == Shard::WHOLE
+            && all.clone().all(|run| run.faults.is_empty());
+        let with_verdict = |verdict| counted.clone().filter(move |run| run.verdict == verdict);
         let (runs, invalid, unknown) = (
             all.clone().count(),
             with_verdict(Verdict::Invalid).count(),
@@ -227,7 +249,7 @@ impl CellResult {
             .filter(|_| !manifest.is_timed || runs == 0)
             .map(|(range, _)| range.map(|number| number + 1))
             .collect();
-        let failures = CellFailure::from_runs(&all);
+        let failures = CellFailure::from_runs(&counted);
         // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
         // campaign must fail. With a time budget, only the completed runs count.
         let total = if manifest.is_timed {
@@ -236,7 +258,7 @@ impl CellResult {
             cell.planned as usize
         };
         let allowed = (cell.max_failure_rate * total as f64 + 1e-9) as usize;
-        let is_partial = runs == unknown || !not_done.is_empty();
+        let is_partial = runs == unknown || !not_done.is_empty() || lacks_faults;
         let verdict = match (invalid > allowed, invalid + unknown > allowed || is_partial) {
             (true, _) => Verdict::Invalid,
             (false, true) => Verdict::Unknown,
@@ -248,6 +270,8 @@ impl CellResult {
             runs,
             invalid,
             unknown,
+            untested: runs - counted.count(),
+            lacks_faults: lacks_faults && runs > 0,
             flaky: all.filter(|run| run.flaky).count(),
             not_done,
             failures,
@@ -278,7 +302,9 @@ impl CellResult {
             0 => "no run was completed".to_owned(),
             _ => format!("missing runs: {}", ranges.join(", ")),
         });
-        [first, flaky, not_done]
+        let untested = (self.untested > 0).then(|| format!("{} tested too little", self.untested));
+        let no_faults = self.lacks_faults.then(|| "no run had a fault".to_owned());
+        [first, flaky, untested, no_faults, not_done]
             .into_iter()
             .flatten()
             .collect::<Vec<_>>()

@@ -70,6 +70,8 @@ pub struct Cell {
     pub planned: u32,
     /// The fraction of runs that are allowed to fail.
     pub max_failure_rate: f64,
+    /// Whether the cell asks for random faults, of which each run may enable any number.
+    pub has_faults: bool,
 }
 
 impl Cell {
@@ -217,6 +219,9 @@ pub struct RunRecord {
     pub verdict: Verdict,
     /// Whether the run failed but did not fail again when it was retried.
     pub flaky: bool,
+    /// Whether the verdict is unknown only because the run exercised too little.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub untested: bool,
     /// The ID of the anomaly, or the name of the check, that kept the run from passing.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,

@@ -16,6 +16,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         control,
         planned: 4,
         max_failure_rate: 0.0,
+        has_faults: false,
     };
     let manifest = Manifest {
         name: "nightly".to_owned(),

@@ -123,6 +123,16 @@ impl VerdictDocument {
         !self.interrupted && self.limit.is_none()
     }
 
+    /// Returns whether the run would have passed if it had given every check something to examine.
+    #[must_use]
+    pub fn is_untested(&self) -> bool {
+        let is_only_untested = self.failed_checks().iter().all(|check| check.is_untested);
+        self.verdict == Verdict::Unknown
+            && self.is_complete()
+            && self.error.is_none()
+            && is_only_untested
+    }
+
     /// Returns the checks that did not pass, with the worst finding first.
     #[must_use]
     pub fn failed_checks(&self) -> Vec<&CheckResult> {

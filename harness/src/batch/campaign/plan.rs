@@ -98,6 +98,7 @@ impl CampaignPlan {
             control: cell.control,
             planned: cell.planned_runs,
             max_failure_rate: cell.program.max_failure_rate.unwrap_or(0.0),
+            has_faults: !cell.options.nemesis.is_empty(),
         });
         Manifest {
             name: name.clone(),

@@ -101,6 +101,7 @@ impl Task for RunTask {
         Ok(RunRecord {
             verdict: run.verdict,
             flaky,
+            untested: run.is_untested(),
             cause: run.cause().to_owned(),
             summary: if is_valid {
                 String::new()
