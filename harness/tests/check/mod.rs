@@ -1,5 +1,6 @@
 //! End-to-end tests of the output and exit codes of `splitbrain check`.
 
+mod coverage;
 mod custom_models;
 mod jepsen;
 

@@ -6,6 +6,7 @@ mod builtin_suites;
 mod cleanup;
 mod commands;
 mod conformance;
+mod coverage;
 pub(crate) mod fixture;
 mod http_suite;
 mod network;

@@ -226,3 +226,24 @@ fn snapshot_loop_needs_rejections() {
         "snapshot-loop"
     );
 }
+
+#[test]
+fn leader_may_append_an_entry_without_sending_it() {
+    let mut script = Script::new(3);
+    script.log.push(json!({"term": 1}));
+    script = script.elect(0, &[1]);
+    script.call(1, script.append_request(1), Some(true));
+    script = script.elect(1, &[0]);
+    script.log.push(json!({"term": script.term}));
+    script.call(0, script.append_request(2), Some(true));
+    assert_eq!(script.commit().check(), "valid");
+}
+
+#[test]
+fn sole_voter_may_win_a_term_without_any_message() {
+    let two = three_of_five().append(&[0, 1], &[1]).commit();
+    let mut script = two.append(&[0], &[1]).commit().elect(0, &[]);
+    let change = json!({"term": script.term, "is_config": true, "voters": ["n0", "n1"]});
+    script.log.push(change);
+    assert_eq!(script.elect(0, &[1]).send().check(), "valid");
+}

@@ -1,5 +1,7 @@
 //! Tests calibration, event-triggered faults, liveness and swarm campaigns on the reference Raft.
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 use harness::plan::{Plan, Trigger};
 use harness::run::{simulate, simulate_plan};
@@ -259,4 +261,29 @@ fn raft_suite_catches_the_original_bugs() {
         }
     }
     assert_eq!(missed, [""; 0]);
+}
+
+#[test]
+fn campaigns_kill_minorities_majorities_and_all_nodes() {
+    let cell = swarm_cell("raft", "node_count = 3\nnemesis = ['kill']");
+    let plan = |seed| Plan::generate(vec![], seed, cell.draw_options(seed)).expect("a plan");
+    let faults = (0..30).map(Seed).flat_map(|seed| plan(seed).faults);
+    let sizes = BTreeSet::from_iter(faults.map(|fault| fault.action.nodes().len()));
+    assert_eq!(Vec::from_iter(sizes), [1, 2, 3]);
+}
+
+#[test]
+fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
+    let scenarios = workloads::scenario::BUILT_IN.iter().map(|it| it.name);
+    for name in workloads::workload_names().chain(scenarios) {
+        let text = format!(
+            "campaign = {{ name = 'c', minutes = 1 }}\nprogram = [{{ name = 'p', bin = 'p' }}]\n\
+             run = [{{ workload = '{name}' }}]"
+        );
+        let campaign = Campaign::parse(&text, Seed(1), &scenario_by_name).expect(name);
+        for run in (0..10).map(|number| campaign.plan_run(0, number)) {
+            let plan = Plan::generate(vec![], run.seed, run.options).expect(name);
+            assert!(plan.faults.iter().any(|it| !it.is_scheduled), "{name}");
+        }
+    }
 }

@@ -185,3 +185,21 @@ proptest! {
         prop_assert_eq!(merge(&a, &b).manifest.missing_shards(), Vec::from_iter(c.manifest.ended));
     }
 }
+
+#[test]
+fn coverage_is_judged_over_the_runs_with_faults() {
+    for (runs, with_faults, expected) in [
+        ("uvuu", 2, Valid),
+        ("uuvv", 2, Unknown),
+        ("vvvv", 0, Unknown),
+        ("uiuu", 4, Invalid),
+    ] {
+        let mut records = sample_records([runs, "iiii", "vvvv"]);
+        records.manifest.cells[0].has_faults = true;
+        for run in records.runs.values_mut().take(with_faults) {
+            run.faults.push("kill".to_owned());
+            run.untested = run.verdict == Unknown;
+        }
+        assert_eq!(verdict(&records), expected, "{runs}");
+    }
+}

@@ -260,6 +260,7 @@ impl std::fmt::Display for NodeExit {
 
 #[cfg(test)]
 mod tests {
+
     use checker::report::AnomalyKind;
 
     use checker::report::Anomaly;
@@ -295,5 +296,18 @@ mod tests {
         ];
         assert_eq!(VerdictDocument::summarize(&checks), "KeyError");
         assert_eq!(VerdictDocument::summarize(&checks[..1]), "half a line");
+    }
+
+    #[test]
+    fn lost_data_ranks_between_a_crash_and_an_unresponsive_node() {
+        let failed = |name, kind| CheckResult::invalid(name, "", vec![Anomaly::new(kind, "")]);
+        let checks = [
+            CheckResult::unknown("rule", ""),
+            failed("progress", AnomalyKind::NoAnswer),
+            failed("set", AnomalyKind::LostElement),
+            failed("crash", AnomalyKind::ExitedEarly).with_category(CheckCategory::Crash),
+        ];
+        let names = Vec::from_iter(rank_failures(&checks).into_iter().map(|it| &it.name));
+        assert_eq!(names, ["crash", "set", "progress", "rule"]);
     }
 }

@@ -270,3 +270,25 @@ proptest! {
         assert_verdicts("needs = B", &[(&script.join("; "), if knows[0] { Valid } else { Invalid })]);
     }
 }
+
+#[test]
+fn misspelled_field_is_untested_and_gets_a_suggestion() {
+    for rule in [
+        "when = { type = 'a', unshiped = 1 }; at_most = 0",
+        "when = { type = 'b' }; never_after = { type = 'a', unshiped = 1 }",
+        "when = { type = 'a', body = { unshiped = 1 } }; at_most = 0",
+    ] {
+        let script = r#"n0>n1 a unshipped=0 body={"unshipped":0}; n0>n1 b"#;
+        let result = run_script(rule, script);
+        assert!(result.is_untested, "{rule}");
+        assert!(result.summary.contains("`unshipped`"), "{}", result.summary);
+        let corrected = rule.replace("unshiped", "unshipped");
+        assert_eq!(run_script(&corrected, script).verdict, Valid, "{rule}");
+    }
+}
+
+#[test]
+fn sum_of_strings_is_unknown() {
+    let rule = "when = { type = 'a', x = '{x}' }; sum = 'x'; at_most = 1";
+    assert_eq!(run_script(rule, r#"n0>n1 a x="5""#).verdict, Unknown);
+}

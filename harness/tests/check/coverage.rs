@@ -1,0 +1,82 @@
+//! Tests that `check` applies or refuses each flag, and does not pass a history that shows nothing.
+
+use super::check;
+
+/// Checks sequential operations in EDN, and returns the exit code. Each is a function, an argument
+/// and the fields of its completion.
+fn exit_code(ops: &[(&str, &str, &str)], flags: &str) -> i32 {
+    let events = ops.iter().map(|(f, value, end)| {
+        format!("{{:process 0 :f :{f} :type :invoke :value {value}}}\n{{:process 0 :f :{f} :type {end}}}\n")
+    });
+    let flags = Vec::from_iter(flags.split_whitespace());
+    check(&String::from_iter(events), &flags)
+        .2
+        .expect("an exit code")
+}
+
+#[test]
+fn history_without_reads_or_without_updates_is_unknown() {
+    let (write, read) = (
+        ("write", "1", ":ok :value 1"),
+        ("read", "nil", ":ok :value 1"),
+    );
+    assert_eq!(exit_code(&[write, read], ""), 0);
+    assert_eq!(exit_code(&[write, ("read", "nil", ":fail")], ""), 3);
+    assert_eq!(
+        exit_code(&[("write", "1", ":fail"), ("read", "nil", ":ok")], ""),
+        3
+    );
+    assert_eq!(exit_code(&[("enqueue", "1", ":ok")], "--model queue"), 3);
+    let read = ("txn", "[[:r :x nil]]", ":ok :value [[:r :x nil]]");
+    assert_eq!(
+        exit_code(&[("txn", "[[:append :x 1]]", ":fail"), read], ""),
+        3
+    );
+}
+
+#[test]
+fn initial_value_applies_to_transactions() {
+    let txn = |result| [("txn", "[[:r :x nil] [:w :x 1]]", result)];
+    let reads_zero = txn(":ok :value [[:r :x 0] [:w :x 1]]");
+    assert_eq!(exit_code(&reads_zero, "--initial 0"), 0);
+    assert_eq!(exit_code(&reads_zero, ""), 1);
+    assert_eq!(
+        exit_code(&txn(":ok :value [[:r :x nil] [:w :x 1]]"), "--initial 0"),
+        1
+    );
+}
+
+#[test]
+fn flag_without_an_effect_is_refused() {
+    let ops = [
+        ("add", "1", ":ok :value 1"),
+        ("read", "nil", ":ok :value 1"),
+    ];
+    assert_eq!(exit_code(&ops, "--level bounded"), 0);
+    for flags in [
+        "--level linearizable --level bounded",
+        "--initial 5",
+        "--permits 2",
+        "--allow-negative",
+        "--failed-cas-found-another",
+        "--level bounded --order /dev/null",
+    ] {
+        assert_eq!(exit_code(&ops, flags), 2, "{flags}");
+    }
+}
+
+#[test]
+fn only_a_dequeue_that_found_the_queue_empty_proves_a_loss() {
+    for (error, expected) in [("empty", 1), ("connection-refused", 3)] {
+        let end = format!(":fail :error :{error}");
+        let ops = [("enqueue", "1", ":ok"), ("dequeue", "nil", &*end)];
+        assert_eq!(exit_code(&ops, "--model total-queue"), expected, "{error}");
+        let json = format!(
+            r#"{{"process":0,"type":"invoke","f":"enqueue","value":1}}
+{{"process":0,"type":"ok","f":"enqueue","value":1}}
+{{"process":0,"type":"invoke","f":"dequeue"}}
+{{"process":0,"type":"fail","f":"dequeue","error":"{error}"}}"#
+        );
+        assert_eq!(check(&json, &["--model", "total-queue"]).2, Some(expected));
+    }
+}
