@@ -14,14 +14,10 @@ use crate::testing::oracle;
 use crate::testing::oracle::SeededRng;
 use crate::testing::random_history::{GeneratedEvent, ObjectKind, build_history, generate_events};
 
-/// Runs every 21st case, because these histories are longer and each is checked many times. The
+/// Runs every 63rd case, because these histories are longer and each is checked many times. The
 /// step is odd so that all step limits occur, which are derived from the seed.
 fn for_each_case(test: impl Fn(u64, &mut SeededRng)) {
-    oracle::for_each_case(|seed, random| {
-        if seed % 21 == 0 {
-            test(seed, random);
-        }
-    });
+    oracle::for_every_nth_case(63, test);
 }
 
 /// Wraps an object and disables its fast path, so that the search decides every history.

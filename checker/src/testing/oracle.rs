@@ -20,7 +20,12 @@ pub(crate) fn case_count() -> u64 {
 
 /// Runs `test` once per case, passing the seed and a generator seeded with it.
 pub(crate) fn for_each_case(test: impl Fn(u64, &mut SeededRng)) {
-    for seed in 0..case_count() {
+    for_every_nth_case(1, test);
+}
+
+/// Like [`for_each_case`], for a test whose cases are about `step` times as expensive.
+pub(crate) fn for_every_nth_case(step: usize, test: impl Fn(u64, &mut SeededRng)) {
+    for seed in (0..case_count()).step_by(step) {
         test(seed, &mut SeededRng::seed_from_u64(seed));
     }
 }

@@ -136,8 +136,11 @@ fn inconclusive_check_reports_progress_and_next_step() {
     at a point with 16 pending operations, each of which can double the work. The
     required limit cannot be estimated. Try --memory-limit 1024.
     ");
-    let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
-    assert_eq!(exit, Some(1), "{report}");
+    // The whole search takes 20 s without optimization.
+    if crate::support::is_nightly() {
+        let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
+        assert_eq!(exit, Some(1), "{report}");
+    }
 }
 
 #[test]

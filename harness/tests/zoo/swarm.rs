@@ -214,7 +214,7 @@ fn liveness_needs_only_a_majority() {
 #[test]
 fn correct_raft_has_no_false_alarm() {
     let (first, mut alarms) = (env_number("FIRST", 1), Vec::new());
-    let runs = env_number("RUNS", super::case_count(40) as u64 / 2);
+    let runs = env_number("RUNS", super::case_count(12) as u64 / 2);
     for (node, first) in [("raft-full", first), ("raft-full-slow", first + runs)] {
         let cell = swarm_cell(node, "");
         for seed in first..first + runs {

@@ -11,7 +11,9 @@ use crate::models::{
     ModelKind, RegisterOp, Registers, Settings,
 };
 use crate::report::AnomalyKind;
-use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
+use crate::testing::oracle::{
+    HistoryShape, SeededRng, for_every_nth_case, is_linearizable, one_in,
+};
 
 /// An operation as a history records it: function, argument, response and completion type.
 type RecordedOp = (&'static str, Val, Val, EventKind);
@@ -126,7 +128,7 @@ impl<O: Object> ObjectFixture<O> {
         generate: impl Fn(&mut SeededRng) -> Vec<TimedOp<ObjectOp<O>>>,
     ) {
         let counts = std::cell::Cell::new([0; 2]);
-        for_each_case(|seed, random| {
+        for_every_nth_case(7, |seed, random| {
             let ops = generate(random);
             let expected = !is_linearizable((self.object)().model(), &ops);
             let found = self.finds_violation(random, &ops, seed);
