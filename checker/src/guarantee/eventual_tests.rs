@@ -38,7 +38,11 @@ fn first_anomaly_kind(
         history.ok(node, "read", (), end);
     }
     let result = history.check(model, Level::Eventual);
-    assert_ne!(result.verdict, Verdict::Unknown, "{ops}");
+    assert_eq!(
+        result.verdict == Verdict::Unknown,
+        result.is_untested,
+        "{ops}"
+    );
     result.anomalies.first().map(|found| found.kind)
 }
 
@@ -251,7 +255,9 @@ proptest! {
             }
         }
         let result = history.check(ModelKind::OrSet, Level::Eventual);
-        prop_assert_eq!(result.verdict, Verdict::Valid, "{}", result.summary);
+        let has_update = steps.iter().any(|&(_, step, _)| step < 2);
+        let expected = if has_update { Verdict::Valid } else { Verdict::Unknown };
+        prop_assert_eq!(result.verdict, expected, "{}", result.summary);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Recognizes histories that every implementation would pass.
 
 use crate::history::{EventKind, History, Op, Val};
-use crate::{FailedCas, ModelKind, Settings};
+use crate::models::{FailedCas, ModelKind, Settings};
 
 /// The functions that never change the state.
 const READS: [&str; 4] = ["read", "get", "contains", "peek"];

@@ -127,10 +127,10 @@ mod tests {
 
     #[test]
     fn describes_targets_that_are_not_chosen_yet() {
-        let nemesis = [Fault::Partition, Fault::Delay, Fault::Kill];
+        let nemesis = [Fault::Partition, Fault::Reorder, Fault::Kill];
         insta::assert_snapshot!(describe_faults(NemesisTarget::Sender, &nemesis), @r"
         partition: the sender
-        delay: a rare message is held back
+        reorder: a rare message is held back
         kill: the sender
         ");
         let kill = describe_faults(NemesisTarget::Leader, &[Fault::Kill]);

@@ -21,7 +21,7 @@ txn-keywords.edn --model list-append | 1 | Lost update on key 1
 txn-keywords.edn | 1 | checked with --model list-append
 txn-without-f.jsonl --model list-append | 1 | no transaction wrote 4
 final-with-question-mark.edn --model counter --level eventual | 1 | returned 0, expected 3
-array-on-one-line.json --model register | 0 | is linearizable
+array-on-one-line.json --model register | 3 | no read succeeded
 clojure-forms.edn --model register | 0 | is linearizable
 keys-without-flag.edn --model register | 0 | Detected [key value] tuples
 keys-without-flag.edn --model register --independent=false | 1 | FAIL

@@ -10,6 +10,8 @@ use std::process::Stdio;
 use crate::support::{Output, splitbrain};
 use serde_json::Value;
 
+const VALID_OPS: &[(&str, &str)] = &[("write", "1"), ("read", "1")];
+
 /// Runs `splitbrain check` with `history` on stdin, and returns its stdout, stderr and exit code.
 fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
     let mut child = splitbrain()
@@ -158,7 +160,7 @@ fn suggested_memory_limit_is_sufficient() {
                 "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{argument}}}\n"
             )
         };
-        let mut text = String::new();
+        let mut text = history(VALID_OPS);
         for n in 0..count + overlap {
             text += &(if n < count {
                 event(n, "invoke")
@@ -215,7 +217,7 @@ fn checks_open_pipe_incrementally() {
 #[test]
 fn stop_on_violation_reports_verdict_at_eof() {
     let flags = ["--model", "register", "--stop-on-violation"];
-    let (report, _, exit) = check(&history(&STALE_READ_OPS[..2]), &flags);
+    let (report, _, exit) = check(&history(VALID_OPS), &flags);
     assert_eq!(exit, Some(0), "{report}");
     assert!(report.starts_with("PASS: The history is linearizable.\n"));
     let (report, _, exit) = check(&history(STALE_READ_OPS), &flags);
@@ -228,7 +230,7 @@ fn writes_html_report_and_order_file() {
     let file = |name: &str| dir.path().join(name).display().to_string();
     let (page, order) = (file("page.html"), file("order.jsonl"));
     let flags = ["--model", "register", "--html", &page, "--order", &order];
-    let (report, _, exit) = check(&history(&STALE_READ_OPS[..2]), &flags);
+    let (report, _, exit) = check(&history(VALID_OPS), &flags);
     assert_eq!(exit, Some(0), "{report}");
     let read = |file: &str| std::fs::read_to_string(file).expect("the file exists");
     assert_eq!(read(&order), "{\"key\":null,\"lines\":[1,3]}\n");
@@ -397,7 +399,7 @@ fn checks_prefix_before_parse_error() {
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
     insta::assert_snapshot!("partial_file", strip_timing(&report));
-    let broken = history(&STALE_READ_OPS[..2]) + "nonsense";
+    let broken = history(VALID_OPS) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(65), "{report}");
     insta::assert_snapshot!(strip_timing(&report), @r"

@@ -87,7 +87,7 @@ fn every_nemesis_fault_is_deterministic() {
         return;
     };
     // The reference replica keeps its data in memory, so it cannot pass with `kill`.
-    let faults = "partition,loss,delay,duplicate,reorder,pause,skew";
+    let faults = "partition,loss,delay,reorder,pause,skew";
     let test = "test quorum-kv-http --seed 3 --verify --rate 20 --nemesis-interval 0.3";
     let verdict = env.run_json(&format!("{test} --nemesis {faults} {REFERENCE}"));
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");

@@ -47,7 +47,7 @@ fn faults_must_overlap_a_task() {
 #[test]
 fn partition_of_nodes_that_never_talk_tests_nothing() {
     let Some(env) = set_up() else { return };
-    let options = "node_count = 2\nnemesis = ['partition']\nwithout = ['convergence']";
+    let options = "node_count = 2\nnemesis = ['partition']\nwithout = ['set']";
     assert_unknown(
         &run_set_server(&env, "serve()", options),
         "coverage",

@@ -28,7 +28,8 @@ fn quorum_read_sees_writes_to_other_replicas() {
         [
             "start valid",
             "crash valid",
-            "both writes are read valid 10/10"
+            "both writes are read valid 10/10",
+            "coverage valid"
         ]
     );
     // The run directory has a copy of the scenario that was run.
@@ -98,7 +99,7 @@ fn untriggered_fault_makes_verdict_unknown() {
                  after_responses = { from = 'client', to = 'peer0', count = 9 }\n";
     let verdict = ClusterFixture::new("never", &[]).with_toml(never).run();
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
-    assert!(check_summaries(&verdict).contains(&"faults unknown".to_owned()));
+    assert!(check_summaries(&verdict).contains(&"coverage unknown".to_owned()));
 }
 
 #[test]

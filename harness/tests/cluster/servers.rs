@@ -128,7 +128,7 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
              GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$PWD/cache go build -o node . && \
              splitbrain test -w ./etcd-raft.toml --bin ./node --nemesis partition,power --seed 1"
         ),
-        "PASS: all 7 checks passed",
+        "PASS: all 8 checks passed",
     );
     let campaign = env.run_json("campaign campaign.toml --fail-fast --out search");
     let anomaly = &campaign["anomalies"][0];

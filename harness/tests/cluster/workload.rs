@@ -85,7 +85,8 @@ fn reference_is_linearizable_and_check_agrees() {
             "progress valid",
             "consistency valid",
             "versions valid",
-            "side-channel valid"
+            "side-channel valid",
+            "coverage valid"
         ],
         "{verdict:#}"
     );

@@ -116,9 +116,9 @@ fn failed_write_is_not_blamed_for_earlier_read() {
     assert_eq!(violation["type"], "thin-air-read");
     assert_eq!(violation["ops"].as_array().map(Vec::len), Some(1));
     env.assert_prints(&format!("splitbrain {check}"), "`--initial 0`.");
-    assert_eq!(
-        env.run_json(&format!("{check} --initial 0"))["verdict"],
-        "valid"
+    env.assert_prints(
+        &format!("splitbrain {check} --initial 0"),
+        "UNKNOWN: Nothing was checked: no update succeeded.",
     );
 }
 

@@ -215,8 +215,8 @@ fn control_results(cells: &[CellResult]) -> Vec<ControlResult> {
     results.collect()
 }
 
-/// Returns whether at least a tenth of a cell's runs reached a verdict. If the cell asks for faults,
-/// only the runs with faults count. Drawn options leave some runs with nothing to check.
+/// Returns whether at least a tenth of a cell's runs reached a verdict. If the cell asks for
+/// faults, only the runs with faults count. Drawn options leave some runs with nothing to check.
 fn has_enough_coverage<'a>(cell: &Cell, runs: impl Iterator<Item = &'a RunRecord> + Clone) -> bool {
     let runs = runs.filter(|run| !cell.has_faults || !run.faults.is_empty());
     let decided = runs.clone().filter(|run| run.verdict != Verdict::Unknown);

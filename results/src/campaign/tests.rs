@@ -189,7 +189,7 @@ proptest! {
 #[test]
 fn coverage_is_judged_over_the_runs_with_faults() {
     for (runs, with_faults, expected) in [
-        ("uvuu", 2, Valid),
+        ("uvuu", 4, Valid),
         ("uuvv", 2, Unknown),
         ("vvvv", 0, Unknown),
         ("uiuu", 4, Invalid),

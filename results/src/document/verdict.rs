@@ -159,8 +159,8 @@ impl VerdictDocument {
     }
 }
 
-/// Returns the checks that did not pass, with invalid ones before unknown ones. A crash comes first,
-/// because it causes other violations. A missing or slow response comes after a wrong one.
+/// Returns the checks that did not pass, with invalid ones before unknown ones. A crash comes
+/// first, because it causes other violations. A missing or slow response comes after a wrong one.
 fn rank_failures(checks: &[CheckResult]) -> Vec<&CheckResult> {
     let mut failed = Vec::from_iter(checks.iter().filter(|it| it.verdict != Verdict::Valid));
     failed.sort_by_key(|check| {

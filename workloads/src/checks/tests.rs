@@ -89,13 +89,14 @@ fn find_check<'a>(report: &'a RunReport, name: &str) -> &'a CheckResult {
 fn valid_run_passes_all_checks_in_fixed_order() {
     let report = check_events(&events(echo_history()));
     let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
-    assert_eq!(names, ["protocol", "crash", "progress", "echo"]);
+    assert_eq!(names, ["protocol", "crash", "progress", "echo", "coverage"]);
     let categories: Vec<_> = report.checks.iter().map(|c| c.category).collect();
     let expected = [
         CheckCategory::Protocol,
         CheckCategory::Crash,
         CheckCategory::Progress,
         CheckCategory::Workload,
+        CheckCategory::Setup,
     ];
     assert_eq!(categories, expected);
     let verdict = Verdict::merge(report.checks.iter().map(|c| c.verdict));
@@ -218,7 +219,7 @@ fn untested_run_is_unknown_when_progress_is_skipped() {
     assert_eq!(find_check(&report, "progress").verdict, Verdict::Unknown);
     let report = check_with(&options, &events_with_failure(echo_history(), "timeout"));
     let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
-    assert_eq!(names, ["protocol", "crash", "echo"]);
+    assert_eq!(names, ["protocol", "crash", "echo", "coverage"]);
 }
 
 #[test]

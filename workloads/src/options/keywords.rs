@@ -55,7 +55,7 @@ keyword_enum! {
         Skew,
         /// Isolates one node from all others during the middle half of the run.
         Isolate,
-        /// Kills nodes, discards data that they have not synced, and restarts them (virtual time only).
+        /// Kills nodes, discards their unsynced data, and restarts them (virtual time only).
         Power,
     }
 }

@@ -216,7 +216,7 @@ fn at_most_limits_counts_and_sums() {
     assert_verdicts(
         "at_most = 0",
         &[
-            ("n0>c1 a", Valid),
+            ("n0>c1 a", Unknown),
             ("n0>c1 b", Unknown),
             ("n0>c1 a x=1", Invalid),
         ],
@@ -289,6 +289,6 @@ fn misspelled_field_is_untested_and_gets_a_suggestion() {
 
 #[test]
 fn sum_of_strings_is_unknown() {
-    let rule = "when = { type = 'a', x = '{x}' }; sum = 'x'; at_most = 1";
+    let rule = "when = { type = 'a', x = '{x}' }; sum = '{x}'; at_most = 1";
     assert_eq!(run_script(rule, r#"n0>n1 a x="5""#).verdict, Unknown);
 }

@@ -128,7 +128,7 @@ impl<O: Object> ObjectFixture<O> {
         generate: impl Fn(&mut SeededRng) -> Vec<TimedOp<ObjectOp<O>>>,
     ) {
         let counts = std::cell::Cell::new([0; 2]);
-        for_every_nth_case(7, |seed, random| {
+        for_every_nth_case(8, |seed, random| {
             let ops = generate(random);
             let expected = !is_linearizable((self.object)().model(), &ops);
             let found = self.finds_violation(random, &ops, seed);

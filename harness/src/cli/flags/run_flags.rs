@@ -223,7 +223,7 @@ mod tests {
     use crate::supervisor::Program;
 
     /// Two values for every option. The first is not the default.
-    const VALUES: [(&str, &str, &str); 33] = [
+    const VALUES: [(&str, &str, &str); 34] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
         ("consistency_models", "'read-committed'", "['serializable']"),
@@ -256,6 +256,7 @@ mod tests {
         ("time_limit", "20", "0.001"),
         ("timeout", "100", "1"),
         ("topology", "'tree4'", "'grid'"),
+        ("unsynced_boot", "true", "false"),
         ("without", "['progress']", "['availability', 'progress']"),
     ];
 

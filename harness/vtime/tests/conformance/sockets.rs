@@ -194,5 +194,6 @@ fn go_http_client_reaches_go_server() {
     let output = run_pair(&program, &Settings::default(), None, &["client"]);
     let expected = "10.0.0.2 sent 5 bytes\n10.0.0.2 sent 3000000 bytes\nfd00::2 sent 0 bytes\n";
     assert_eq!(output.stdout(1), expected);
-    assert_eq!(output.diagnostics, [""; 0]);
+    let note = "program called setsockopt() for TCP keepalive, which virtual time ignores";
+    assert_eq!(output.diagnostics, [note; 2]);
 }

@@ -125,14 +125,17 @@ fn score_sums_passed_checks_unless_the_run_is_void() {
 #[test]
 fn checks_follow_start_and_crash_even_if_one_is_skipped() {
     let workload = load(CHECKS);
-    assert_eq!(names(&check(workload, &[])), ["start", "crash", "a", "b"]);
+    assert_eq!(
+        names(&check(workload, &[])),
+        ["start", "crash", "a", "b", "coverage"]
+    );
     let options = RunOptions {
         without: vec!["crash".to_owned()],
         ..workload.options.clone()
     };
     assert_eq!(
         names(&check_with(workload, &options, &[])),
-        ["start", "a", "b"]
+        ["start", "a", "b", "coverage"]
     );
 }
 
@@ -144,7 +147,10 @@ fn rule_applies_to_http_messages() {
     let verdict = |status: u16| {
         let body = decode_response(status, &[], b"").into();
         let checks = check(workload, &[response(0, MessageEventKind::Send, &body)]);
-        assert_eq!(names(&checks), ["start", "crash", "a", "b", "ok"]);
+        assert_eq!(
+            names(&checks),
+            ["start", "crash", "a", "b", "ok", "coverage"]
+        );
         checks[4].verdict
     };
     assert_eq!([200, 500].map(verdict), [Verdict::Valid, Verdict::Invalid]);

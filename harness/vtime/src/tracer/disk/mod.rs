@@ -35,7 +35,7 @@ pub(crate) struct TrackedDisk {
     unconfirmed: Option<(usize, EntryChange)>,
     /// The files that have been written with `O_SYNC` or `O_DSYNC`. They are never rolled back.
     write_through: BTreeSet<FileId>,
-    /// The files that have a writable shared mapping, with the node that mapped them and their path.
+    /// Files that have a writable shared mapping, with the node that mapped them and their path.
     mapped: BTreeMap<FileId, (usize, File, PathBuf)>,
     /// The changes since the last power loss that the next one cannot undo.
     pub(crate) blind_spots: BTreeSet<BlindSpot>,
