@@ -38,11 +38,7 @@ fn first_anomaly_kind(
         history.ok(node, "read", (), end);
     }
     let result = history.check(model, Level::Eventual);
-    assert_eq!(
-        result.verdict == Verdict::Unknown,
-        result.is_untested,
-        "{ops}"
-    );
+    assert_ne!(result.verdict, Verdict::Unknown, "{ops}");
     result.anomalies.first().map(|found| found.kind)
 }
 

@@ -121,7 +121,7 @@ impl Guarantee {
         budget: &Budget<'_>,
     ) -> Result<Report, UnsupportedOp> {
         let mut report = self.dispatch(settings, history, budget)?;
-        if let Some(reason) = vacuity::find_reason(self.model, settings, history) {
+        if let Some(reason) = vacuity::find_reason(self.model, self.level, settings, history) {
             report.unknown_reason = Some(format!("Nothing was checked: {reason}."));
             report.is_untested = true;
         }

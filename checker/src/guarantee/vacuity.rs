@@ -1,6 +1,7 @@
 //! Recognizes histories that every implementation would pass.
 
 use crate::history::{EventKind, History, Op, Val};
+use crate::level::Level;
 use crate::models::{FailedCas, ModelKind, Settings};
 
 /// The functions that never change the state.
@@ -13,6 +14,7 @@ const BLIND_UPDATES: [&str; 6] = ["write", "put", "add", "append", "enqueue", "p
 /// first read, so it takes constant time for a typical history.
 pub(super) fn find_reason(
     model: ModelKind,
+    level: Level,
     settings: &Settings,
     history: &History,
 ) -> Option<&'static str> {
@@ -32,11 +34,17 @@ pub(super) fn find_reason(
         (EventKind::Fail, "cas") => settings.failed_cas == FailedCas::Mismatch,
         (outcome, _) => outcome == EventKind::Ok,
     };
+    // Final reads must agree even if nothing was written, as when nodes report a digest.
+    let tests_agreement = || {
+        level == Level::Eventual
+            && model.is_plain_register()
+            && history.origins.iter().any(|origin| origin.is_final)
+    };
     if !history.ops.iter().any(|op| op.outcome == EventKind::Ok) {
         Some("no operation succeeded")
     } else if model == ModelKind::UniqueIds {
         None
-    } else if !history.ops.iter().any(may_update) {
+    } else if !history.ops.iter().any(may_update) && !tests_agreement() {
         Some("no update succeeded")
     } else {
         (!history.ops.iter().any(reveals_state)).then_some("no read succeeded")

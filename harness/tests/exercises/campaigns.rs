@@ -240,7 +240,7 @@ fn time_budget_omits_runs_without_changing_them() {
         .fold(1, u64::max);
     env.write(
         "all.toml",
-        &counter_campaign(&format!("seeds = {max_runs}")),
+        &counter_campaign(&format!("seeds = {max_runs}\nvary = true")),
     );
     env.run_json("campaign all.toml --out all");
     assert!(records(&env, "all").is_superset(&records(&env, "timed")));
