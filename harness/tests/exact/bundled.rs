@@ -38,7 +38,7 @@ fn reference_nodes_are_deterministic() {
             (node.name == "txn-rw-register").then_some("--consistency-models=read-committed");
         let faults = [&faults[..], level.as_slice()].concat();
         let dir = scratch_dir("nodes").join(node.name);
-        let node_failures = check_determinism(&executable, &flags(node.name, &faults), &dir);
+        let node_failures = check_determinism(&executable, &flags(node.name, &faults), &dir, false);
         failures.extend(
             node_failures
                 .into_iter()

@@ -18,7 +18,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::support::host::require_exact_replay;
-use crate::support::skip;
+use crate::support::{is_nightly, skip};
 use programs::{Executable, PROGRAMS};
 use run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
 
@@ -29,22 +29,25 @@ fn scratch_dir(test: &str) -> PathBuf {
         .join(test)
 }
 
-/// Runs a program twice with one seed and once with another, and returns a message for each problem
-/// found.
+/// Runs a program twice with one seed, and returns a message for each problem found. With
+/// `tries_other_seed`, and in the nightly job, another seed must give another journal.
 fn check_determinism(
     program: &programs::Executable,
     flags: &[&str],
-    dir: &std::path::Path,
+    dir: &Path,
+    tries_other_seed: bool,
 ) -> Vec<String> {
     let [first, second] = ["first", "again"].map(|name| run(program, flags, 1, &dir.join(name)));
-    let other = run(program, flags, 2, &dir.join("other"));
-    let mut failures: Vec<String> = [&first, &second, &other]
+    let other =
+        (tries_other_seed || is_nightly()).then(|| run(program, flags, 2, &dir.join("other")));
+    let mut failures: Vec<String> = [&first, &second]
         .into_iter()
+        .chain(&other)
         .filter_map(RunOutput::failure_message)
         .collect();
     if failures.is_empty() {
         failures.extend(first_difference(&first, &second));
-        if first.journal_hash() == other.journal_hash() {
+        if other.is_some_and(|other| first.journal_hash() == other.journal_hash()) {
             failures.push("another seed gives the same journal".to_owned());
         } else if first.journal_hash() != second.journal_hash() {
             failures.push("the journals are the same, their hashes are not".to_owned());
@@ -85,6 +88,7 @@ fn assert_deterministic(language: &str) {
                     &ready,
                     FAULT_RUN_FLAGS,
                     &scratch.join("runs").join(program.name()),
+                    language == "C",
                 );
                 failures.extend(
                     found

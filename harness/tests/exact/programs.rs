@@ -194,17 +194,14 @@ impl Program {
     /// Builds the program as a member of this workspace, so that `Cargo.lock` pins its
     /// dependencies.
     fn compile_rust(&self) -> PathBuf {
+        let name = format!("rust-{}", self.stem().replace('_', "-"));
         let mut build = Command::new(env!("CARGO"));
-        build.args([
-            "build",
-            "--quiet",
-            "--locked",
-            "--package",
-            "exact-programs",
-        ]);
+        build.args(["build", "--quiet", "--locked", "--bin", &name]);
+        // Selecting a small test enables the same features of dependencies as for the tests, so
+        // Cargo does not build them again.
+        build.args(["--workspace", "--test", "fuzz_targets"]);
         build.args((!cfg!(debug_assertions)).then_some("--release"));
         assert_success(build.current_dir(env!("CARGO_MANIFEST_DIR")));
-        let name = format!("rust-{}", self.stem().replace('_', "-"));
         Path::new(BINARY).with_file_name(name)
     }
 
