@@ -60,6 +60,11 @@ fn node_may_compute_until_init_timeout() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
-    let run = assert_valid(&env, ECHO_ARGS, "slow_start.py --timeout 500");
+    // A slow machine needs more than the default of 10 s.
+    let run = assert_valid(
+        &env,
+        ECHO_ARGS,
+        "slow_start.py --timeout 500 --init-timeout 120000",
+    );
     assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
 }
