@@ -132,7 +132,12 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
     );
     let campaign = env.run_json("campaign campaign.toml --fail-fast --out search");
     let anomaly = &campaign["anomalies"][0];
-    assert_eq!(anomaly["kind"], "double-vote", "{campaign:#}");
+    // The node syncs neither its vote nor its term, and the faults decide which loss shows first.
+    let kind = anomaly["kind"].as_str().expect("a kind");
+    assert!(
+        ["double-vote", "forgotten-term"].contains(&kind),
+        "{campaign:#}"
+    );
     let id = anomaly["example"]["id"].as_str().expect("an ID");
     let blame = env.run_json(&format!("blame search/runs/{id}"));
     assert_eq!(blame["finding"], "turning-point", "{blame:#}");
