@@ -106,8 +106,8 @@ impl Guarantee {
         }
     }
 
-    /// Checks a history against this guarantee. A history in which nothing was written or nothing
-    /// was read is never valid. The verdict is unknown if the model does not support the level.
+    /// Checks a history against this guarantee. The verdict is unknown if the history tests
+    /// nothing, such as a register that nobody read, or if the model does not support the level.
     ///
     /// Uses a near-linear fast path if one applies, and a search bounded by `budget` otherwise.
     ///
