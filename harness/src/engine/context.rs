@@ -11,13 +11,20 @@ use workloads::{Event, ModelLauncher, Scenario};
 
 use super::ids::ClientId;
 use super::phases::Phase;
-use super::recorder::MessageCounts;
 use super::timers::{Timer, TimerQueue};
 use super::{Milestones, Output, TimeNs, logging};
 use crate::plan::Plan;
 
-/// What a part of the engine can use besides its own state. `recorder` has the methods that emit
-/// events.
+/// The numbers of messages that have been created.
+#[derive(Debug, Default)]
+pub(super) struct MessageCounts {
+    /// All messages. This is also the ID of the next one.
+    pub(super) total: u64,
+    /// The messages between nodes, including those to and from services.
+    pub(super) between_nodes: u64,
+}
+
+/// The state that every part of the engine can use. `recorder` has the methods that emit events.
 pub(super) struct Context<'a> {
     pub(super) plan: &'a Plan,
     pub(super) now_ns: TimeNs,

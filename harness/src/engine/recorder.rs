@@ -37,15 +37,6 @@ impl Message {
     }
 }
 
-/// The numbers of messages that have been created.
-#[derive(Debug, Default)]
-pub(super) struct MessageCounts {
-    /// All messages. This is also the ID of the next one.
-    pub(super) total: u64,
-    /// The messages between nodes, including those to and from services.
-    pub(super) between_nodes: u64,
-}
-
 impl Context<'_> {
     /// Creates a message with the next ID.
     pub(super) fn new_message(

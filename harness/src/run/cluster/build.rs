@@ -32,26 +32,15 @@ pub(super) enum BuildError {
     Stopped(StopReason),
 }
 
-/// A root directory in the cache, in which its steps have run.
+/// The cache entry of a root directory.
 pub(super) struct BuiltTree {
-    dir: PathBuf,
+    pub(super) output: staging::BuildOutput,
+    pub(super) logs_dir: PathBuf,
     /// The lock of a project's entry. The directories of several nodes may share an entry, so
     /// theirs are released at once.
     _lock: Option<CacheEntry>,
-    /// The input files that it contains. Its steps may have changed them.
-    pub(super) files: Vec<String>,
     /// The step that did not succeed, with its process.
     pub(super) error: Option<(usize, BuildError)>,
-}
-
-impl BuiltTree {
-    pub(super) fn programs_dir(&self) -> PathBuf {
-        self.dir.join(PROGRAMS_DIR)
-    }
-
-    pub(super) fn logs_dir(&self) -> PathBuf {
-        self.dir.join(LOGS_DIR)
-    }
 }
 
 /// One command of a root.
@@ -104,9 +93,12 @@ pub(super) async fn build(
     }
     let (files, _lock) = (files.into_keys().collect(), source.map(|_| entry));
     Ok(Some(BuiltTree {
-        dir,
+        output: staging::BuildOutput {
+            dir: dir.join(PROGRAMS_DIR),
+            files,
+        },
+        logs_dir: dir.join(LOGS_DIR),
         _lock,
-        files,
         error,
     }))
 }

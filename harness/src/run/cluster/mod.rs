@@ -129,10 +129,11 @@ impl<'a> Preparation<'a> {
         spec.host_dirs = layout.hosts().map(root_dir).collect::<io::Result<_>>()?;
         for (root, built) in &self.roots {
             let dir = &spec.host_dirs[root.hosts(layout).next().expect("a root has a host")];
-            let staged = staging::stage(&self.programs, *root, built.as_ref(), dir);
+            let output = built.as_ref().map(|it| &it.output);
+            let staged = staging::stage(&self.programs, *root, output, dir);
             staged.map_err(|source| self.programs.copy_error(source))?;
             if let Some(built) = built {
-                copy_tree(&built.logs_dir(), spec.nodes_dir)?;
+                copy_tree(&built.logs_dir, spec.nodes_dir)?;
             }
         }
         for (index, process) in layout
@@ -150,7 +151,7 @@ impl<'a> Preparation<'a> {
                 built.filter(|_| process.dir.is_some() && !self.programs.is_replaced(index));
             program
                 .readable_dirs
-                .extend(built.map(BuiltTree::programs_dir));
+                .extend(built.map(|it| it.output.dir.clone()));
             spec.programs[index] = program;
         }
         spec.setup = self.into_setup(&spec.host_dirs);

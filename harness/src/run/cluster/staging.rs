@@ -2,16 +2,22 @@
 //! the run directory and files from an earlier run are not mistaken for results.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use workloads::Scenario;
 use workloads::scenario::CheckTarget;
 
 use super::Root;
-use super::build::BuiltTree;
 use super::programs::Programs;
 use crate::supervisor::copy_tree;
+
+/// A root directory in which its steps have run.
+pub(super) struct BuildOutput {
+    pub(super) dir: PathBuf,
+    /// The input files that it contains. Its steps may have changed them.
+    pub(super) files: Vec<String>,
+}
 
 /// Fills `to` with the result of the root's steps, or else with the project if it is that root.
 ///
@@ -20,12 +26,12 @@ use crate::supervisor::copy_tree;
 pub(super) fn stage(
     programs: &Programs<'_>,
     root: Root,
-    built: Option<&BuiltTree>,
+    built: Option<&BuildOutput>,
     to: &Path,
 ) -> io::Result<()> {
     let project = programs.project().filter(|_| root == Root::Project);
     let from = built
-        .map(BuiltTree::programs_dir)
+        .map(|built| built.dir.clone())
         .or(project.map(Path::to_owned));
     let copy_to = |to: &Path| from.as_ref().map_or(Ok(()), |from| copy_tree(from, to));
     fs::create_dir_all(to)?;

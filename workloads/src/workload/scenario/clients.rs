@@ -1,7 +1,8 @@
 //! Assigns the clients of a workload to the nodes that serve them.
 
-use super::layout::{ClientSpec, Layout, ProcessSpec, Role, Transport};
+use super::layout::{ClientSpec, Layout, ProcessSpec, Role};
 use super::tables::{Client, ExitPolicy};
+use super::transport::Transport;
 use super::{Scenario, ScenarioError};
 use crate::options::{RunOptions, unknown_name_message};
 

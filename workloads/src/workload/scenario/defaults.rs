@@ -1,8 +1,8 @@
 //! The defaults of a scenario file that depend on its other tables.
 
 use super::Scenario;
-use super::layout::Transport;
 use super::tables::{NodeFilter, Process};
+use super::transport::Transport;
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::TomlFile;
 

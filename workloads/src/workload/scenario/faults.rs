@@ -6,8 +6,9 @@ use serde::Deserialize;
 use super::fault_kinds::{
     FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
 };
-use super::layout::{Layout, Target, Transport, Victim};
+use super::layout::{Layout, Target, Victim};
 use super::traffic::compile_request_pattern;
+use super::transport::Transport;
 use crate::options::{Fault, MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::syntax::toml_file::TableCursor;
 

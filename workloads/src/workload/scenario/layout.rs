@@ -12,40 +12,17 @@
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::tables::ExitPolicy;
+use super::transport::Transport;
 use crate::options::unknown_name_message;
-use crate::workload::Workload;
 
 /// The name under which the `get` checks of a scenario send their requests.
 pub const PROBE_NAME: &str = "check";
 
 const FIRST_IPV4: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const FIRST_IPV6: Ipv6Addr = Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, 1);
-
-/// The way in which clients send their requests.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Transport {
-    /// JSON lines on the stdin and stdout of a node, as in Maelstrom.
-    Stdio,
-    /// HTTP requests to the first port of a node.
-    Http,
-    /// JSON lines on the stdin and stdout of the client's `[adapter]` process.
-    Adapter,
-}
-
-impl Transport {
-    /// Returns the transport for which the requests of `workload` are written.
-    pub(super) fn of_workload(workload: &Workload) -> Self {
-        match workload.is_http() {
-            true => Self::Http,
-            false => Self::Stdio,
-        }
-    }
-}
 
 /// The part that a process plays in a run, which also determines when it is ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

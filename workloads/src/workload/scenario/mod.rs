@@ -24,6 +24,7 @@ mod template;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod transport;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -43,14 +44,14 @@ pub use fault_kinds::{
 };
 pub(crate) use faults::RawFault;
 pub use layout::{
-    ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Transport, Victim, ipv4_address,
-    ipv6_address,
+    ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Victim, ipv4_address, ipv6_address,
 };
 pub(crate) use parse::parse;
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process};
 pub(crate) use tables::{Client, Redirect};
 pub use template::Variables;
 pub use traffic::TrafficCondition;
+pub use transport::Transport;
 
 /// The page that describes scenario files.
 pub(crate) const REFERENCE_PAGE: &str = "docs/reference/scenarios.md";

@@ -8,10 +8,10 @@ use serde::Deserialize;
 
 use super::checks::RawCheck;
 use super::faults::RawFault;
-use super::layout::Transport;
 use super::tables::{
     Adapter, Client, JoinedText, NAME_PATTERN, NodeFile, PrepareStep, Process, Redirect,
 };
+use super::transport::Transport;
 use super::{REFERENCE_PAGE, Scenario};
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::RawRule;

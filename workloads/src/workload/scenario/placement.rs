@@ -1,7 +1,8 @@
 //! Assigns the processes of a scenario to hosts, and gives them ports and peers.
 
-use super::layout::{Layout, PROBE_NAME, ProcessSpec, Role, Transport};
+use super::layout::{Layout, PROBE_NAME, ProcessSpec, Role};
 use super::tables::{ExitPolicy, NodeFilter, Process};
+use super::transport::Transport;
 use super::{Scenario, ScenarioError, Variables};
 use crate::options::{RunOptions, unknown_name_message};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::layout::Transport;
+use super::transport::Transport;
 use crate::options::MAX_DURATION_S;
 use crate::syntax::toml_file::number;
 

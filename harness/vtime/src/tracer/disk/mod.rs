@@ -16,7 +16,6 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use super::World;
-use super::syscalls::NODE_SHM_DIR;
 use crate::command::{LostChange, TimeNs};
 use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use crate::model::entropy::Entropy;
@@ -24,6 +23,10 @@ use entries::EntryChange;
 
 pub(crate) use blind_spot::BlindSpot;
 use blind_spot::{MAX_MAPPED_BYTES, MAX_MAPPED_FILES};
+
+/// The subdirectory of a node's directory that holds its `/dev/shm`, and is not part of its disk.
+/// It is hidden so that it stays out of ordinary listings.
+pub(crate) const NODE_SHM_DIR: &str = ".shm";
 
 /// The tracer's state for one disk.
 pub(crate) struct TrackedDisk {

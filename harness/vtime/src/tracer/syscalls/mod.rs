@@ -35,7 +35,6 @@ use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, ThreadId, WaitReason};
-pub(crate) use shm::NODE_SHM_DIR;
 
 /// The action to take for a trapped system call.
 #[derive(Debug)]

@@ -11,12 +11,10 @@ use super::Syscall;
 use crate::arch::{legacy, set_registers};
 use crate::image::page;
 use crate::tracer::World;
+use crate::tracer::disk::NODE_SHM_DIR;
 use crate::tracer::state::Fixups;
 
 const SHM_DIR: &str = "/dev/shm";
-
-/// Subdirectory of the node's directory, hidden so that it stays out of ordinary listings.
-pub(crate) const NODE_SHM_DIR: &str = ".shm";
 
 /// Returns the indices of a system call's path arguments.
 pub(super) fn path_arg_indices(call: i64) -> &'static [usize] {

@@ -9,10 +9,10 @@ use std::fs::{self, Metadata};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::{NODE_SHM_DIR, Syscall, SyscallAction, filter};
+use super::{Syscall, SyscallAction, filter};
 use crate::model::disk::SyncScope;
 use crate::tracer::World;
-use crate::tracer::disk::BlindSpot;
+use crate::tracer::disk::{BlindSpot, NODE_SHM_DIR};
 use crate::tracer::state::WaitReason;
 
 /// The unit to which `msync` rounds up its length, on any architecture.
