@@ -112,7 +112,9 @@ fn assert_unknown(file: &str, (old, new, expected): (&str, &str, &str)) {
     let Some(starter) = Starter::new() else {
         return;
     };
-    let verdict = starter.edit(file, old, new).run("--init-timeout 1000");
+    let verdict = starter
+        .edit(file, old, new)
+        .run("--init-timeout 1000 --time-limit 2 --nemesis=");
     assert_eq!(check_summaries(&verdict), ["setup unknown"], "{new}");
     assert_eq!(verdict["verdict"], "unknown", "{new}");
     let summary = verdict["summary"].as_str().expect("a summary");

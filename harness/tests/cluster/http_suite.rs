@@ -1,7 +1,6 @@
 //! Tests of the `quorum-kv-http` suite through `grade --bin`. The reference node passes every item,
 //! and each injected bug is caught by the items listed for it.
 
-use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
@@ -9,25 +8,8 @@ use workloads::suite::built_in;
 
 use crate::support::{BINARY, CommandExt, host, is_nightly, skip, splitbrain};
 
-/// Writes a copy of the suite that has only these items, and returns its path.
-fn write_suite(dir: &Path, items: &[&str]) -> std::path::PathBuf {
-    let text = built_in("quorum-kv-http").expect("a suite").text;
-    let mut parts = text.split("[[item]]\n");
-    let head = parts.next().expect("a head");
-    let is_wanted = |part: &&str| {
-        let names = |item: &&str| part.starts_with(&format!("id = \"{item}\"\n"));
-        items.iter().any(names)
-    };
-    let wanted: Vec<&str> = parts.filter(is_wanted).collect();
-    assert_eq!(wanted.len(), items.len(), "{items:?}");
-    let file = dir.join("suite.toml");
-    let text = format!("{head}[[item]]\n{}", wanted.join("[[item]]\n"));
-    std::fs::write(&file, text).expect("written");
-    file
-}
-
-/// Grades the reference replica, optionally with a bug, and returns the item results.
-fn grade(suite: &Path, seed: u64, bug: Option<&str>) -> Vec<Value> {
+/// Grades the reference replica, optionally with a bug, on `items` or else on all items.
+fn grade(items: &[&str], seed: u64, bug: Option<&str>) -> Vec<Value> {
     let dir = tempfile::tempdir().expect("a directory");
     let mut command = splitbrain();
     command.args(["grade", "--quiet", "--format", "json", "--bin", BINARY]);
@@ -35,7 +17,10 @@ fn grade(suite: &Path, seed: u64, bug: Option<&str>) -> Vec<Value> {
         .args(["--seed", &seed.to_string()])
         .arg("--out")
         .arg(dir.path());
-    command.arg(suite).args(["--", "node", "quorum-kv"]);
+    command.args(items.iter().flat_map(|item| ["--item", item]));
+    command
+        .arg("quorum-kv-http")
+        .args(["--", "node", "quorum-kv"]);
     if let Some(bug) = bug {
         command.args(["--bug", bug]);
     }
@@ -55,7 +40,7 @@ fn anomaly_kinds(row: &Value) -> Vec<String> {
 fn reference_gets_full_points() {
     let seeds = if is_nightly() { 2 } else { 1 };
     for seed in 1..=seeds {
-        for row in grade(Path::new("quorum-kv-http"), seed, None) {
+        for row in grade(&[], seed, None) {
             assert_eq!(row["verdict"], "valid", "{seed}: {row:#}");
             assert_eq!(row["points"], row["max_points"]);
         }
@@ -79,7 +64,8 @@ fn go_reference_gets_full_points() {
     assert_eq!(document["points"], 100, "{document:#}");
 }
 
-/// Each bug of the reference replica, with the items that must all detect it.
+/// Each bug of the reference replica, with the items that must all detect it. The gate runs the
+/// last one.
 const DETECTING_ITEMS: [(&str, &[&str]); 6] = [
     (
         "write-one",
@@ -129,23 +115,21 @@ fn each_bug_is_caught_by_its_items_in_the_first_run() {
     if !host::require_virtual_time() {
         return;
     }
-    // Two threads keep the test fast without overloading the machine.
     let bugs = &workloads::workload_by_name("quorum-kv")
         .expect("built in")
         .bugs;
-    let (first, second) = bugs.split_at(bugs.len() / 2);
-    std::thread::scope(|scope| {
-        for bugs in [first, second] {
-            scope.spawn(|| bugs.iter().for_each(assert_caught));
-        }
-    });
+    bugs.iter().for_each(assert_caught);
 }
 
 fn assert_caught(bug: &workloads::Bug) {
     let mut rows = DETECTING_ITEMS.into_iter();
     let (_, items) = rows.find(|(name, _)| *name == bug.name).expect(bug.name);
-    let dir = tempfile::tempdir().expect("a directory");
-    for row in grade(&write_suite(dir.path(), items), 1, Some(bug.name)) {
+    let items = if is_nightly() {
+        items
+    } else {
+        &items[items.len() - 1..]
+    };
+    for row in grade(items, 1, Some(bug.name)) {
         let found = anomaly_kinds(&row);
         assert!(!found.is_empty(), "{} escapes {}", bug.name, row["id"]);
         for kind in &found {

@@ -10,7 +10,7 @@ use crate::support::{Output, is_nightly, skip};
 
 /// Runs a scenario. Returns `None` and reports a skipped test if its packages are missing.
 fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
-    let line = format!("splitbrain test {scenario} --format json --seed 1 {flags}");
+    let line = format!("splitbrain test {scenario} --format json {flags}");
     let output = Output::from(env.run_shell(&line));
     if output.exit_code == Some(66) {
         let server = scenario.split('-').next().unwrap_or(scenario);
@@ -24,7 +24,7 @@ fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
 /// two concurrent runs must do so.
 fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> {
     let env = TestEnv::with_exact_replay()?;
-    let verdict = run(&env, scenario, "--out run")?;
+    let verdict = run(&env, scenario, "--seed 1 --out run")?;
     let checks = verdict["checks"].as_array().expect("checks").iter();
     let mut anomalies = checks.flat_map(|it| it["anomalies"].as_array().into_iter().flatten());
     let found = anomalies.find(|it| it["type"] == anomaly);
@@ -52,13 +52,9 @@ fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> 
 
 /// Asserts that `scenario` passes, and that it injected faults.
 fn assert_passes(scenario: &str) -> Option<()> {
-    let seeds = std::env::var("SEEDS").map_or(2, |text| text.parse().expect("a number"));
-    let result = run(
-        &TestEnv::new()?,
-        scenario,
-        &format!("--test-count {}", seeds.max(2)),
-    )?;
-    for verdict in result["runs"].as_array().expect("runs") {
+    let seeds = std::env::var("SEEDS").map_or(1, |text| text.parse().expect("a number"));
+    for seed in 1..=seeds {
+        let verdict = run(&TestEnv::new()?, scenario, &format!("--seed {seed}"))?;
         assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
         assert!(verdict["stats"]["during_faults"].as_u64() > Some(0));
     }

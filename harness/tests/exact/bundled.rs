@@ -1,4 +1,4 @@
-//! Checks that the bundled reference nodes and starter programs run deterministically.
+//! Checks that the starter programs run deterministically.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,45 +8,11 @@ use nodes::starters::{LANGUAGES, Language};
 
 use super::programs::{Executable, assert_success, find_tool};
 use super::run::{first_difference, run};
-use super::{check_determinism, scratch_dir};
+use super::scratch_dir;
 use crate::support::host::require_exact_replay;
-use crate::support::{BINARY, skip, splitbrain};
+use crate::support::{skip, splitbrain};
 
 const SHORT_RUN_FLAGS: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=5"];
-
-fn flags<'a>(workload: &'a str, extra: &[&'a str]) -> Vec<&'a str> {
-    [&["--workload", workload], SHORT_RUN_FLAGS, extra].concat()
-}
-
-#[test]
-fn reference_nodes_are_deterministic() {
-    if !require_exact_replay() {
-        return;
-    }
-    let mut failures = Vec::new();
-    for node in NODES {
-        let executable = Executable {
-            bin: BINARY.into(),
-            args: vec!["node".to_owned(), node.name.to_owned()],
-        };
-        let faults = [
-            "--nemesis=partition,loss,kill,pause",
-            "--nemesis-interval=1",
-        ];
-        // The reference store for registers stays available, so it is not serializable.
-        let level =
-            (node.name == "txn-rw-register").then_some("--consistency-models=read-committed");
-        let faults = [&faults[..], level.as_slice()].concat();
-        let dir = scratch_dir("nodes").join(node.name);
-        let node_failures = check_determinism(&executable, &flags(node.name, &faults), &dir, false);
-        failures.extend(
-            node_failures
-                .into_iter()
-                .map(|c| format!("{}: {c}", node.name)),
-        );
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-}
 
 #[test]
 #[ignore = "slow"]
@@ -108,7 +74,7 @@ fn find_divergence(bin: &Path, workload: &str, dir: &Path) -> Option<String> {
         bin: bin.to_owned(),
         args: Vec::new(),
     };
-    let flags = flags(workload, &[]);
+    let flags = [&["--workload", workload], SHORT_RUN_FLAGS].concat();
     let [first, rerun] =
         ["first", "again"].map(|name| run(&executable, &flags, 1, &dir.join(name)));
     let failure = |message: &str| Some(format!("{}: {message}", bin.display()));

@@ -9,7 +9,7 @@ use super::programs::{Executable, assert_success, find_tool};
 use super::run::run;
 use super::scratch_dir;
 use crate::support::host::require_exact_replay;
-use crate::support::{skip, splitbrain};
+use crate::support::{is_nightly, skip, splitbrain};
 
 const RAFT_SOURCES: [(&str, &str); 2] = [
     ("raft.go", include_str!("labrpc/raft.go")),
@@ -85,7 +85,11 @@ fn correct_raft_passes_and_replays() {
     }
     let dir = scratch_dir("labrpc-right");
     let mut executable = build(&dir, "", "");
-    for snapshot in ["-snapshot=0", "-snapshot=5"] {
+    for snapshot in is_nightly()
+        .then_some("-snapshot=0")
+        .into_iter()
+        .chain(["-snapshot=5"])
+    {
         executable.args = vec![snapshot.to_owned()];
         let outcome = run(&executable, FLAGS, 1, &dir.join("run"));
         assert_eq!(outcome.failure_message(), None);

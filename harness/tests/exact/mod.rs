@@ -1,6 +1,5 @@
-//! Determinism tests for programs in seven languages, the reference nodes and the starter
-//! templates. In virtual time, the same seed must produce the same journal, and a different seed a
-//! different one.
+//! Determinism tests for programs in seven languages and for the starter templates. In virtual
+//! time, the same seed must produce the same journal, and a different seed a different one.
 //!
 //! Each program gossips clock readings, random bytes, process ids, addresses and hash map order, so
 //! that any nondeterminism from the host shows up in the journal. `make exact` repeats the runs a
@@ -77,6 +76,8 @@ fn assert_deterministic(language: &str) {
         return;
     }
     let scratch = scratch_dir(language);
+    let length = (!is_nightly()).then_some("--option=time_limit=4");
+    let flags = [FAULT_RUN_FLAGS, length.as_slice()].concat();
     let mut failures = Vec::new();
     for program in PROGRAMS.iter().filter(|p| p.language == language) {
         match program.prepare(&scratch, false) {
@@ -86,7 +87,7 @@ fn assert_deterministic(language: &str) {
                 }
                 let found = check_determinism(
                     &ready,
-                    FAULT_RUN_FLAGS,
+                    &flags,
                     &scratch.join("runs").join(program.name()),
                     language == "C",
                 );

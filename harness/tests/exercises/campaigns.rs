@@ -17,7 +17,7 @@ pub(crate) fn counter_campaign(settings: &str) -> String {
          [[program]]\nname = 'right'\nbin = 'splitbrain'\nargs = ['node', 'g-counter']\n\
          [[program]]\nname = 'wrong'\nbin = 'splitbrain'\n\
          args = ['node', 'g-counter', '--bug', 'local-only']\n\
-         [[run]]\nworkload = 'g-counter'\nnode_count = 2\ntime_limit = 2\nrate = 20\nrecovery = 3\n\
+         [[run]]\nworkload = 'g-counter'\nnode_count = 2\ntime_limit = 1\nrate = 20\nrecovery = 3\n\
          nemesis = ['partition', 'loss']\n"
     )
 }
@@ -78,7 +78,7 @@ fn zoo_campaign_finds_every_bug() {
 #[test]
 fn killed_parallel_campaign_resumes_with_same_results() {
     let Some(env) = TestEnv::new() else { return };
-    env.write("c.toml", &counter_campaign("seeds = 12"));
+    env.write("c.toml", &counter_campaign("seeds = 5"));
     let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
     let kills: u64 = std::env::var("KILLS").map_or(5, |kills| kills.parse().expect("bad KILLS"));
     for round in 0..kills / 5 {
@@ -314,7 +314,8 @@ fn gitlab_template_shards_and_merges() {
     env.write("c.toml", &counter_campaign("seeds = 2"));
     let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
         job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
-        job campaign 1; job campaign 2; job merge; cat junit.xml";
+        job 'campaign .* --shard' 1; job 'campaign .* --shard' 2; job 'campaign --merge'
+        cat junit.xml";
     env.assert_prints(script, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
 }
 

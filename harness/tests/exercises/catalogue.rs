@@ -21,7 +21,7 @@ fn correct_programs_pass_and_bugs_fail_expected_checks() {
         let (flags, bugs): (Vec<&str>, Vec<&str>) =
             rest.iter().partition(|word| word.starts_with("--"));
         let flags = format!(
-            "--node-count {nodes} --time-limit 5 --recovery 3 --timeout 500 {}",
+            "--node-count {nodes} --time-limit 4  --recovery 3 --timeout 500 {}",
             flags.join(" ")
         );
         let run = format!(

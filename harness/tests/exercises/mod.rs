@@ -14,6 +14,7 @@ mod maelstrom;
 mod programs;
 mod untrusted;
 
+use crate::support::is_nightly;
 use crate::support::test_env::TestEnv;
 use serde_json::Value;
 use workloads::{Workload, built_in_workloads};
@@ -59,8 +60,14 @@ fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
         .collect()
 }
 
+/// Returns whether a buggy program fails `check`. Most bugs show within two seconds, so the gate
+/// tries such a run before the full ones.
 fn is_caught(env: &TestEnv, args: &str, check: &str) -> bool {
-    (0..MAX_SEEDS).any(|seed| failed_checks(&run(env, args, seed)).contains(&check))
+    let short = (!is_nightly()).then(|| run(env, &format!("--option time_limit=2 {args}"), 0));
+    let mut runs = short
+        .into_iter()
+        .chain((0..MAX_SEEDS).map(|seed| run(env, args, seed)));
+    runs.any(|document| failed_checks(&document).contains(&check))
 }
 
 #[test]

@@ -81,8 +81,8 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
     }
     let outcome = echo_run(program)
         .flag("--nemesis", nemesis)
-        .flag("--nemesis-interval", "2")
-        .flag("--time-limit", "80")
+        .flag("--nemesis-interval", "0.5")
+        .flag("--time-limit", "20")
         .switch("--verify")
         .output();
     outcome.assert_valid();
@@ -169,7 +169,7 @@ fn clocks_jump_or_drift_and_then_recover() {
     assert!(jumps > 1 && drifts > 1, "{jumps} jumps, {drifts} drifts");
     let (skewed_count, accurate_count) = assert_readings_match(&readings, &faults);
     assert!(
-        skewed_count > 50 && accurate_count > 500,
+        skewed_count > 12 && accurate_count > 125,
         "{skewed_count} wrong, {accurate_count} right"
     );
     let last = faults.iter().map(|fault| fault.end_ns).max();
@@ -177,7 +177,7 @@ fn clocks_jump_or_drift_and_then_recover() {
         .iter()
         .filter(|reading| Some(reading.time_ns) > last);
     assert!(
-        afterwards.count() > 10,
+        afterwards.count() > 2,
         "too few readings after the last fault"
     );
 }

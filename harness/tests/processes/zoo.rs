@@ -16,7 +16,7 @@ const MAX_SEEDS: u64 = 60;
 
 /// Runs a node and returns the verdict document. Asserts that `splitbrain check` reproduces its
 /// checks.
-fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {
+fn run(bug: Option<&str>, seed: u64, options: &RunOptions, flags: &[&str]) -> Value {
     let node = options.workload.as_str();
     let name = format!("{node}-{}-{seed}", bug.unwrap_or("correct"));
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR"))
@@ -27,7 +27,11 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {
     }
     let mut command = splitbrain();
     command.args(["test", "--quiet", "--format", "json", "--bin", BINARY]);
-    command.args(to_flags(options)).arg("--out").arg(&dir);
+    let defaults = &workloads::workload_by_name(node).expect("built in").options;
+    command
+        .args(["-w", node])
+        .args(options.to_arguments(defaults));
+    command.args(flags).arg("--out").arg(&dir);
     command.arg(format!("--seed={seed}"));
     command.args(["--", "node", node]);
     command.args(bug.into_iter().flat_map(|bug| ["--bug", bug]));
@@ -42,35 +46,23 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {
     document
 }
 
-fn to_flags(options: &RunOptions) -> Vec<String> {
-    let nemesis: Vec<&str> = options.nemesis.iter().map(|f| f.as_str()).collect();
-    let mut flags = vec![
-        format!("--workload={}", options.workload),
-        format!("--node-count={}", options.node_count),
-        format!("--concurrency={}", options.concurrency),
-        format!("--rate={}", options.rate),
-        format!("--time-limit={}", options.time_limit),
-        format!("--latency={}", options.latency.expect("a latency")),
-        format!("--latency-dist={}", options.latency_dist),
-        format!("--nemesis-interval={}", options.nemesis_interval),
-        format!("--timeout={}", options.timeout),
-        format!("--topology={}", options.topology),
-    ];
-    let models = options.consistency_models.clone().map(String::from);
-    flags.extend(models.map(|models| format!("--consistency-models={models}")));
-    flags.extend((!nemesis.is_empty()).then(|| format!("--nemesis={}", nemesis.join(","))));
-    flags
-}
-
 #[test]
-fn correct_nodes_pass_as_processes() {
+fn correct_nodes_pass_and_are_deterministic() {
     if !host::require_exact_replay() {
         return;
     }
-    let seeds = if is_nightly() { 3 } else { 1 };
+    let (seeds, node_count, rate) = if is_nightly() {
+        (3, 5, 60.0)
+    } else {
+        (1, 3, 15.0)
+    };
     for node in NODES {
         for seed in 0..seeds {
-            let document = run(None, seed, &trial_options(node.name, 5, Fault::ALL));
+            let options = RunOptions {
+                rate,
+                ..trial_options(node.name, node_count, Fault::ALL)
+            };
+            let document = run(None, seed, &options, &["--verify"]);
             let mut checks = document["checks"].as_array().expect("checks").iter();
             assert!(
                 checks.all(|check| check["verdict"] == "valid") && document["level"] == "exact",
@@ -93,7 +85,7 @@ fn broken_nodes_are_caught_as_processes() {
         .flat_map(|node| crate::support::trial::workload_bugs(node.name))
     {
         let mut documents =
-            (0..MAX_SEEDS).map(|seed| run(Some(bug.name), seed, &options_for_bug(bug)));
+            (0..MAX_SEEDS).map(|seed| run(Some(bug.name), seed, &options_for_bug(bug), &[]));
         let Some(caught) = documents.find(|document| document["verdict"] == "invalid") else {
             undetected.push(format!("{} {}", bug.node, bug.name));
             continue;
@@ -138,6 +130,6 @@ fn twenty_five_nodes_pass_with_total_topology() {
         time_limit: 1.0,
         ..trial_options("broadcast", 25, &[Fault::Partition])
     };
-    let document = run(None, 25, &options);
+    let document = run(None, 25, &options, &[]);
     assert_eq!(document["verdict"], "valid", "{}", document["summary"]);
 }

@@ -3,6 +3,7 @@
 
 use super::case::{TestCase, passing_case};
 use super::run::{assert_all_parallel, check_case, grade};
+use crate::support::is_nightly;
 
 const FAULT_FLAGS: [(&str, &str); 4] = [
     ("--nemesis", "partition,loss,duplicate,reorder,delay,pause"),
@@ -89,7 +90,11 @@ fn only_correct_programs_earn_full_points() {
     let buggy_rows = rows.map(|(suite, _, program, item)| (suite, program, Some(item)));
     let all = [correct_rows, buggy_rows].concat();
     assert_all_parallel(&all, |(suite, program, failing)| {
-        let (exit, document) = grade(suite, &format!("{suite}/{program}.py"));
+        // The gate runs only the item that a buggy program must fail.
+        let only = failing
+            .filter(|_| !is_nightly())
+            .map_or(Vec::new(), |item| vec!["--item", item]);
+        let (exit, document) = grade(suite, &format!("{suite}/{program}.py"), &only);
         let items = document["items"].as_array().into_iter().flatten();
         let first = items
             .filter(|item| item["verdict"] != "valid")

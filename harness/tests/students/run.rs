@@ -110,8 +110,8 @@ fn check_anomaly_reported(
 }
 
 /// Runs `splitbrain grade` on a program, and returns the exit code and the JSON result.
-pub(crate) fn grade(suite: &str, program: &str) -> (Option<i32>, Value) {
-    let output = run_program(&["grade", suite], program, &["--seed", "7"]);
+pub(crate) fn grade(suite: &str, program: &str, flags: &[&str]) -> (Option<i32>, Value) {
+    let output = run_program(&["grade", suite, "--seed", "7"], program, flags);
     (output.exit_code, output.json_or_null())
 }
 

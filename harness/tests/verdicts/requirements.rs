@@ -53,12 +53,11 @@ fn suite_runs(suite: Suite) -> Vec<RunOptions> {
 }
 
 /// Returns the runs of the built-in suites that grade only this workload, or of its default suite.
-fn graded_runs(workload: &Workload) -> Vec<RunOptions> {
-    let suites = BUILT_IN
+fn graded_runs(workload: &Workload, suites: &[Vec<RunOptions>]) -> Vec<RunOptions> {
+    let own = suites
         .iter()
-        .map(|b| suite_runs(b.parse().expect("a suite")));
-    let own = suites.filter(|runs| runs.iter().all(|run| run.workload == workload.name));
-    let own: Vec<RunOptions> = own.flatten().collect();
+        .filter(|runs| runs.iter().all(|run| run.workload == workload.name));
+    let own: Vec<RunOptions> = own.flatten().cloned().collect();
     if own.is_empty() {
         suite_runs(Suite::from_workload(workload))
     } else {
@@ -146,9 +145,14 @@ fn every_requirement_has_a_distinct_bug() {
 /// programs.
 #[test]
 fn suites_catch_every_requirement_bug() {
+    let suites = Vec::from_iter(
+        BUILT_IN
+            .iter()
+            .map(|it| suite_runs(it.parse().expect("a suite"))),
+    );
     let mut undetected = Vec::new();
     for workload in built_in_workloads() {
-        let runs = graded_runs(workload);
+        let runs = graded_runs(workload, &suites);
         let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
         for (requirement, bug) in own_requirements(workload) {
             let check = requirement.check;

@@ -68,7 +68,11 @@ fn assert_reference_passes(node: &str) {
     let seeds = if is_nightly() { 8 } else { 1 };
     for (node_count, faults) in configurations(node_counts) {
         for seed in 0..seeds {
-            let report = run_trial(node, None, seed, trial_options(node, node_count, &faults));
+            let mut options = trial_options(node, node_count, &faults);
+            if faults.len() <= 1 && !is_nightly() {
+                options.time_limit = 3.0;
+            }
+            let report = run_trial(node, None, seed, options);
             let failures = unexpected_verdicts(&report);
             assert!(
                 failures.is_empty(),
