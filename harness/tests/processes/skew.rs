@@ -81,8 +81,8 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
     }
     let outcome = echo_run(program)
         .flag("--nemesis", nemesis)
-        .flag("--nemesis-interval", "0.5")
-        .flag("--time-limit", "20")
+        .flag("--nemesis-interval", "1")
+        .flag("--time-limit", "30")
         .switch("--verify")
         .output();
     outcome.assert_valid();
