@@ -249,6 +249,11 @@ impl World {
         let from_ns = from_ns.max(self.now_ns).max(latest_ns);
         tracing::debug!(node, ?skew, from_ns, "skewing clocks");
         self.nodes[node].clock.set_skew(skew, from_ns);
+        if skew.offset_ns != 0 && self.nodes[node].wall_deadline_ns > from_ns {
+            let note =
+                "set a timeout on the wall clock, which a simulated clock jump does not move";
+            self.diagnostics.record_note(Some(node), note);
+        }
     }
 
     /// Runs threads one at a time until none is runnable at the current virtual time, and appends

@@ -278,6 +278,8 @@ pub(crate) struct Node {
     pub(crate) stderr_buffer: BytesMut,
     pub(crate) paused: bool,
     pub(crate) clock: NodeClock,
+    /// The latest deadline that a wait or a timer has given as a reading of the wall clock.
+    pub(crate) wall_deadline_ns: TimeNs,
     /// Initial working directory of the main process, with symlinks resolved.
     pub(crate) directory: PathBuf,
     /// Path of that directory inside the sandbox, if the sandbox has its own mounts.

@@ -135,10 +135,21 @@ impl World {
             .to_node_duration_ns(deadline_ns.saturating_sub(now_ns))
     }
 
-    /// Returns the virtual time at which the node's `clock` will read `reading_ns`.
-    pub(crate) fn absolute_deadline_ns(&self, id: ThreadId, clock: i32, reading_ns: u64) -> TimeNs {
-        self.node_clock(id)
-            .to_world_time_ns(ClockKind::from_id(clock), reading_ns)
+    /// Returns the virtual time at which the node's `clock` will read `reading_ns`. Remembers a
+    /// deadline on the wall clock, because a later jump of that clock does not move it.
+    pub(crate) fn absolute_deadline_ns(
+        &mut self,
+        id: ThreadId,
+        clock: i32,
+        reading_ns: u64,
+    ) -> TimeNs {
+        let (index, kind) = (self.node_index(id), ClockKind::from_id(clock));
+        let node = &mut self.nodes[index];
+        let deadline_ns = node.clock.to_world_time_ns(kind, reading_ns);
+        if kind == ClockKind::Wall {
+            node.wall_deadline_ns = node.wall_deadline_ns.max(deadline_ns);
+        }
+        deadline_ns
     }
 
     /// Returns the current value of `clock` as the thread sees it.

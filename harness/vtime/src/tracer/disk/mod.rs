@@ -107,10 +107,15 @@ impl World {
             // `/dev/shm` is in memory. The directory is missing unless the node has used it.
             let shm = entries::confine(&root, Path::new(NODE_SHM_DIR));
             let _missing = shm.and_then(|path| entries::remove(&path));
+        } else {
+            let note = "lost power, but kept the changes of other processes in its directory";
+            self.diagnostics.record_note(Some(node), note);
         }
         if let Err(error) = result {
             let reason = format!("the power loss could not undo all of its changes: {error}");
             self.diagnostics.record_nondeterminism(Some(node), reason);
+            self.diagnostics
+                .record_blind_spot(node, "a power loss failed to undo some changes");
             self.check_resources::<()>(Err(error));
         }
         lost

@@ -123,6 +123,18 @@ fn record_nondeterministic_open(world: &mut World, call: &Syscall, path: &[u8], 
     }
 }
 
+/// Records a `stat` call under `/proc/PID`, where only `open` and `readlink` translate the ID.
+pub(super) fn record_pid_lookup(world: &mut World, call: &Syscall) {
+    let rest = call.path.as_ref().and_then(|it| it.strip_prefix(b"/proc/"));
+    if let Some([b'0'..=b'9', ..]) = rest {
+        let (node, note) = (
+            world.node_index(call.thread),
+            "called stat() under /proc/PID, which does not find virtual process IDs",
+        );
+        world.diagnostics.record_note(Some(node), note);
+    }
+}
+
 /// Returns whether the directory's entries are process or thread IDs.
 fn is_pid_directory(path: &[u8]) -> bool {
     let path = path.strip_suffix(b"/").unwrap_or(path);

@@ -81,9 +81,24 @@ fn wait(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
     if deadline_ns.is_some_and(|ns| ns <= world.thread_process(call.thread).local_ns) {
         return fail_with(libc::ETIMEDOUT);
     }
+    if is_robust_mutex(call) {
+        let (node, note) = (
+            world.node_index(call.thread),
+            "waited for a robust mutex, but virtual time does not report its owner's death",
+        );
+        world.diagnostics.record_note(Some(node), note);
+    }
     let key = key(world, call, address);
     world.futexes.wait(key, call.thread, bits);
     SyscallAction::Block(WaitReason::Futex, deadline_ns)
+}
+
+/// Returns whether a wait follows the robust futex ABI: the futex is shared, and its value is
+/// `FUTEX_WAITERS` plus the thread ID of the owner.
+fn is_robust_mutex(call: &Syscall) -> bool {
+    const PID_MAX_LIMIT: u32 = 1 << 22;
+    let owner = call.args[2] as u32 ^ libc::FUTEX_WAITERS;
+    call.int_arg(1) & libc::FUTEX_PRIVATE_FLAG == 0 && (1..PID_MAX_LIMIT).contains(&owner)
 }
 
 fn wake(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {

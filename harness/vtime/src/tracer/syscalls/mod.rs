@@ -210,7 +210,10 @@ fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
         | libc::SYS_newfstatat
         | libc::SYS_statx
         | libc::SYS_statfs
-        | libc::SYS_fstatfs => metadata::handle(world, call),
+        | libc::SYS_fstatfs => {
+            files::record_pid_lookup(world, call);
+            metadata::handle(world, call)
+        }
         libc::SYS_flock
         | libc::SYS_fcntl
         | libc::SYS_msgrcv

@@ -143,7 +143,7 @@ fn write_nowait_sembufs(call: &Syscall) -> Option<()> {
 }
 
 /// Returns the deadline of the call, if any, or an errno if the timeout is invalid or has expired.
-fn deadline(world: &World, call: &Syscall) -> Result<Option<TimeNs>, i32> {
+fn deadline(world: &mut World, call: &Syscall) -> Result<Option<TimeNs>, i32> {
     let timeout_ptr = match call.number {
         libc::SYS_semtimedop => call.args[3],
         libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive => call.args[4],
