@@ -46,6 +46,13 @@ pub(super) fn find_reason(
         None
     } else if !history.ops.iter().any(may_update) && !tests_agreement() {
         Some("no update succeeded")
+    } else if model.is_plain_register()
+        && history
+            .ops
+            .iter()
+            .all(|op| [op.argument, op.response] == [Val::NULL; 2])
+    {
+        Some("no operation has a `value`")
     } else {
         (!history.ops.iter().any(reveals_state)).then_some("no read succeeded")
     }

@@ -21,6 +21,11 @@ fn history_without_reads_or_without_updates_is_unknown() {
         ("read", "nil", ":ok :value 1"),
     );
     assert_eq!(exit_code(&[write, read], ""), 0);
+    let misspelled = [
+        ("write", "nil", ":ok :val 1"),
+        ("read", "nil", ":ok :val 2"),
+    ];
+    assert_eq!(exit_code(&misspelled, ""), 3);
     assert_eq!(exit_code(&[write, ("read", "nil", ":fail")], ""), 3);
     assert_eq!(
         exit_code(&[("write", "1", ":fail"), ("read", "nil", ":ok")], ""),

@@ -12,7 +12,7 @@ use protocol::RawValue;
 
 use super::bounds::{Allowlist, AtMost};
 use super::context::RuleContext;
-use super::field_coverage::FieldCoverage;
+use super::field_coverage::{FieldCoverage, describe_misspelled_type, describe_unknown_node};
 use super::happened_before::VectorClock;
 use super::index::RuleIndex;
 use super::message::{Fields, Message, MessageMeta, ParticipantId, RawFields};
@@ -86,7 +86,7 @@ impl RulesMonitor {
             checked_count: 0,
             fields: FieldCoverage::new(rule),
             anomalies: AnomalyCollector::new(),
-            unknown_reason: None,
+            unknown_reason: describe_unknown_node(rule, nodes),
         };
         let states = rules
             .iter()
@@ -291,6 +291,7 @@ impl RulesMonitor {
         };
         let gap = fields
             .describe_gap()
+            .or_else(|| describe_misspelled_type(rule, &self.types))
             .or_else(|| (!is_tested).then(not_tested));
         let result = match (inconclusive_reason, gap) {
             (Some(reason), _) if violations.is_empty() => CheckResult::unknown(name, reason),

@@ -125,8 +125,8 @@ fn violation_names_both_conflicting_messages() {
     );
     assert_eq!(result.anomalies[0].messages, [0, 2]);
     insta::assert_snapshot!(
-        run_script(rule, "n0>n1 led term=1").summary,
-        @r#"Not tested: no node sent {"type":"lead","term":"{term}"}. Message types seen: led."#
+        run_script(rule, "n0>n1 follow term=1").summary,
+        @r#"Not tested: no node sent {"type":"lead","term":"{term}"}. Message types seen: follow."#
     );
 }
 
@@ -291,4 +291,26 @@ fn misspelled_field_is_untested_and_gets_a_suggestion() {
 fn sum_of_strings_is_unknown() {
     let rule = "when = { type = 'a', x = '{x}' }; sum = '{x}'; at_most = 1";
     assert_eq!(run_script(rule, r#"n0>n1 a x="5""#).verdict, Unknown);
+}
+
+#[test]
+fn near_miss_of_a_type_value_or_node_is_unknown() {
+    let script = r#"n0>n1 gossip status=500 method="GET"; n0>n1 b"#;
+    for (pattern, hint) in [
+        ("type = 'gosip'", Some("`gossip`")),
+        ("status = '500'", Some("mean 500")),
+        ("method = 'get'", Some("GET")),
+        ("src = 'n99'", Some("no such node")),
+        ("type = 'forward'", None),
+        ("status = 503", None),
+    ] {
+        for rule in [
+            format!("when = {{ {pattern} }}; at_most = 0"),
+            format!("when = {{ type = 'b' }}; never_after = {{ {pattern} }}"),
+        ] {
+            let result = run_script(&rule, script);
+            assert_eq!(result.verdict, hint.map_or(Valid, |_| Unknown), "{rule}");
+            assert!(result.summary.contains(hint.unwrap_or("")), "{rule}");
+        }
+    }
 }
