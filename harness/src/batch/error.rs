@@ -16,6 +16,11 @@ pub(crate) struct FatalError {
 }
 
 impl FatalError {
+    /// Returns the usage error for a flag that has no effect. `reason` follows "because".
+    pub(crate) fn ignored_flag(flag: &str, reason: &str) -> Self {
+        Self::usage(format!("{flag} has no effect, because {reason}"))
+    }
+
     pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
         Self {
             exit,

@@ -115,9 +115,9 @@ pub(crate) struct RunFilters {
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     since: Option<i64>,
 
-    /// Show at most the N newest runs.
-    #[arg(long, value_name = "N", default_value_t = 50)]
-    limit: u32,
+    /// Show at most the N newest runs [default: 50]
+    #[arg(long, value_name = "N")]
+    limit: Option<u32>,
 
     /// Results directory, for `list runs`.
     #[arg(value_name = "DIR", default_value = DEFAULT_STORE_DIR)]
@@ -126,6 +126,19 @@ pub(crate) struct RunFilters {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
+}
+
+impl RunFilters {
+    /// Returns whether any argument was given that selects runs.
+    pub(crate) fn is_set(&self) -> bool {
+        [&self.workload, &self.program, &self.verdict, &self.anomaly]
+            .iter()
+            .any(|it| it.is_some())
+            || self.seed.is_some()
+            || self.since.is_some()
+            || self.limit.is_some()
+            || self.store != Path::new(DEFAULT_STORE_DIR)
+    }
 }
 
 /// Runs `splitbrain list runs`.
@@ -141,7 +154,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
         verdict: args.verdict.clone(),
         cause: args.anomaly.clone(),
         seed: args.seed.map(|seed| seed.to_string()),
-        limit: args.limit,
+        limit: args.limit.unwrap_or(50),
         ..RunFilter::default()
     };
     let (mut runs, count) = store::list_runs(&args.store, &filter)
@@ -174,9 +187,9 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
     })?;
     match count {
         0 => output.info("No runs found."),
-        _ if count > args.limit.into() => output.info(&format!(
+        _ if count > filter.limit.into() => output.info(&format!(
             "Showing the newest {} of {count} runs. Use --limit to see more.",
-            args.limit
+            filter.limit
         )),
         _ => {}
     }

@@ -255,6 +255,26 @@ impl GradeTarget {
     }
 }
 
+/// Returns a usage error if no item of `request` uses the `--bin` or the `--dir` of `target`.
+pub(crate) fn validate_programs(
+    request: &GradeRequest,
+    target: &GradeTarget,
+) -> Result<(), FatalError> {
+    if target.program.is_some() && request.suite.items.iter().all(|it| it.program.is_some()) {
+        Err(FatalError::ignored_flag(
+            "--bin",
+            "every item names its own `program`",
+        ))
+    } else if target.dir.is_some() && request.programs_dir.is_none() {
+        Err(FatalError::ignored_flag(
+            "--dir",
+            "every item runs the program of --bin",
+        ))
+    } else {
+        Ok(())
+    }
+}
+
 /// Applies the strictness flags to every run in `request`, including those of nested suites.
 fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), FatalError> {
     let (mut runs, mut pending) = (Vec::new(), vec![request]);

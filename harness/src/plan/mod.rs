@@ -76,12 +76,16 @@ pub enum PlanError {
     /// Duplication was requested for a run whose nodes use only TCP.
     #[error("`duplicate` has no effect in this run, because TCP discards duplicates. Remove it.")]
     DuplicatesOverTcp,
-    /// Clock skew was requested for a real-time run.
+    /// A feature of virtual time was requested for a real-time run.
     #[error(
-        "`--nemesis skew` requires virtual time, but this run would use real time: {reason}. Remove \
-         skew, or run `splitbrain doctor` to check for virtual time support."
+        "{feature} requires virtual time, but this run would use real time: {reason}. {remedy}, or \
+         run `splitbrain doctor` to check for virtual time support."
     )]
-    SkewInRealTime {
+    NeedsVirtualTime {
+        /// The name of the feature.
+        feature: &'static str,
+        /// The way to run without it.
+        remedy: &'static str,
         /// The reason why virtual time is not used.
         reason: String,
     },
@@ -109,15 +113,6 @@ pub enum PlanError {
     /// The options conflict with the scenario.
     #[error(transparent)]
     Scenario(#[from] ScenarioError),
-    /// Power loss was requested for a real-time run.
-    #[error(
-        "Power loss requires virtual time, but this run would use real time: {reason}. Use \
-         `--nemesis kill` instead, or run `splitbrain doctor` to check for virtual time support."
-    )]
-    PowerInRealTime {
-        /// The reason why virtual time is not used.
-        reason: String,
-    },
     /// An option is out of range.
     #[error(transparent)]
     OutOfRange(#[from] OutOfRangeError),
@@ -198,9 +193,6 @@ fn validate_options(options: &RunOptions) -> Result<&'static Scenario, PlanError
     options.validate()?;
     let scenario = resolve_scenario(options).map_err(PlanError::Invalid)?;
     let workload = scenario.workload;
-    workload
-        .validate_levels(options)
-        .map_err(PlanError::Invalid)?;
     if options.liveness.is_some() && workload.linearizable_guarantee().is_none() {
         return Err(PlanError::LivenessWithoutLinearizability);
     }

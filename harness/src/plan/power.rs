@@ -127,7 +127,7 @@ mod tests {
         assert!(plan.can_lose_power());
         let scenario = workloads::resolve_scenario(&plan.options).expect("a scenario");
         let result = plan.validate_for_real_time(scenario, "");
-        assert!(matches!(result, Err(PlanError::PowerInRealTime { .. })));
+        assert!(matches!(result, Err(PlanError::NeedsVirtualTime { .. })));
         let reduced = plan.with_faults(Vec::new());
         assert_eq!(reduced.validate_for_real_time(scenario, ""), Ok(()));
     }

@@ -38,7 +38,7 @@ impl Plan {
     ///
     /// # Errors
     ///
-    /// Fails if the plan has clock skew or power loss, or its nodes need their own addresses.
+    /// Fails if the plan has a feature of virtual time, or its nodes need their own addresses.
     pub(crate) fn validate_for_real_time(
         &self,
         scenario: &Scenario,
@@ -48,12 +48,18 @@ impl Plan {
         let has = |kind| {
             self.options.nemesis.contains(&kind) || self.faults.iter().any(|it| it.fault == kind)
         };
-        match find_need_for_addresses(scenario, &self.layout) {
-            Some(cause) => Err(PlanError::AddressesInRealTime { cause, reason }),
-            None if has(Fault::Skew) => Err(PlanError::SkewInRealTime { reason }),
-            None if has(Fault::Power) => Err(PlanError::PowerInRealTime { reason }),
-            None => Ok(()),
-        }
+        let (feature, remedy) = match find_need_for_addresses(scenario, &self.layout) {
+            Some(cause) => return Err(PlanError::AddressesInRealTime { cause, reason }),
+            None if has(Fault::Skew) => ("`--nemesis skew`", "Remove skew"),
+            None if has(Fault::Power) => ("Power loss", "Use `--nemesis kill` instead"),
+            None if self.options.explore.is_some() => ("--explore", "Remove it"),
+            None => return Ok(()),
+        };
+        Err(PlanError::NeedsVirtualTime {
+            feature,
+            remedy,
+            reason,
+        })
     }
 }
 

@@ -32,6 +32,13 @@ pub enum ClockMode {
     Real,
 }
 
+impl ClockMode {
+    /// Returns whether runs on this machine use virtual time. With `Auto`, this starts a probe.
+    pub(crate) fn is_virtual(self) -> bool {
+        self == Self::Virtual || self == Self::Auto && vtime::probe().is_ok()
+    }
+}
+
 /// The clock that a run actually uses.
 pub(super) enum SelectedClock {
     /// Virtual time, provided by this world.

@@ -96,8 +96,10 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
             .iter()
             .map(|dir| format!("--dir {}", quote(dir))),
     );
-    let defaults = resolve_scenario(options).map(|scenario| scenario.options.clone());
-    let arguments = options.to_arguments(&defaults.unwrap_or_default());
+    let scenario = resolve_scenario(options).expect("the run has loaded its scenario");
+    let arguments = scenario
+        .without_ignored_options(options)
+        .to_arguments(&scenario.options);
     words.extend(arguments.iter().map(|word| shell_quote(word)));
     words.push("--seed".to_owned());
     words.push(results::seed::display(&seed) + &sandbox_policy::format_flags());

@@ -112,6 +112,7 @@ fn campaign_runs_a_scenario() {
                     [[run]]\nworkload = 'scenario.toml'\n";
     env.write("campaign.toml", campaign);
     let document = env.run_json("campaign campaign.toml --seed 1");
+    assert_eq!(document["cells"][0]["program"], "stale");
     assert_eq!(document["verdict"], "invalid", "{document:#}");
 }
 

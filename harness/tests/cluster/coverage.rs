@@ -160,3 +160,47 @@ fn only_reorder_lets_messages_overtake_each_other() {
         );
     }
 }
+
+#[test]
+fn negated_check_needs_its_file() {
+    let Some(env) = set_up() else { return };
+    let scenario = "[[process]]\nname = 'task'\ndir = '.'\ncommand = ['true']\n\
+        [[check]]\nname = 'quiet'\nnot = true\nfile = 'ap.log'\ncontains = 'ERROR'\n";
+    assert_unknown(&run(&env, scenario, ""), "quiet", "does not exist");
+    assert_eq!(
+        run(&env, &format!("{scenario}may_be_missing = true"), "")["verdict"],
+        "valid"
+    );
+}
+
+#[test]
+fn unused_link_or_replica_is_not_tested() {
+    let Some(env) = set_up() else { return };
+    let run = |to: &str, flags: &str| {
+        let fault = format!("[[fault]]\nkind = 'cut'\nfrom = 'n0'\nto = '{to}'\nat_s = 0.1");
+        let options = "[options]\nnode_count = 3\ntopology = 'line'\ntime_limit = 1\nrate = 30";
+        run(
+            &env,
+            &format!("workload = 'broadcast'\n{options}\n{fault}"),
+            &format!("{flags} --bin splitbrain -- node broadcast"),
+        )
+    };
+    assert_eq!(run("n1", "")["verdict"], "valid");
+    assert_unknown(&run("n2", ""), "coverage", "dropped nothing");
+    assert_unknown(&run("n1", "--concurrency 1"), "coverage", "only one node");
+}
+
+#[test]
+fn report_notes_waits_and_paths_that_differ_from_linux() {
+    let Some(env) = set_up() else { return };
+    let code = "import ctypes as c, threading, time\nos.path.exists('/proc/1')\n\
+        libc, kind, mutex = c.CDLL(None), (c.c_long * 8)(), (c.c_long * 8)()\n\
+        libc.pthread_mutexattr_setrobust(kind, 1)\nlibc.pthread_mutex_init(mutex, kind)\n\
+        libc.pthread_mutex_lock(mutex)\nuntil = (c.c_long * 2)(int(time.time()) + 99)\n\
+        threading.Thread(target=libc.pthread_mutex_timedlock, args=(mutex, until)).start()\nserve()";
+    let verdict = run_set_server(&env, code, "nemesis = ['skew']\nnemesis_interval = 0.1");
+    let notes = verdict["warnings"].to_string();
+    for part in ["/proc/PID", "robust mutex", "clock jump"] {
+        assert!(notes.contains(part), "{notes}");
+    }
+}

@@ -8,8 +8,8 @@ use crate::support::test_env::TestEnv;
 /// Tests `durable_ids.py` with `flags`. `omitted` names the syncs that it leaves out.
 fn test_ids(env: &TestEnv, flags: &str, omitted: &str) -> Value {
     env.run_json(&format!(
-        "test -w unique-ids --node-count 1 --time-limit 2 --rate 30 --nemesis-interval 0.3 \
-         --seed 1 {flags} --bin {PROGRAMS_DIR}/durable_ids.py -- {omitted}"
+        "test -w unique-ids --node-count 1 --time-limit 2 --rate 30 --seed 1 {flags} \
+         --bin {PROGRAMS_DIR}/durable_ids.py -- {omitted}"
     ))
 }
 
@@ -28,7 +28,7 @@ fn power_exposes_missing_syncs_that_kill_cannot() {
         ("--nemesis power", "file", "invalid"),
         ("--nemesis power", "directory", "invalid"),
     ] {
-        let run = test_ids(&env, flags, omitted);
+        let run = test_ids(&env, &format!("{flags} --nemesis-interval 0.3"), omitted);
         assert_eq!(run["verdict"], expected, "{flags} {omitted}: {run:#}");
     }
 }

@@ -2,6 +2,8 @@
 //! For each workload, these are the reference node, which must pass, and a buggy node that must
 //! fail even without faults.
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 
 use super::Timing;
@@ -45,7 +47,7 @@ pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'sta
 impl MatrixCell {
     /// Returns the options on which the controls of this cell are based. A cell that draws its
     /// options has none of its own, so its controls are short and leave the time to the search.
-    pub(super) fn control_options(&self) -> RunOptions {
+    fn control_options(&self) -> RunOptions {
         let mut options = self.options.clone();
         if self.fixed_options.is_some() {
             options.time_limit = options.time_limit.min(3.0);
@@ -60,8 +62,13 @@ impl MatrixCell {
 ///
 /// A workload without a reference node falls back to `echo`, which still shows that correct and
 /// buggy programs are distinguished on this machine.
-pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> {
-    let echo = &workload_by_name("echo").ok()?.options;
+fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> {
+    let echo = &RunOptions {
+        node_count: 1,
+        rate: 20.0,
+        time_limit: 1.0,
+        ..workload_by_name("echo").ok()?.options.clone()
+    };
     // The verdict of a transactional store depends on the isolation level, so use `echo` instead.
     let given = match resolve_workload(given).is_ok_and(Workload::is_transactional) {
         true => echo,
@@ -88,6 +95,7 @@ pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<M
                 .collect(),
             ..given.clone()
         },
+        _ if bug.node == "echo" => echo.clone(),
         // The reference nodes of exercises are only guaranteed to work with their workload's
         // default options.
         _ => workload_by_name(bug.node).ok()?.options.clone(),
@@ -110,4 +118,25 @@ pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<M
             KNOWN_GOOD_RUNS
         },
     })
+}
+
+/// Adds a default known-bad and known-good control for each workload that lacks one.
+pub(super) fn add_controls(cells: &mut Vec<MatrixCell>) {
+    let mut existing: BTreeSet<_> = cells
+        .iter()
+        .map(|cell| (cell.options.workload.clone(), cell.control))
+        .collect();
+    for index in 0..cells.len() {
+        for expected in [Verdict::Invalid, Verdict::Valid] {
+            let given = &cells[index].control_options();
+            let mut is_new =
+                |options: &RunOptions| existing.insert((options.workload.clone(), Some(expected)));
+            let control = is_new(given)
+                .then(|| default_control(given, expected))
+                .flatten();
+            let control = control
+                .filter(|own| own.options.workload == given.workload || is_new(&own.options));
+            cells.extend(control);
+        }
+    }
 }

@@ -8,16 +8,17 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::controls::{default_control, reference_bugs, reference_program};
+use super::controls::{add_controls, reference_bugs, reference_program};
 use super::plan::{Campaign, MatrixCell, ProgramSpec};
 use super::{Timing, swarm};
-use crate::loader::registry::canonical_workload_name;
-use crate::loader::scenarios::{ScenarioResolver, resolve_scenario};
+use crate::loader::registry::{canonical_workload_name, workload_by_name};
+use crate::loader::scenarios::{ScenarioResolver, resolve_scenario, scenario_of};
 use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
 use crate::random::Seed;
 use crate::syntax::pattern::raw::one_or_many;
 use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
+use crate::workload::scenario::IgnoredOption;
 
 /// Maximum number of runs in a campaign.
 const MAX_RUNS: u32 = 10_000_000;
@@ -108,18 +109,41 @@ impl Campaign {
     ///
     /// Returns all errors in the file, ordered by line.
     pub fn parse(text: &str, seed: Seed, find: ScenarioResolver<'_>) -> Result<Self, FileErrors> {
-        TomlFile::parse(text, |file, raw: CampaignFile| {
+        TomlFile::parse(text, |file, mut raw: CampaignFile| {
+            // `quorum-kv` names both a workload, and a scenario for a directory of programs.
+            let has_only_bins =
+                !raw.program.is_empty() && raw.program.iter().all(|it| it.dir.is_none());
+            let find = &|name: &str| match workload_by_name(name) {
+                Ok(workload) if has_only_bins => Ok(scenario_of(workload)),
+                _ => find(name),
+            };
             let runs = raw.run.iter().enumerate();
             let variants = runs.flat_map(|(at, runs)| {
-                let expanded = runs.expand(&mut file.cursor(&format!("run.{at}")), find);
-                expanded
-                    .into_iter()
-                    .map(|options| raw.campaign.to_variant(options, runs))
+                let at = &mut file.cursor(&format!("run.{at}"));
+                let expanded = runs.expand(at, find).into_iter();
+                let variants = Vec::from_iter(expanded.map(|it| raw.campaign.to_variant(it, runs)));
+                reject_ignored_options(at, &variants);
+                variants
             });
             let variants = label_variants(variants.collect());
             raw.validate_names(file, &variants);
+            // If there are only scenarios, a `bin` can only be meant to replace their commands.
+            for program in &mut raw.program {
+                if !variants
+                    .iter()
+                    .any(|it| runs_workload(program, &it.options))
+                {
+                    program.workloads = variants
+                        .iter()
+                        .map(|it| it.options.workload.clone())
+                        .collect();
+                }
+            }
             let (mut cells, section) = (raw.build_cells(&variants), &raw.campaign);
             section.allocate_runs(&mut file.cursor("campaign"), &mut cells);
+            if !file.has_errors() {
+                raw.validate_cells(file, &variants, &cells);
+            }
             add_controls(&mut cells);
             Self {
                 name: section.name.clone(),
@@ -188,6 +212,20 @@ struct Variant {
     label: String,
 }
 
+/// Reports the keys of a `[[run]]` table that have no effect on any of its combinations.
+fn reject_ignored_options(at: &mut TableCursor<'_, '_>, variants: &[Variant]) {
+    let find = |variant: &Variant| {
+        let scenario = resolve_scenario(&variant.options).expect("the matrix has loaded it");
+        let draws_latency = variant.fixed_options.is_some() && swarm::accepts_any_load(scenario);
+        let is_given =
+            |key: &str| at.contains_key(key) && !(draws_latency && key == "latency_dist");
+        scenario.ignored_options(&variant.options, is_given)
+    };
+    for ignored in IgnoredOption::common_to(variants.iter().map(find)) {
+        at.error(&ignored.key, ignored.to_string());
+    }
+}
+
 /// Removes duplicates, and labels each set of options with the values that distinguish it from
 /// others with the same workload.
 fn label_variants(mut all: Vec<Variant>) -> Vec<Variant> {
@@ -231,6 +269,9 @@ impl CampaignFile {
                     "missing key `bin`, or `dir` for the programs of a scenario",
                 );
             }
+            if program.bin.is_empty() {
+                at.reject_keys(&["args"], "a program without `bin`");
+            }
             if !names.insert(program.name.as_str()) {
                 at.error("name", format!("duplicate program name `{}`", program.name));
             }
@@ -263,17 +304,35 @@ impl CampaignFile {
         }
     }
 
+    /// Reports the parts of the campaign that would never run.
+    fn validate_cells(&self, file: &mut TomlFile<'_>, variants: &[Variant], cells: &[MatrixCell]) {
+        let at = &mut file.cursor("campaign");
+        if self.campaign.zoo
+            && variants
+                .iter()
+                .all(|it| reference_bugs(&it.options).count() == 0)
+        {
+            at.error(
+                "zoo",
+                "`zoo` has no effect, because no workload has buggy nodes",
+            );
+        }
+        let mut untested = BTreeSet::from_iter(variants.iter().map(|it| &it.options.workload));
+        for cell in cells.iter().filter(|it| it.control.is_none()) {
+            untested.remove(&cell.options.workload);
+        }
+        for name in untested {
+            at.error(
+                "",
+                format!("no [[program]] is tested with the [[run]] of {name}"),
+            );
+        }
+    }
+
     fn build_cells(&self, variants: &[Variant]) -> Vec<MatrixCell> {
         let section = &self.campaign;
         let cell = |(mut program, variant): (ProgramSpec, &Variant)| {
-            let mut controls = [
-                (&section.must_fail, Verdict::Invalid),
-                (&section.must_pass, Verdict::Valid),
-            ]
-            .into_iter();
-            let control = controls
-                .find(|(name, _)| name.as_ref() == Some(&program.name))
-                .map(|(_, expected)| expected);
+            let control = section.expected_verdict(&program);
             program.max_failure_rate = program.max_failure_rate.or(section.max_failure_rate);
             MatrixCell {
                 program,
@@ -290,17 +349,14 @@ impl CampaignFile {
             .program
             .iter()
             .flat_map(|program| std::iter::repeat(program.clone()).zip(variants));
-        let own = own.filter(|(program, Variant { options, .. })| {
-            let is_listed = |name: &String| canonical_workload_name(name) == options.workload;
-            let is_listed = program.workloads.is_empty() || program.workloads.iter().any(is_listed);
-            is_listed && (program.bin.is_empty() || server_program(options).is_none())
-        });
+        let own = own.filter(|(program, variant)| runs_workload(program, &variant.options));
         let servers = variants.iter().filter_map(|variant| {
-            let has_dir = self.program.iter().any(|program| program.bin.is_empty());
-            Some((
-                server_program(&variant.options).filter(|_| !has_dir)?,
-                variant,
-            ))
+            let server = server_program(&variant.options)?;
+            let mut subjects = self
+                .program
+                .iter()
+                .filter(|it| section.expected_verdict(it).is_none());
+            (!subjects.any(|it| runs_workload(it, &variant.options))).then_some((server, variant))
         });
         let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
             reference_bugs(&variant.options)
@@ -318,16 +374,24 @@ impl CampaignFile {
 }
 
 impl CampaignSection {
+    /// Returns the verdict that `program` must get, if it is a control.
+    fn expected_verdict(&self, program: &ProgramSpec) -> Option<Verdict> {
+        let mut controls = [
+            (&self.must_fail, Verdict::Invalid),
+            (&self.must_pass, Verdict::Valid),
+        ]
+        .into_iter();
+        controls
+            .find(|(name, _)| name.as_ref() == Some(&program.name))
+            .map(|(_, expected)| expected)
+    }
+
     /// Decides whether the runs with these options, from the table `matrix`, draw the others.
     fn to_variant(&self, mut options: RunOptions, matrix: &RunMatrix) -> Variant {
         let by_default = self.minutes.is_some() && self.swarm != Some(false);
         let fixed_options = self.vary.unwrap_or(by_default).then(|| {
             let scenario = resolve_scenario(&options).expect("the matrix has loaded it");
-            let files = [
-                &options.workload_text,
-                &scenario.workload.options.workload_text,
-            ];
-            let in_files = files.into_iter().flatten().flat_map(|it| option_keys(it));
+            let in_files = scenario.option_keys().into_iter();
             let keys = BTreeSet::from_iter(in_files.chain(matrix.0.keys().cloned()));
             if !keys.contains("nemesis") && options.nemesis.is_empty() {
                 options.nemesis = swarm::default_faults(scenario, options.node_count);
@@ -370,11 +434,15 @@ impl CampaignSection {
     }
 }
 
-/// Returns the keys in the `[options]` table of a workload or scenario file.
-fn option_keys(text: &str) -> Vec<String> {
-    let file: toml::Table = text.parse().expect("the file has been loaded");
-    let options = file.get("options").and_then(toml::Value::as_table);
-    Vec::from_iter(options.into_iter().flat_map(|it| it.keys().cloned()))
+/// Returns whether `program` is tested with the workload of `options`. A `bin` replaces the own
+/// commands of a scenario only if the program lists that scenario.
+fn runs_workload(program: &ProgramSpec, options: &RunOptions) -> bool {
+    match &program.workloads[..] {
+        [] => program.bin.is_empty() || server_program(options).is_none(),
+        names => names
+            .iter()
+            .any(|it| canonical_workload_name(it) == options.workload),
+    }
 }
 
 /// Returns the program of a scenario that names its own commands, and therefore needs no
@@ -387,25 +455,4 @@ fn server_program(options: &RunOptions) -> Option<ProgramSpec> {
         name: scenario.processes[0].name.clone(),
         ..ProgramSpec::default()
     })
-}
-
-/// Adds a default known-bad and known-good control for each workload that lacks one.
-fn add_controls(cells: &mut Vec<MatrixCell>) {
-    let mut existing: BTreeSet<_> = cells
-        .iter()
-        .map(|cell| (cell.options.workload.clone(), cell.control))
-        .collect();
-    for index in 0..cells.len() {
-        for expected in [Verdict::Invalid, Verdict::Valid] {
-            let given = &cells[index].control_options();
-            let mut is_new =
-                |options: &RunOptions| existing.insert((options.workload.clone(), Some(expected)));
-            let control = is_new(given)
-                .then(|| default_control(given, expected))
-                .flatten();
-            let control = control
-                .filter(|own| own.options.workload == given.workload || is_new(&own.options));
-            cells.extend(control);
-        }
-    }
 }

@@ -46,7 +46,8 @@ pub struct ProgramSpec {
     /// The program's command-line arguments.
     #[serde(default)]
     pub args: Vec<String>,
-    /// The workloads to run the program with. Defaults to all workloads in the campaign.
+    /// The workloads to run the program with. Defaults to all workloads in the campaign. If some
+    /// of them need a `bin`, the default excludes the scenarios that have their own commands.
     #[serde(default)]
     pub workloads: Vec<String>,
     /// Fraction of the program's runs that may fail. Overrides the campaign's `max_failure_rate`.
@@ -144,7 +145,21 @@ impl Campaign {
     #[must_use]
     pub fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
         let (cell, seed) = (&self.cells[cell], self.seed.nth(number.into()));
-        let options = cell.draw_options(seed);
+        let mut options = cell.draw_options(seed);
+        if number + 1 == cell.planned_runs && cell.control.is_none() && cell.fixed_options.is_none()
+        {
+            // The last run also gets the faults that no run has drawn.
+            let is_drawn = |fault| {
+                (0..=number).any(|it| {
+                    cell.draw_options(self.seed.nth(it.into()))
+                        .nemesis
+                        .contains(fault)
+                })
+            };
+            options
+                .nemesis
+                .extend(cell.options.nemesis.iter().filter(|it| !is_drawn(*it)));
+        }
         let hash = blake3::hash(format!("{} {seed}", cell.identity_key()).as_bytes());
         PlannedRun {
             id: hash.to_hex()[..ID_DIGITS].to_owned(),

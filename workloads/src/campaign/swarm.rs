@@ -5,7 +5,6 @@
 //! a bug needs the right order of magnitude. `docs/benchmarks.md` has the results on a benchmark.
 
 use super::calibration::{Timing, round};
-use crate::checks::maelstrom;
 use crate::options::{Concurrency, Fault, LatencyDist, Liveness, NemesisTarget, RunOptions};
 use crate::random::{RandomStream, Seed};
 use crate::workload::scenario::{Scenario, Transport};
@@ -41,7 +40,7 @@ pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Faul
 pub(super) fn accepts_any_load(scenario: &Scenario) -> bool {
     let guarantee = scenario.workload.linearizable_guarantee();
     let is_store = guarantee.is_some_and(|spec| spec.guarantee.model.is_plain_register());
-    (is_store || maelstrom::has_workload(scenario.workload))
+    (is_store || scenario.workload.is_from_maelstrom())
         && scenario.text.is_none()
         && !scenario.has_network()
 }

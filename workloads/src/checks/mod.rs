@@ -99,7 +99,7 @@ impl RunChecks {
         let mut checks = standard_checks(scenario, options);
         // An adapter may carry a value from one node to another.
         let can_track_values = scenario.adapter.is_none();
-        let maelstrom = workload.base.filter(|_| maelstrom::has_workload(workload));
+        let maelstrom = workload.base.filter(|_| workload.is_from_maelstrom());
         let mut rules = Vec::new();
         for check in workload
             .checks

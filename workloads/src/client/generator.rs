@@ -8,8 +8,13 @@ use serde_json::{Map, Value};
 use crate::options::RunOptions;
 use crate::random::RandomStream;
 
-/// A function that creates the generator for a run.
-pub(crate) type GeneratorFactory = fn(&RunSetup<'_>) -> Box<dyn Generator>;
+/// The constructor of a generator that is written in Rust.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct GeneratorFactory {
+    pub(crate) create: fn(&RunSetup<'_>) -> Box<dyn Generator>,
+    /// The keys of the options that shape its requests, such as `key_count`.
+    pub(crate) options: &'static [&'static str],
+}
 
 /// The configuration of a run, from which generators and monitors are created.
 #[derive(Debug, Clone, Copy)]

@@ -126,6 +126,13 @@ pub(crate) fn parse(
         if workload.is_http() {
             validate_http(file, &workload);
         }
+        if !file.has_errors() {
+            let at = &mut file.cursor("options");
+            if !raw.options.workload.is_empty() {
+                at.reject_keys(&["workload"], "[options]");
+            }
+            workload.reject_ignored_options(at);
+        }
         workload
     })
 }

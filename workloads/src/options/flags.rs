@@ -16,9 +16,15 @@ const KEYS_WITH_FLAGS: &str = "availability concurrency consistency_models dupli
     stop_on_violation time_limit timeout topology without";
 
 /// Returns the flag of the option `key`, such as `--node-count`, if it has one.
-pub(super) fn flag_name(key: &str) -> Option<String> {
+fn flag_name(key: &str) -> Option<String> {
     let has_flag = KEYS_WITH_FLAGS.split(' ').any(|other| other == key);
     has_flag.then(|| format!("--{}", key.replace('_', "-")))
+}
+
+/// Returns the argument that sets an option, such as `--node-count` or `--option nemesis_delay`.
+#[must_use]
+pub fn argument_name(key: &str) -> String {
+    flag_name(key).unwrap_or_else(|| format!("--option {key}"))
 }
 
 /// Returns the JSON Schema of each option that `--option` can set, by key.

@@ -2,7 +2,7 @@
 //! these ranges would exhaust memory or overflow clocks.
 
 use super::RunOptions;
-use super::flags::flag_name;
+use super::flags::argument_name;
 
 /// The maximum duration of a run, wait or fault, in seconds (about four months).
 pub const MAX_DURATION_S: f64 = 1e7;
@@ -37,7 +37,7 @@ impl OutOfRangeError {
     /// Returns the option's command-line flag, such as `--node-count` or `--option nemesis_delay`.
     #[must_use]
     pub fn flag(&self) -> String {
-        flag_name(self.key).unwrap_or_else(|| format!("--option {}", self.key))
+        argument_name(self.key)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::loader::scenarios::{ScenarioResolver, extend_scenario, nested, scenar
 use crate::rules::RawRule;
 use crate::syntax::toml_file::{TableCursor, TomlFile};
 use crate::workload::Workload;
-use crate::workload::scenario::{Client, RawCheck, RawFault, Redirect, Scenario};
+use crate::workload::scenario::{Client, RawCheck, RawFault, Redirect, Scenario, Scope};
 
 /// The tables that an item adds to its scenario.
 const SCENARIO_TABLES: [&str; 5] = ["fault", "check", "client", "call", "rule"];
@@ -101,10 +101,13 @@ impl RawRun {
         let defaults = scenario.map(|it| it.options.clone()).unwrap_or_default();
         run.options = run.options.resolve(at, &defaults);
         run.options.workload = defaults.workload;
-        if let Some(Err(error)) =
-            scenario.map(|it| it.workload.validate_check_names(&run.options.without))
-        {
-            at.error("without", error);
+        if let Some(scenario) = scenario {
+            if let Err(error) = scenario.workload.validate_check_names(&run.options.without) {
+                at.error("without", error);
+            }
+            if is_valid {
+                scenario.reject_ignored_options(at, &run.options, Scope::Run);
+            }
         }
         run
     }

@@ -35,6 +35,20 @@ pub(crate) const COMMON_CHECKS: [&str; 8] = [
     "simulation",
 ];
 
+/// The names of Maelstrom's workloads.
+const MAELSTROM_WORKLOADS: [&str; 10] = [
+    "broadcast",
+    "echo",
+    "g-counter",
+    "g-set",
+    "kafka",
+    "lin-kv",
+    "pn-counter",
+    "txn-list-append",
+    "txn-rw-register",
+    "unique-ids",
+];
+
 /// A workload, as parsed from its file.
 #[derive(Debug, Clone)]
 pub struct Workload {
@@ -92,8 +106,18 @@ impl Workload {
     #[must_use]
     pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator> {
         match self.custom_generator {
-            Some(new_generator) => new_generator(setup),
+            Some(factory) => (factory.create)(setup),
             None => Box::new(TemplateGenerator::new(self.operations, setup)),
+        }
+    }
+
+    /// Returns whether the contents of the requests depend on the option `key`.
+    pub(crate) fn generator_reads(&self, key: &str) -> bool {
+        match (self.custom_generator, key) {
+            (Some(factory), _) => factory.options.contains(&key),
+            (None, "key_count") => self.operations.draws_keys(),
+            (None, "topology") => self.operations.sends_topology(),
+            (None, _) => false,
         }
     }
 
@@ -160,28 +184,21 @@ impl Workload {
         })
     }
 
-    /// Checks that the workload's model can be checked against the levels in `options`. Isolation
-    /// levels apply only to transactions, as in Maelstrom.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message about the first level that no model of the workload supports.
-    pub fn validate_levels(&self, options: &RunOptions) -> Result<(), String> {
-        let models = self.operations.models();
-        let supported = || {
-            models
-                .iter()
-                .flat_map(|it| Guarantee::supported_levels(*it))
-        };
-        let mut levels = options.consistency_models.iter().flat_map(|it| it.levels());
-        let level = levels.find(|it| !it.is_isolation() && !supported().any(|other| other == *it));
-        level.map_or(Ok(()), |level| {
-            Err(format!(
-                "{} cannot be checked against the level {}",
-                self.name,
-                level.as_str()
-            ))
+    /// Returns whether one of the workload's models can be checked against `level`.
+    pub(crate) fn supports_level(&self, level: Level) -> bool {
+        self.checks.iter().any(|check| match &check.kind {
+            CheckKind::Guarantee(spec) => {
+                Guarantee::supported_levels(spec.guarantee.model).contains(&level)
+            }
+            CheckKind::CustomModel(_) => level == Level::Linearizable,
+            _ => false,
         })
+    }
+
+    /// Returns whether this is one of Maelstrom's workloads, or extends one.
+    pub(crate) fn is_from_maelstrom(&self) -> bool {
+        self.base
+            .is_some_and(|base| MAELSTROM_WORKLOADS.contains(&base))
     }
 
     /// Returns the workload's custom model, if it has one.

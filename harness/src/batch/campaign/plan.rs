@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 
 use results::campaign::{Cell, Manifest, Origin, Shard};
 use serde_json::json;
-use workloads::campaign::{Campaign, MatrixCell, PlannedRun, ProgramSpec};
+use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
 use workloads::options::Fault;
+use workloads::resolve_scenario;
 
 use crate::batch::executor::LimitFlags;
 use crate::batch::store::now;
+use crate::plan::Plan;
 use crate::run::ClockMode;
 use crate::supervisor::prepare::hash_sources;
 
@@ -27,15 +29,15 @@ pub(crate) struct CampaignPlan {
 impl CampaignPlan {
     /// Adapts a campaign to the clock that its runs use.
     pub(crate) fn new(mut campaign: Campaign, base_dir: PathBuf, clock: ClockMode) -> Self {
-        if clock == ClockMode::Real || !vtime::IS_SUPPORTED {
-            // Power loss needs virtual time, so leave it out unless the file asks for it.
-            let has_default_faults = |cell: &&mut MatrixCell| {
-                cell.fixed_options
-                    .as_ref()
-                    .is_some_and(|keys| !keys.contains("nemesis"))
-            };
-            for cell in campaign.cells.iter_mut().filter(has_default_faults) {
-                cell.options.nemesis.retain(|fault| *fault != Fault::Power);
+        if !clock.is_virtual() {
+            // Power loss and exploration need virtual time, so they are not drawn.
+            for cell in &mut campaign.cells {
+                if let Some(fixed) = &mut cell.fixed_options {
+                    fixed.insert("explore".to_owned());
+                    cell.options
+                        .nemesis
+                        .retain(|fault| *fault != Fault::Power || fixed.contains("nemesis"));
+                }
             }
         }
         Self {
@@ -43,6 +45,23 @@ impl CampaignPlan {
             base_dir,
             clock,
         }
+    }
+
+    /// Returns an error if the options of a cell cannot take effect together. Its runs might not
+    /// notice, because each draws only some of them.
+    pub(crate) fn validate(&self) -> Result<(), String> {
+        let is_virtual = self.clock.is_virtual();
+        for cell in self.campaign.cells.iter().filter(|it| it.control.is_none()) {
+            let scenario = resolve_scenario(&cell.options)?;
+            let describe = |error| format!("{}: {error}", cell.options.workload);
+            let plan = Plan::generate(Vec::new(), self.campaign.seed, cell.options.clone())
+                .map_err(describe)?;
+            if !is_virtual {
+                plan.validate_for_real_time(scenario, "virtual time is off or unavailable")
+                    .map_err(describe)?;
+            }
+        }
+        Ok(())
     }
 
     /// Builds the manifest for `shard`.

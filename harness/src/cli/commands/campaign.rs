@@ -123,6 +123,15 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
         print_runs(&plan, &manifest, args.format, output)?;
         return Ok(Exit::Valid);
     }
+    let mut cells = manifest
+        .cells
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.control.is_none());
+    if !cells.any(|(index, cell)| (0..cell.planned).any(|run| shard.contains(index, run))) {
+        let error = format!("shard {shard} has no runs. Use fewer shards or more seeds");
+        return Err(FatalError::new(Exit::NothingToRun, error));
+    }
     let request = CampaignRequest {
         programs: build_programs(&plan)?,
         plan,
@@ -176,6 +185,8 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
         }
         &mut cell.options
     }))?;
+    plan.validate()
+        .map_err(|error| FatalError::new(Exit::Config, format!("{name}: {error}")))?;
     Ok(plan)
 }
 

@@ -28,7 +28,7 @@ use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
-use crate::cli::suite::SuiteSelection;
+use crate::cli::suite::{self, SuiteSelection};
 use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind};
 
 /// The next step for submissions whose program was not found.
@@ -84,6 +84,23 @@ pub(crate) struct GradeArgs {
 }
 
 impl GradeArgs {
+    /// Returns a usage error for a flag that has no effect on the programs.
+    fn validate(&self) -> Result<(), FatalError> {
+        let bin = self.program.bin.as_deref();
+        self.program.validate(bin.is_some() || self.all.is_some())?;
+        match self
+            .recipe
+            .find_ignored_flag(bin)
+            .filter(|_| self.all.is_none())
+        {
+            Some(flag) => Err(FatalError::ignored_flag(
+                flag,
+                "--bin does not name a project to search or build",
+            )),
+            None => Ok(()),
+        }
+    }
+
     /// Returns whether `--bin` is a student's submission on Gradescope or GitHub Classroom. It is
     /// not if the user names Splitbrain itself, to try the setup with a reference node.
     pub(crate) fn is_autograder(&self) -> bool {
@@ -104,6 +121,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         strictness: args.strictness.clone(),
     };
     let suite = source.load()?;
+    args.validate()?;
     // A class has a fixed default seed, so that the same command resumes it.
     let default_seed = || args.all.as_ref().map_or_else(random_seed, |_| Seed(1));
     let seed = args.program.seed.unwrap_or_else(default_seed);
@@ -133,7 +151,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         };
     }
     // Report errors in the suite and the flags before spending time on a build.
-    source.request(&suite, &target)?;
+    suite::validate_programs(&source.request(&suite, &target)?, &target)?;
     let dir = result_dir(
         args.program.out.clone(),
         &format!("grade-{}", suite.name),

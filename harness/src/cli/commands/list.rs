@@ -49,9 +49,9 @@ pub(crate) fn run(
     filters: &RunFilters,
     output: &Output,
 ) -> Result<Exit, FatalError> {
-    if filters.format == Format::Json && kind != ListKind::Runs {
+    if (filters.is_set() || filters.format == Format::Json) && kind != ListKind::Runs {
         return Err(FatalError::usage(
-            "--format json is only supported by `list runs`",
+            "filters and --format json are only supported by `list runs`",
         ));
     }
     let (header, rows) = match kind {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use checker::Verdict;
 use checker::report::Score;
 use clap::Args;
-use results::document::{MultiRunDocument, TimeMode};
+use results::document::MultiRunDocument;
 use results::outcome::CommandOutcome;
 use results::run_dir::DirLock;
 use results::{Exit, VerdictDocument, render};
@@ -20,7 +20,7 @@ use crate::cli::flags::program_args::{ProgramArgs, random_seed};
 use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
-use crate::cli::{FatalError, scenario, workload};
+use crate::cli::{FatalError, scenario};
 use crate::run::{self, RunLocation, RunRequest};
 use crate::supervisor::Program;
 
@@ -81,15 +81,12 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> 
         args.run.workload().unwrap_or(DEFAULT_WORKLOAD),
         Path::new(""),
     );
+    args.program.validate(args.program.bin.is_some())?;
     let program = args.program.to_program();
     let scenario = match &args.scenario {
         Some(name) => scenario::load(base, name)?,
         None => scenario::load_workload(base, name)?,
     };
-    let is_workload_file = scenario.text.is_none() && scenario.options.workload_text.is_some();
-    if is_workload_file && program.is_none() && args.dir.is_none() {
-        return workload::print_spec(scenario.workload, output);
-    }
     let program = scenario::select_programs(scenario, base, program, args.dir.clone())?;
     if args.run.workload().is_none() && args.scenario.is_none() {
         output.info(&format!(
@@ -111,6 +108,7 @@ fn run_seeds(
         let error = "--crash-points cannot be combined with the option `power_at_sync`";
         return Err(FatalError::usage(error));
     }
+    args.run.validate(scenario, &options)?;
     let program = crate::cli::program::prepare(program, &scenario.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
     // A single run locks its own directory.
@@ -142,9 +140,6 @@ fn run_seeds(
             verdict = crash_points::sweep(&request, verdict, max_points, &mut executor)?;
         }
         print_result(&verdict, args, output)?;
-        for flag in ignored_flags(args, &verdict) {
-            output.info(&format!("Note: {flag} has no effect in real time."));
-        }
         exit = match executor.signal_exit() {
             Some(signalled) => signalled,
             None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
@@ -159,21 +154,6 @@ fn run_seeds(
         print_summary(&MultiRunDocument::new(verdicts), args, output)?;
     }
     Ok(exit)
-}
-
-/// Returns the command-line flags that had no effect because the run used real time.
-fn ignored_flags(args: &TestArgs, verdict: &VerdictDocument) -> Vec<&'static str> {
-    let given = [
-        ("--verify", args.program.verify),
-        ("--explore", !verdict.options["explore"].is_null()),
-    ];
-    let is_ignored =
-        |(_, is_given): &(&str, bool)| *is_given && verdict.time_mode == TimeMode::Real;
-    given
-        .into_iter()
-        .filter(is_ignored)
-        .map(|(flag, _)| flag)
-        .collect()
 }
 
 /// Prints the summary of all runs, as a JSON document or as one line.

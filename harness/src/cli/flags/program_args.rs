@@ -8,8 +8,19 @@ use workloads::random::Seed;
 use super::format::Format;
 use super::report_flags::ReportFlags;
 use crate::batch::executor::LimitFlags;
+use crate::cli::FatalError;
 use crate::run::ClockMode;
 use crate::supervisor::Program;
+
+/// The prefixes of our flags that are unlikely to be meant for the program under test.
+const DISTINCTIVE_FLAGS: [&str; 6] = [
+    "--consistency-models",
+    "--crash-points",
+    "--nemesis",
+    "--node-count",
+    "--test-count",
+    "--time-limit",
+];
 
 /// Arguments shared by `test` and `grade`.
 #[derive(Debug, Args)]
@@ -58,6 +69,28 @@ pub(crate) struct ProgramArgs {
 }
 
 impl ProgramArgs {
+    /// Returns a usage error for an argument that has no effect. `has_program` is whether the
+    /// command line names any program to run.
+    pub(crate) fn validate(&self, has_program: bool) -> Result<(), FatalError> {
+        if !has_program && !self.args.is_empty() {
+            let args = format!("`-- {}`", self.args.join(" "));
+            return Err(FatalError::ignored_flag(&args, "--bin is missing"));
+        }
+        let is_ours = |arg: &&String| DISTINCTIVE_FLAGS.iter().any(|it| arg.starts_with(it));
+        if let Some(flag) = self.args.iter().find(is_ours) {
+            let error = FatalError::ignored_flag(flag, "everything after `--` goes to the program");
+            return Err(error
+                .with_hint("Move it before `--`. If the program needs it, use a wrapper script."));
+        }
+        if self.verify && !self.time.is_virtual() {
+            return Err(FatalError::ignored_flag(
+                "--verify",
+                "runs in real time are not deterministic",
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns the program given by `--bin`, if any.
     pub(crate) fn to_program(&self) -> Option<Program> {
         self.bin.as_ref().map(|bin| Program::new(bin, &self.args))

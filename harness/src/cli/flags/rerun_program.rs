@@ -52,6 +52,12 @@ impl RerunProgram {
             .transpose()?;
         let scenario = resolve_scenario(&recorded.plan.options).map_err(FatalError::usage)?;
         let has_commands = scenario.commands(false).next().is_some();
+        if self.dir.is_some() && !has_commands {
+            return Err(FatalError::ignored_flag(
+                "--dir",
+                "the run has only the program of --bin",
+            ));
+        }
         if self.bin.is_some() {
             scenario::validate_bin(scenario)?;
         }

@@ -1,16 +1,17 @@
 //! The flags that configure a run. They correspond to the keys of a run item in a suite file.
 
 use clap::Args;
-use workloads::RunOptions;
+use serde::Serialize;
 use workloads::options::{
     Concurrency, ConsistencyModels, Fault, LatencyDist, Liveness, NemesisTarget, Topology,
 };
+use workloads::{RunOptions, Scenario};
 
-use super::strictness::Strictness;
+use super::strictness::{Strictness, refuse_ignored, sets_field};
 use crate::cli::FatalError;
 
 /// Command-line overrides for the fields of [`RunOptions`]. Omitted flags keep their defaults.
-#[derive(Debug, Args)]
+#[derive(Debug, Args, Serialize)]
 pub(crate) struct RunFlags {
     /// Workload name or file [default: lin-kv]
     ///
@@ -28,7 +29,7 @@ pub(crate) struct RunFlags {
         short,
         long,
         visible_alias = "node",
-        value_name = "NAMES",
+        value_name = "NAMES", value_parser = parse_node_name,
         value_delimiter = ','
     )]
     nodes: Vec<String>,
@@ -127,9 +128,11 @@ pub(crate) struct RunFlags {
     assignments: Vec<String>,
 
     #[command(flatten)]
+    #[serde(skip)]
     _jepsen: JepsenFlags,
 
     #[command(flatten)]
+    #[serde(flatten)]
     strictness: Strictness,
 }
 
@@ -142,8 +145,16 @@ struct JepsenFlags {
     no_ssh: bool,
 }
 
+/// Rejects a number of nodes or a list with spaces, which would count as one node.
+fn parse_node_name(text: &str) -> Result<String, &'static str> {
+    match text.parse::<u32>().is_ok() || text.trim().contains(' ') {
+        true => Err("expected names such as n1,n2,n3. For a number of nodes, use --node-count"),
+        false => Ok(text.to_owned()),
+    }
+}
+
 /// The value of `--nemesis`: a comma-separated list of faults.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize)]
 struct FaultList(Vec<Fault>);
 
 /// Parses a comma-separated list of faults, ignoring whitespace and empty entries.
@@ -162,6 +173,20 @@ impl RunFlags {
     /// Returns the workload name or file, if `-w` was given.
     pub(crate) fn workload(&self) -> Option<&str> {
         self.workload.as_deref()
+    }
+
+    /// Returns a usage error if one of the flags has no effect on a run with `options`.
+    pub(crate) fn validate(
+        &self,
+        scenario: &Scenario,
+        options: &RunOptions,
+    ) -> Result<(), FatalError> {
+        options
+            .validate()
+            .map_err(|error| FatalError::usage(error.to_string()))?;
+        let assigned = || self.assignments.iter().filter_map(|it| it.split_once('='));
+        let is_given = |key: &str| sets_field(self, key) || assigned().any(|(own, _)| own == key);
+        refuse_ignored(&scenario.ignored_options(options, is_given))
     }
 
     /// Builds the run options. Omitted flags take their values from `default`.
@@ -215,7 +240,7 @@ mod tests {
 
     use clap::Parser;
     use workloads::random::Seed;
-    use workloads::{load_workload, workload_by_name};
+    use workloads::{load_workload, resolve_scenario};
 
     use super::*;
     use crate::cli::args::{Cli, Command};
@@ -269,7 +294,13 @@ mod tests {
             panic!("{command}");
         };
         let actual = args.run.to_options(defaults).expect(&command);
-        assert_eq!(&actual, options, "{command}");
+        let scenario = resolve_scenario(options).expect("a scenario");
+        args.run.validate(scenario, &actual).expect(&command);
+        assert_eq!(
+            actual,
+            scenario.without_ignored_options(options),
+            "{command}"
+        );
     }
 
     #[test]
@@ -280,9 +311,20 @@ mod tests {
         let keys: Vec<&String> = keys.filter(|key| *key != "workload").collect();
         assert_eq!(keys, VALUES.map(|(key, ..)| key));
 
-        let lin_kv = &workload_by_name("lin-kv").expect("a workload").options;
         for (key, first, second) in VALUES {
-            let file = |line: &str| format!("[workload]\nextends = 'lin-kv'\n[options]\n{line}");
+            let base = if key == "topology" {
+                "broadcast"
+            } else {
+                "txn-list-append"
+            };
+            // Some options have an effect only together with another.
+            let context = match key {
+                "latency_dist" => "latency = 5",
+                "nemesis" => "",
+                _ => "nemesis = ['delay', 'power']",
+            };
+            let file =
+                |line: &str| format!("workload.extends = '{base}'\n[options]\n{context}\n{line}");
             let load = |line: &str| &load_workload("w.toml", &file(line)).expect(line).options;
             let variants = [
                 load(""),
@@ -291,7 +333,7 @@ mod tests {
             ];
             assert_ne!(
                 variants[1].to_fields().get(key),
-                lin_kv.to_fields().get(key)
+                variants[0].to_fields().get(key)
             );
             // A workload file may have any value as its default, and a run may have any other.
             for defaults in variants {

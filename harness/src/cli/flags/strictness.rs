@@ -3,8 +3,10 @@
 use clap::Args;
 use results::quote::shell_quote;
 use serde::{Deserialize, Serialize};
-use workloads::options::{Availability, unknown_name_message};
-use workloads::{RunOptions, resolve_workload};
+use serde_json::json;
+use workloads::options::{Availability, argument_name, unknown_name_message};
+use workloads::scenario::IgnoredOption;
+use workloads::{RunOptions, resolve_scenario};
 
 use crate::cli::FatalError;
 
@@ -50,17 +52,18 @@ impl Strictness {
     ///
     /// # Errors
     ///
-    /// Returns a usage error if no run has a check named in `--without`, or if a value is out of
-    /// range.
+    /// Returns a usage error if no run has a check named in `--without`, if a flag affects no run,
+    /// or if a value is out of range.
     pub(crate) fn apply_all<'a>(
         &self,
         runs: impl IntoIterator<Item = &'a mut RunOptions>,
     ) -> Result<(), FatalError> {
-        let mut known = std::collections::BTreeSet::new();
+        let (mut known, mut ignored) = (std::collections::BTreeSet::new(), Vec::new());
         for options in runs {
-            let workload = resolve_workload(options).map_err(FatalError::usage)?;
+            let scenario = resolve_scenario(options).map_err(FatalError::usage)?;
             self.apply(options);
-            let checks = workload.optional_checks();
+            ignored.push(scenario.ignored_options(options, |key| sets_field(self, key)));
+            let checks = scenario.workload.optional_checks();
             options
                 .without
                 .retain(|name| checks.clone().any(|own| own == name));
@@ -69,6 +72,13 @@ impl Strictness {
                 .validate()
                 .map_err(|error| FatalError::usage(error.to_string()))?;
         }
+        if ignored.is_empty() && !self.to_flags().is_empty() {
+            return Err(FatalError::ignored_flag(
+                self.to_flags().trim(),
+                "all items are transcripts",
+            ));
+        }
+        refuse_ignored(&IgnoredOption::common_to(ignored))?;
         match self
             .without
             .iter()
@@ -97,4 +107,19 @@ impl Strictness {
         ];
         flags.into_iter().flatten().collect()
     }
+}
+
+/// Returns whether the command line has given a value to the field `key` of `flags`.
+pub(super) fn sets_field(flags: &impl Serialize, key: &str) -> bool {
+    ![json!(null), json!(false), json!([])].contains(&json!(flags)[key])
+}
+
+/// Returns a usage error for the first of the options, if there is one.
+pub(super) fn refuse_ignored(options: &[IgnoredOption]) -> Result<(), FatalError> {
+    options.first().map_or(Ok(()), |it| {
+        Err(FatalError::ignored_flag(
+            &argument_name(&it.key),
+            &it.reason,
+        ))
+    })
 }

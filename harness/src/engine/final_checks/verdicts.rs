@@ -19,6 +19,7 @@ pub(super) fn conclude(check: &Check, condition: Outcome) -> Outcome {
     match (condition, check.is_negated) {
         (condition, false) => condition,
         (Ok(()), true) => Err(CheckFailure::Forbidden),
+        (Err(CheckFailure::NoFile), true) if !check.may_be_missing => Err(CheckFailure::NoFile),
         (Err(_), true) => Ok(()),
     }
 }

@@ -43,6 +43,26 @@ use super::Program;
 use language::Language;
 use project::Project;
 
+impl BuildOptions {
+    /// Returns a given flag that [`prepare_program`] would not use for the program `bin`.
+    pub(crate) fn find_ignored_flag(&self, bin: Option<&Path>) -> Option<&'static str> {
+        let is_built = |path: &Path| {
+            path.is_dir()
+                || is_archive(path)
+                || path.exists()
+                    && Program::new(Path::new(".").join(path), &[])
+                        .validate()
+                        .is_err()
+        };
+        let flag = if self.build.is_some() {
+            "--build"
+        } else {
+            "--program"
+        };
+        (!self.is_automatic() && !bin.is_some_and(is_built)).then_some(flag)
+    }
+}
+
 /// Turns the program that the user named into one that can be started. `exercise` is the name of
 /// the workload or suite, which helps to choose among several entry points.
 ///

@@ -109,7 +109,7 @@ impl SandboxFlags {
     ///
     /// # Errors
     ///
-    /// Fails if `--sandbox on` is given but a full sandbox is unavailable, or if the memory of this
+    /// Fails if a flag needs more of the sandbox than is available, or if the memory of this
     /// process cannot be hidden from programs.
     pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), String> {
         SETTINGS.get_or_init(|| Settings {
@@ -117,7 +117,12 @@ impl SandboxFlags {
             hidden: hidden.to_vec(),
         });
         let Some(gaps) = active_layers().map(Layers::gaps) else {
-            return Ok(());
+            return match self.memory_limit {
+                Some(_) => {
+                    Err("--memory-limit has no effect, because there is no sandbox".to_owned())
+                }
+                None => Ok(()),
+            };
         };
         if self.sandbox == SandboxMode::On && !gaps.is_empty() {
             return Err(format!(

@@ -27,5 +27,7 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
 ];
 
 /// Creates the operation generator of this workload.
-pub(crate) const GENERATOR: GeneratorFactory =
-    |setup| Box::new(generator::AntiEntropyGenerator::new(setup));
+pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
+    create: |setup| Box::new(generator::AntiEntropyGenerator::new(setup)),
+    options: &[],
+};

@@ -30,8 +30,10 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
 ];
 
 /// Creates the operation generator of this workload.
-pub(crate) const GENERATOR: GeneratorFactory =
-    |setup| Box::new(generator::KafkaGenerator::new(setup));
+pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
+    create: |setup| Box::new(generator::KafkaGenerator::new(setup)),
+    options: &["key_count", "max_writes_per_key"],
+};
 
 /// Maximum number of keys in a request. It is small because a node may call a service for each
 /// message that it returns, and must finish before the client times out.

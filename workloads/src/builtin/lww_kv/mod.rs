@@ -34,5 +34,7 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
 ];
 
 /// Creates the operation generator of this workload.
-pub(crate) const GENERATOR: GeneratorFactory =
-    |setup| Box::new(generator::LwwKvGenerator::new(setup));
+pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
+    create: |setup| Box::new(generator::LwwKvGenerator::new(setup)),
+    options: &["key_count"],
+};

@@ -19,11 +19,14 @@ use crate::random::RandomStream;
 
 /// Returns the generator constructor for a transactional model, or `None` for other models.
 pub(crate) fn generator_for(model: ModelKind) -> Option<GeneratorFactory> {
-    match model {
-        ModelKind::ListAppend => Some(|setup| Box::new(TxnGenerator::new("append", setup))),
-        ModelKind::RwRegister => Some(|setup| Box::new(TxnGenerator::new("w", setup))),
-        _ => None,
-    }
+    Some(GeneratorFactory {
+        create: match model {
+            ModelKind::ListAppend => |setup| Box::new(TxnGenerator::new("append", setup)),
+            ModelKind::RwRegister => |setup| Box::new(TxnGenerator::new("w", setup)),
+            _ => return None,
+        },
+        options: &["key_count", "max_writes_per_key", "max_txn_length"],
+    })
 }
 
 /// Generates transactions of random length up to the maximum, with reads and writes equally likely.

@@ -26,8 +26,10 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
 ];
 
 /// The constructor of this workload's generator.
-pub(crate) const GENERATOR: GeneratorFactory =
-    |setup| Box::new(generator::VectorKvGenerator::new(setup));
+pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
+    create: |setup| Box::new(generator::VectorKvGenerator::new(setup)),
+    options: &[],
+};
 
 /// Returns the key of an operation, or an empty string if it has none.
 fn op_key(op: &Invocation) -> &str {

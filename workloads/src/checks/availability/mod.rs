@@ -44,7 +44,7 @@ pub(super) fn new_monitor(workload: &Workload, options: &RunOptions) -> Option<B
             scope: AvailabilityScope::new(&rule, options),
             rule,
             is_lenient: options.lenient,
-            is_maelstrom_workload: maelstrom::has_workload(workload),
+            is_maelstrom_workload: workload.is_from_maelstrom(),
             by_node: BTreeMap::new(),
             by_kind: BTreeMap::new(),
             without_faults: BTreeMap::new(),

@@ -5,9 +5,13 @@ use std::sync::Arc;
 
 use checker::formatting::{format_list, pluralize};
 
-use crate::event::{Event, FaultEffect, FaultEvent, NodeEvent, NodeEventKind};
-use crate::options::Fault;
-use crate::workload::scenario::{Layout, Role, Transport};
+use crate::event::{
+    Event, FaultEffect, FaultEvent, FaultSpec, MessageNote, NodeEvent, NodeEventKind,
+};
+use crate::options::{Fault, RunOptions};
+use crate::workload::scenario::{
+    FailureMode, Layout, LinkFault, Role, Scenario, Transport, built_in,
+};
 
 /// The faults of a run, as far as they could affect its result.
 ///
@@ -19,9 +23,17 @@ pub(super) struct FaultCoverage {
     has_clients: bool,
     running_task: Option<Arc<str>>,
     has_invoked: bool,
-    /// The node of each process, until two nodes have exchanged data over TCP. Always `None` for
-    /// nodes on stdio, because many workloads have solutions that send no messages.
+    /// The node of each process, until two nodes have exchanged data.
     silent_nodes: Option<BTreeMap<String, usize>>,
+    /// Whether network faults count without such data. They do for nodes on stdio, because many
+    /// workloads have solutions that send no messages.
+    allows_silence: bool,
+    /// The kinds of the random faults.
+    requested: BTreeSet<Fault>,
+    /// Whether a fault on named links counts even if it drops nothing. It does in the built-in
+    /// exercises, whose solutions are free to avoid a link.
+    allows_unused_links: bool,
+    has_dropped: bool,
     started: usize,
     /// The faults that take effect if work follows, by ID.
     pending: BTreeMap<usize, FaultClass>,
@@ -33,18 +45,44 @@ struct FaultClass {
     kind: Fault,
     /// Whether the fault affects only the traffic between nodes.
     is_between_nodes: bool,
+    /// Whether the fault drops traffic on named links, which the programs may never use.
+    needs_drop: bool,
 }
 
 impl FaultCoverage {
-    pub(super) fn new(layout: &Layout) -> Self {
+    pub(super) fn new(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> Self {
         let processes = || layout.ids.iter().cloned().enumerate();
         let tasks = processes().filter(|(index, _)| layout.processes[*index].role == Role::Task);
         let nodes = processes().map(|(index, id)| (id, layout.node_of(index)));
         let nodes = nodes.filter(|(_, node)| *node < layout.node_count);
+        let tasks = BTreeSet::from_iter(tasks.map(|(_, id)| id));
+        // A probability of loss or duplication is one fault that lasts for the whole run.
+        let permanent = [
+            (Fault::Loss, options.loss),
+            (Fault::Duplicate, options.duplicate),
+        ]
+        .into_iter()
+        .filter(|(_, probability)| *probability > 0.0);
+        let is_between_nodes = tasks.is_empty();
+        let overlapping = BTreeMap::from_iter(permanent.map(|(kind, _)| {
+            (
+                FaultClass {
+                    kind,
+                    is_between_nodes,
+                    needs_drop: false,
+                },
+                1,
+            )
+        }));
         Self {
-            tasks: tasks.map(|(_, id)| id).collect(),
+            tasks,
+            started: overlapping.len(),
+            overlapping,
+            requested: options.nemesis.iter().copied().collect(),
+            allows_unused_links: built_in(&scenario.name).is_some(),
             has_clients: !layout.clients.is_empty(),
-            silent_nodes: (layout.transport != Some(Transport::Stdio)).then(|| nodes.collect()),
+            silent_nodes: Some(nodes.collect()),
+            allows_silence: layout.transport == Some(Transport::Stdio),
             ..Self::default()
         }
     }
@@ -56,6 +94,7 @@ impl FaultCoverage {
                 self.on_work();
             }
             Event::Message(message) => {
+                self.has_dropped |= message.note.as_ref().is_some_and(MessageNote::is_drop);
                 self.silent_nodes.take_if(|nodes| {
                     let link = nodes.get(&*message.src).zip(nodes.get(&*message.dest));
                     link.is_some_and(|(from, to)| from != to)
@@ -77,6 +116,7 @@ impl FaultCoverage {
                 FaultClass {
                     kind,
                     is_between_nodes,
+                    needs_drop: !self.allows_unused_links && drops_on_named_links(&fault.spec),
                 },
             );
             self.started += 1;
@@ -111,21 +151,29 @@ impl FaultCoverage {
     pub(super) fn counts(&self) -> BTreeMap<Fault, usize> {
         let mut counts = BTreeMap::new();
         for (class, count) in &self.overlapping {
-            if !class.is_between_nodes || self.silent_nodes.is_none() {
+            let has_traffic =
+                !class.is_between_nodes || self.silent_nodes.is_none() || self.allows_silence;
+            if has_traffic && (self.has_dropped || !class.needs_drop) {
                 *counts.entry(class.kind).or_default() += count;
             }
         }
         counts
     }
 
-    /// Returns a sentence that counts the faults of each kind.
+    /// Counts the faults of each kind, and names those that had no effect.
     pub(super) fn summary(&self) -> String {
         let counts = self.counts();
         let kinds = Vec::from_iter(counts.iter().map(|(kind, count)| format!("{count} {kind}")));
-        match counts.values().sum::<usize>() {
+        let mut text = match counts.values().sum::<usize>() {
             0 => "No faults.".to_owned(),
             count => format!("{} ({}).", pluralize(count, "fault"), format_list(&kinds)),
+        };
+        let missing = self.requested.iter().filter(|it| !counts.contains_key(it));
+        text.extend(missing.map(|kind| format!(" No {kind} fault took effect.")));
+        if self.silent_nodes.is_some() && self.overlapping.keys().any(|it| it.is_between_nodes) {
+            text += " The nodes sent nothing to each other.";
         }
+        text
     }
 
     /// Returns the reason and the remedy if no fault took effect.
@@ -139,10 +187,26 @@ impl FaultCoverage {
                 "no fault was active while a client or a task was at work. Make the test longer, \
                  lower --nemesis-interval, or schedule a [[fault]]."
             }
+            _ if self.overlapping.keys().any(|it| it.needs_drop) => {
+                "the [[fault]] dropped nothing. Check that the programs use its link from `from` \
+                 to `to`, and that they send more than any `after_bytes`."
+            }
             _ => {
                 "the faults affect only the traffic between nodes, and there was none. Check that \
                  the nodes form one cluster, or inject faults such as kill and pause."
             }
         })
+    }
+}
+
+/// A black hole is left out, because the run may end before its connections do.
+fn drops_on_named_links(spec: &FaultSpec) -> bool {
+    match spec.effect {
+        Some(FaultEffect::Cut { .. }) => spec.kind == Fault::Partition,
+        Some(FaultEffect::Connections {
+            effect: LinkFault::Cut { how } | LinkFault::Loss { how, .. },
+            ..
+        }) => how != FailureMode::BlackHole,
+        _ => false,
     }
 }

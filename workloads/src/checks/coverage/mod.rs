@@ -5,6 +5,8 @@
 
 mod faults;
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 use checker::formatting::format_list;
 use checker::history::Operation;
@@ -31,6 +33,9 @@ pub(super) struct Coverage {
     needs_faults: bool,
     /// The description of the scheduled faults that never started, if there are any.
     unstarted_faults: Option<String>,
+    /// Sentences about the parts of the test that the options leave out.
+    omissions: String,
+    lacks_replicas: bool,
     rule: &'static AvailabilityRule,
     /// The operations before the final phase, whose retries would distort the ratio.
     attempted: u64,
@@ -41,9 +46,13 @@ pub(super) struct Coverage {
 impl Coverage {
     pub(super) fn new(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> Self {
         Self {
-            faults: FaultCoverage::new(layout),
+            faults: FaultCoverage::new(scenario, options, layout),
             // With `power_at_sync = 0`, syncs are only counted.
-            needs_faults: !options.nemesis.is_empty() || options.power_at_sync > Some(0),
+            needs_faults: !options.nemesis.is_empty()
+                || options.power_at_sync > Some(0)
+                || options.loss > 0.0,
+            omissions: describe_omissions(scenario, options, layout),
+            lacks_replicas: lacks_replicas(scenario, layout),
             unstarted_faults: None,
             rule: &scenario.workload.availability,
             attempted: 0,
@@ -83,6 +92,11 @@ impl Coverage {
                  least {MIN_COMPLETED_PERCENT}%. {remedy}."
             ));
         }
+        if self.lacks_replicas {
+            let reason = "Not tested: clients used only one node, so nothing shows that the others \
+                          have its data. Raise --concurrency.";
+            return Some(reason.to_owned());
+        }
         let gap = self.faults.find_gap().filter(|_| self.needs_faults)?;
         Some(format!("Not tested: {gap}"))
     }
@@ -116,6 +130,40 @@ impl Coverage {
         if !matched_rules.is_empty() {
             text += &format!(" Rules that matched: {}.", format_list(matched_rules));
         }
-        text
+        text + &self.omissions
     }
+}
+
+/// Returns whether identical nodes must share their data, but the only client uses one of them. The
+/// nodes of a scenario with its own commands may have different roles.
+fn lacks_replicas(scenario: &Scenario, layout: &Layout) -> bool {
+    let workload = scenario.workload;
+    let shares_data = workload.converges_without_reads()
+        || workload.is_transactional()
+        || workload.linearizable_guarantee().is_some();
+    shares_data
+        && scenario.needs_bin()
+        && layout.node_count > 1
+        && (layout.clients.len(), served_node_count(layout)) == (1, 1)
+}
+
+fn served_node_count(layout: &Layout) -> usize {
+    BTreeSet::from_iter(layout.clients.iter().flat_map(|it| &it.nodes)).len()
+}
+
+/// Names the unused nodes, the skipped checks and the unused options of the run's files. Each
+/// sentence has a leading space.
+fn describe_omissions(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> String {
+    let mut text = String::new();
+    let (served, all) = (served_node_count(layout), layout.workload_nodes.len());
+    if served < all {
+        text += &format!(" Clients used {served} of {all} nodes.");
+    }
+    if !options.without.is_empty() {
+        text += &format!(" Skipped: {}.", format_list(&options.without));
+    }
+    let keys = scenario.option_keys();
+    let ignored = scenario.ignored_options(options, |key| keys.iter().any(|it| it == key));
+    text.extend(ignored.iter().map(|it| format!(" {it}.")));
+    text
 }

@@ -14,30 +14,10 @@ use checker::{Guarantee, ModelKind, Settings, Verdict};
 
 use crate::checks::Stats;
 use crate::checks::side_channel::SIDE_CHANNEL;
-use crate::workload::Workload;
-
-/// The names of Maelstrom's workloads.
-const WORKLOADS: [&str; 10] = [
-    "broadcast",
-    "echo",
-    "g-counter",
-    "g-set",
-    "kafka",
-    "lin-kv",
-    "pn-counter",
-    "txn-list-append",
-    "txn-rw-register",
-    "unique-ids",
-];
 
 /// The statistics key that marks a failed check as one that Maelstrom would pass. Its value is the
 /// reason, phrased to follow "because".
 pub const PASS_REASON_KEY: &str = "maelstrom_passes";
-
-/// Returns whether `workload` is one of Maelstrom's workloads or extends one.
-pub(crate) fn has_workload(workload: &Workload) -> bool {
-    workload.base.is_some_and(|base| WORKLOADS.contains(&base))
-}
 
 /// Returns the reason that Maelstrom accepts a history that violates `guarantee`, or `None` if
 /// Maelstrom also rejects it.

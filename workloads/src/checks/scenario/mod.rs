@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use checker::report::{Anomaly, CheckResult, Score, Step};
 
-use crate::event::{CheckEvent, Event, NodeEventKind};
+use crate::event::{CheckEvent, CheckFailure, Event, NodeEventKind};
 use crate::workload::scenario::{Check, Scenario};
 
 /// Collects the outcomes that the engine reports for the checks of a scenario.
@@ -62,6 +62,11 @@ fn to_result(check: &Check, outcome: Option<&(CheckEvent, Arc<str>)>) -> CheckRe
     let result = match outcome.map(|(outcome, subject)| (&outcome.failure, subject)) {
         None => CheckResult::unknown(&check.name, "The run was stopped before this check ran."),
         Some((None, _)) => CheckResult::valid(&check.name, "Passed."),
+        Some((Some(CheckFailure::NoFile), _)) if check.is_negated => CheckResult::untested(
+            &check.name,
+            "Not tested: the file of this check does not exist. Correct its path, or set \
+             `may_be_missing = true`.",
+        ),
         Some((Some(failure), subject)) => {
             let summary = &describe::describe_failure(check, subject, failure);
             let anomaly = Anomaly::new(failure.kind(), summary);

@@ -170,6 +170,19 @@ impl Operations {
             && ops().any(|op| !op.is_read_only)
     }
 
+    /// Returns whether a request draws from the `key_count` keys.
+    pub(crate) fn draws_keys(&self) -> bool {
+        let mut sources = self.ops.iter().flat_map(|op| &op.variables.sources);
+        sources.any(|(_, source)| source.draws_keys())
+    }
+
+    /// Returns whether a request contains `{topology}`.
+    pub(crate) fn sends_topology(&self) -> bool {
+        let exchanges = self.ops.iter().map(|op| &op.exchange).chain(&self.setup);
+        let mut requests = exchanges.map(|it| &it.invoke).chain(&self.init);
+        requests.any(|it| it.variables().contains("topology"))
+    }
+
     /// Returns the models that the operations act on.
     pub(crate) fn models(&self) -> BTreeSet<ModelKind> {
         self.ops.iter().filter_map(|op| op.model).collect()

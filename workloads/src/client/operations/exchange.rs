@@ -148,6 +148,9 @@ impl RawExchange {
                     );
                     at.error(key, error);
                 }
+                if let Some((own, sent)) = find_misspelled_variable(&invoke, &response) {
+                    at.error(key, format!("{{{own}}} matches any value: did you mean {{{sent}}}? If not, rename it"));
+                }
                 responses.push((response_kind, response));
             }
         }
@@ -220,4 +223,16 @@ fn reject_unknown_fields<'a>(
             unknown_name_message(&format!("HTTP `{key}` field"), name, known.iter().copied()),
         );
     }
+}
+
+/// Returns a new variable of `response` that is one edit away from a variable of `request`, with
+/// the latter. Names such as `keys` and `key`, or `value1` and `value2`, differ on purpose.
+fn find_misspelled_variable(request: &Pattern, response: &Pattern) -> Option<(VarName, VarName)> {
+    let (sent, received) = (request.variables(), response.variables());
+    let stem = |name: VarName| name.trim_end_matches(|c: char| c == 's' || c.is_ascii_digit());
+    received.difference(&sent).find_map(|own| {
+        let is_near =
+            |it: &&VarName| it.len() > 4 && strsim::osa_distance(stem(own), stem(it)) == 1;
+        Some((*own, *sent.difference(&received).find(is_near)?))
+    })
 }

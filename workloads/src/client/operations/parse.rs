@@ -156,17 +156,32 @@ fn parse_model(at: &mut TableCursor<'_, '_>, name: &str) -> Option<ModelKind> {
 }
 
 impl RawOp {
+    /// Returns the model of the operation, and rejects the keys that do not apply with it.
+    fn resolve_model(
+        &self,
+        at: &mut TableCursor<'_, '_>,
+        default_model: Option<ModelKind>,
+    ) -> Option<ModelKind> {
+        let model = match self.model.as_deref() {
+            None => default_model,
+            Some("none") => None,
+            Some(other) => parse_model(at, other),
+        };
+        if model.is_some() {
+            at.reject_keys(&["read_only"], "an operation whose model determines that");
+        } else if self.model.as_deref() == Some("none") {
+            at.reject_keys(&["f"], "an operation without a model");
+        }
+        model
+    }
+
     fn parse(
         &self,
         at: &mut TableCursor<'_, '_>,
         name: &str,
         default_model: Option<ModelKind>,
     ) -> OpDef {
-        let model = match self.model.as_deref() {
-            None => default_model,
-            Some("none") => None,
-            Some(other) => parse_model(at, other),
-        };
+        let model = self.resolve_model(at, default_model);
         let f = self.f.as_deref().unwrap_or(name);
         let function = model.and_then(|model| {
             let hint = ". Set the function, as in f = \"read\", or set model = \"none\" to send \

@@ -148,6 +148,13 @@ impl ValueSource {
         })
     }
 
+    pub(super) fn draws_keys(&self) -> bool {
+        match self {
+            Self::Mostly(both) => both.iter().any(Self::draws_keys),
+            _ => matches!(self, Self::Key | Self::Index),
+        }
+    }
+
     pub(super) fn is_number(&self) -> bool {
         self.example().is_some_and(|value| value.is_number())
     }

@@ -133,6 +133,12 @@ fn validate_nodes(at: &mut TableCursor<'_, '_>, case: &Case) {
     for peer in case.peers.keys().filter(|peer| !case.nodes.contains(peer)) {
         at.error("peers", unknown_name_message("node", peer, names()));
     }
+    if !case.nodes.is_empty() && case.nodes.iter().all(|it| case.peers.contains_key(it)) {
+        at.error(
+            "peers",
+            "every node is a peer, so none would run the submission",
+        );
+    }
     let unroutable = case
         .input
         .iter()

@@ -31,6 +31,8 @@ pub struct Check {
     pub within_s: f64,
     /// Whether the check is inverted, so that it passes if the condition does not hold.
     pub is_negated: bool,
+    /// Whether a negated check passes if its file does not exist.
+    pub may_be_missing: bool,
     /// Whether the run earns no points at all when the check fails.
     pub is_required: bool,
     /// Text that follows the failure message.
@@ -144,6 +146,9 @@ pub(crate) struct RawCheck {
     /// Inverts the check: it fails if the condition holds.
     #[serde(default)]
     not: bool,
+    /// With `not` and `file`: whether the check passes if the file does not exist.
+    #[serde(default)]
+    may_be_missing: bool,
     /// Whether the run scores zero points if this check fails.
     #[serde(default)]
     required: bool,
@@ -158,6 +163,7 @@ impl RawCheck {
         let has_text = |it: &&str| at.contains_key(it);
         let text_key = TEXT_KEYS.into_iter().find(has_text);
         let expected = self.expected_text(at, files);
+        self.validate_negation(at, text_key.is_some());
         let (target, unused) = match (self.file, self.exit, self.get, self.traffic) {
             (Some(path), None, None, None) => {
                 at.validate_relative_path("file", &path);
@@ -207,9 +213,30 @@ impl RawCheck {
             },
             within_s: self.within_s,
             is_negated: self.not,
+            may_be_missing: self.may_be_missing,
             is_required: self.required,
             explanation: self.explanation,
         })
+    }
+
+    /// Reports the mistakes that make a condition false, and would thus make its negation pass.
+    fn validate_negation(&self, at: &mut TableCursor<'_, '_>, has_text: bool) {
+        if !self.not || self.file.is_none() {
+            at.reject_keys(&["may_be_missing"], "a check without `not` and `file`");
+        }
+        if self.not && self.get.is_some() && has_text && !at.contains_key("status") {
+            at.error(
+                "not",
+                "add `status`: the text is forbidden only in a response with that status",
+            );
+        }
+        let has_slashes = |text: &String| text.starts_with('/') && text.ends_with('/');
+        if self.not && self.matches.as_ref().is_some_and(has_slashes) {
+            at.error(
+                "matches",
+                "remove the slashes around the expression, or write [/] to match one",
+            );
+        }
     }
 
     fn expected_text(

@@ -1,6 +1,7 @@
 //! The defaults of a scenario file that depend on its other tables.
 
 use super::Scenario;
+use super::ignored_options::option_keys;
 use super::tables::{NodeFilter, Process};
 use super::transport::Transport;
 use crate::options::{Concurrency, RunOptions};
@@ -94,14 +95,19 @@ impl Scenario {
                     (1, 0.0, DEFAULT_TIME_LIMIT_S);
             }
             // Servers take longer to start and to recover than nodes, and every client costs a
-            // process.
+            // process. The options in a user's workload file still apply.
             Some(Transport::Adapter) => {
+                let own = &self.workload.options;
+                let keys = own.workload_text.as_deref().map_or(Vec::new(), option_keys);
+                let is_set = |key: &str| keys.iter().any(|it| it == key);
+                let node_count = node_count.or(is_set("node_count").then_some(own.node_count));
                 options.concurrency = match node_count > Some(3) {
                     true => Concurrency::PerNode(1),
                     false => Concurrency::Total(3),
                 };
                 (options.node_count, options.rate, options.time_limit) = (1, 20.0, 20.0);
                 (options.init_timeout, options.recovery) = (60_000, 60.0);
+                options = own.clone().with_defaults(&options, is_set);
             }
             Some(Transport::Stdio | Transport::Http) => {}
         }

@@ -6,6 +6,7 @@
 //! - `parse`, `defaults`, `validate`: read a scenario file.
 //! - `tables`, `faults`, `checks`: the tables of the file.
 //! - `placement`, `clients`: assign the processes and clients to nodes, which gives a [`Layout`].
+//! - `ignored_options`: the run options that have no effect on a scenario.
 //! - `template`, `environment`: the variables of commands, files and processes.
 
 mod built_in;
@@ -16,6 +17,7 @@ mod environment;
 mod expected;
 mod fault_kinds;
 mod faults;
+mod ignored_options;
 mod layout;
 mod parse;
 mod placement;
@@ -43,6 +45,8 @@ pub use fault_kinds::{
     FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
 };
 pub(crate) use faults::RawFault;
+pub use ignored_options::IgnoredOption;
+pub(crate) use ignored_options::Scope;
 pub use layout::{
     ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Victim, ipv4_address, ipv6_address,
 };

@@ -12,7 +12,7 @@ use super::tables::{
     Adapter, Client, JoinedText, NAME_PATTERN, NodeFile, PrepareStep, Process, Redirect,
 };
 use super::transport::Transport;
-use super::{REFERENCE_PAGE, Scenario};
+use super::{REFERENCE_PAGE, Scenario, Scope};
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::RawRule;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, reject_removed_keys};
@@ -324,6 +324,9 @@ fn report_conflicts(file: &mut TomlFile<'_>, scenario: &Scenario) {
     if file.has_errors() {
         return;
     }
+    let at = &mut file.cursor("options");
+    at.reject_keys(&["workload"], "[options]");
+    scenario.reject_ignored_options(at, &scenario.options, Scope::Scenario);
     let conflicts = match scenario.layout(&scenario.options) {
         Ok(layout) => scenario.find_conflicts(&layout, &scenario.options),
         Err(error) => vec![error],

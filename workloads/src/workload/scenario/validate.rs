@@ -136,7 +136,8 @@ impl ScheduledFault {
             FaultStart::Seconds(at_s) if is_bounded && *at_s >= options.time_limit => Err((
                 "at_s",
                 format!(
-                    "the [[fault]] at {at_s} s would never start, because the time limit is {} s",
+                    "the [[fault]] at {at_s} s would never start, because the time limit is {} s. \
+                     Raise `time_limit` in [options], or start the fault earlier",
                     options.time_limit
                 ),
             )),

@@ -52,9 +52,10 @@ pub(crate) struct CheckArgs {
     #[arg(long)]
     pub(super) allow_negative: bool,
 
-    /// Initial value of each register, or the initial balances or total of a bank, as JSON.
-    #[arg(long, value_name = "VALUE", default_value = "null")]
-    pub(super) initial: String,
+    /// Initial value of each register, or the initial balances or total of a bank, as JSON
+    /// [default: null]
+    #[arg(long, value_name = "VALUE")]
+    pub(super) initial: Option<String>,
 
     /// Assume that a cas fails only if the register does not hold the expected value. By default, a
     /// failed cas means only that the register was not changed.
@@ -66,9 +67,9 @@ pub(crate) struct CheckArgs {
     #[arg(long, conflicts_with_all = ["independent", "level"], requires = "model")]
     pub(super) stop_on_violation: bool,
 
-    /// Number of permits in a semaphore.
-    #[arg(long, value_name = "N", default_value_t = 1)]
-    pub(super) permits: u32,
+    /// Number of permits in a semaphore [default: 1]
+    #[arg(long, value_name = "N")]
+    pub(super) permits: Option<u32>,
 
     /// Report UNKNOWN if the search has not finished after S seconds.
     #[arg(long, value_name = "S")]
@@ -153,7 +154,7 @@ impl CheckArgs {
             ("--independent", self.independent.is_some(), is_file),
             ("--ignore-time", self.ignore_time, is_file),
             ("--allow-negative", self.allow_negative, is_bank),
-            ("--initial", self.initial != "null", has_initial),
+            ("--initial", self.initial.is_some(), has_initial),
             (
                 "--failed-cas-found-another",
                 self.failed_cas_found_another,
@@ -164,7 +165,11 @@ impl CheckArgs {
                 self.stop_on_violation,
                 model.is_some(),
             ),
-            ("--permits", self.permits != 1, is(ModelKind::has_permits)),
+            (
+                "--permits",
+                self.permits.is_some(),
+                is(ModelKind::has_permits),
+            ),
             ("--timeout", self.timeout.is_some(), is_file),
             ("--memory-limit", has_memory_limit, is_file),
             ("--html", self.html.is_some(), is_file),

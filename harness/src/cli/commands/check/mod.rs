@@ -297,8 +297,9 @@ fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> FatalErro
 }
 
 fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, FatalError> {
-    let initial = serde_json::from_str(&args.initial)
-        .map_err(|error| FatalError::usage(format!("--initial {}: {error}", args.initial)))?;
+    let text = args.initial.as_deref().unwrap_or("null");
+    let initial = serde_json::from_str(text)
+        .map_err(|error| FatalError::usage(format!("--initial {text}: {error}")))?;
     Ok(Settings {
         initial: values.intern(&initial),
         failed_cas: if args.failed_cas_found_another {
@@ -306,7 +307,7 @@ fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings,
         } else {
             FailedCas::NoEffect
         },
-        permits: args.permits,
+        permits: args.permits.unwrap_or(1),
         with_linearizations: args.order.is_some(),
         allows_negative_balances: args.allow_negative,
         decides_all_levels: args.all_levels,

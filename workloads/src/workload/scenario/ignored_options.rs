@@ -1,0 +1,253 @@
+//! Finds the run options that would have no effect.
+//!
+//! Every place that sets options refuses these. A workload or scenario file may keep a default that
+//! another option would activate, such as `nemesis_interval`, and the `coverage` check reports it.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::Scenario;
+use super::fault_kinds::FaultEffect;
+use super::transport::Transport;
+use crate::options::{Fault, NemesisTarget, RunOptions};
+use crate::syntax::toml_file::TableCursor;
+use crate::workload::Workload;
+
+/// The part of a run's definition that deprives an option of its effect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Scope {
+    /// The workload, the processes and the transport.
+    Scenario,
+    /// The other options of the run.
+    Run,
+}
+
+/// An option that has no effect on a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IgnoredOption {
+    /// The option's key in a file.
+    pub key: String,
+    /// The reason, as a clause that can follow "because".
+    pub reason: String,
+    scope: Scope,
+}
+
+impl IgnoredOption {
+    /// Returns the options that all runs ignore, given those of each run.
+    pub fn common_to(runs: impl IntoIterator<Item = Vec<Self>>) -> Vec<Self> {
+        let intersect = |mut common: Vec<Self>, next: Vec<Self>| {
+            common.retain(|own| next.iter().any(|it| it.key == own.key));
+            common
+        };
+        runs.into_iter().reduce(intersect).unwrap_or_default()
+    }
+}
+
+impl fmt::Display for IgnoredOption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "`{}` has no effect, because {}", self.key, self.reason)
+    }
+}
+
+impl Scenario {
+    /// Returns those `options` that are given and have no effect.
+    pub fn ignored_options(
+        &self,
+        options: &RunOptions,
+        is_given: impl Fn(&str) -> bool,
+    ) -> Vec<IgnoredOption> {
+        let ignored = requested_keys(options, is_given)
+            .into_iter()
+            .filter_map(|key| {
+                let reasons = [
+                    (
+                        Scope::Scenario,
+                        self.workload.reason_to_ignore(&key, options),
+                    ),
+                    (
+                        Scope::Scenario,
+                        self.scenario_reason(&key).map(str::to_owned),
+                    ),
+                    (
+                        Scope::Run,
+                        self.run_reason(&key, options).map(str::to_owned),
+                    ),
+                    (Scope::Run, self.fault_reason(&key, options)),
+                ];
+                let (scope, reason) = reasons
+                    .into_iter()
+                    .find_map(|(scope, it)| Some((scope, it?)))?;
+                Some(IgnoredOption { key, reason, scope })
+            });
+        ignored.collect()
+    }
+
+    /// Returns options that give the same run, and that no command refuses.
+    #[must_use]
+    pub fn without_ignored_options(&self, options: &RunOptions) -> RunOptions {
+        let mut kept = options.clone();
+        kept.nemesis_target.retain(|it| can_aim(options, *it));
+        let ignored = self.ignored_options(&kept, |_| true);
+        kept.overriding(&self.options, |key| ignored.iter().all(|it| it.key != key))
+    }
+
+    /// Reports the keys of a table that have no effect for a reason within `scope`.
+    pub(crate) fn reject_ignored_options(
+        &self,
+        at: &mut TableCursor<'_, '_>,
+        options: &RunOptions,
+        scope: Scope,
+    ) {
+        let all = self.ignored_options(options, |key| at.contains_key(key));
+        for ignored in all.iter().filter(|it| it.scope <= scope) {
+            at.error(&ignored.key, ignored.to_string());
+        }
+    }
+
+    fn scenario_reason(&self, key: &str) -> Option<&'static str> {
+        let has_workload = self.transport.is_some();
+        match key {
+            "availability" | "concurrency" | "max_latency_max" | "max_latency_median"
+            | "max_msgs_per_op" | "rate" | "timeout"
+                if !has_workload =>
+            {
+                Some("the scenario has no workload")
+            }
+            "recovery" if !has_workload && self.workload.checks.is_empty() => {
+                Some("the scenario has no workload (a [[check]] waits for `within_s`)")
+            }
+            "lenient" if matches!(self.transport, None | Some(Transport::Http)) => {
+                Some("no program uses Maelstrom's protocol")
+            }
+            "services" | "service_failure" if self.transport != Some(Transport::Stdio) => {
+                Some("only nodes that use stdin and stdout can reach the services")
+            }
+            _ => None,
+        }
+    }
+
+    fn run_reason(&self, key: &str, options: &RunOptions) -> Option<&'static str> {
+        let has_links = options.node_count > 1 || self.processes.iter().any(|it| !it.is_background);
+        // Services and adapters are also behind the latency.
+        let has_latency =
+            has_links || matches!(self.transport, Some(Transport::Stdio | Transport::Adapter));
+        let is_timed = self.transport.is_some()
+            || options.has_faults()
+            || self.faults.iter().any(|it| it.every_s.is_some());
+        Some(match key {
+            "loss" | "duplicate" if !has_links => "the run has only one node",
+            "latency" if !has_latency => "the run has only one node",
+            "latency_dist" if options.latency <= Some(0.0) => "no `latency` is set",
+            "service_failure" if !options.services => "the services are turned off",
+            "availability" if !options.is_check_enabled(key) => "its check is skipped",
+            "time_limit" if !is_timed => {
+                "the run has no workload, and no random or repeated faults"
+            }
+            "stop_on_violation" if options.lenient && self.workload.is_from_maelstrom() => {
+                "the verdict of a lenient run is only known at its end"
+            }
+            _ => return None,
+        })
+    }
+
+    fn fault_reason(&self, key: &str, options: &RunOptions) -> Option<String> {
+        let has = |kind| {
+            let mut scheduled = self.faults.iter().map(|it| &it.effect);
+            options.nemesis.contains(&kind)
+                || scheduled.any(|it| matches!(it, FaultEffect::Nemesis(own, _) if *own == kind))
+        };
+        let awaits_messages = options.nemesis_target.contains(&NemesisTarget::Sender);
+        let repeats = awaits_messages || options.nemesis.iter().any(|it| *it != Fault::Isolate);
+        let reason = match key {
+            "nemesis_interval" | "nemesis_duration" | "nemesis_target"
+                if options.nemesis.is_empty() =>
+            {
+                "`nemesis` names no fault"
+            }
+            "nemesis_interval" | "nemesis_duration" if !repeats => {
+                "`isolate` always lasts for half of the run"
+            }
+            "nemesis_target" => {
+                let target = options
+                    .nemesis_target
+                    .iter()
+                    .find(|it| !can_aim(options, **it))?;
+                &format!("no fault in `nemesis` can be aimed at `{target}`")
+            }
+            "nemesis_delay" if !(has(Fault::Delay) || has(Fault::Reorder) || awaits_messages) => {
+                "`nemesis` has neither `delay` nor `reorder`"
+            }
+            "unsynced_boot" if !has(Fault::Power) && options.power_at_sync.is_none() => {
+                "the run has no power loss"
+            }
+            _ => return None,
+        };
+        Some(reason.to_owned())
+    }
+
+    /// Returns the keys in the `[options]` tables of the scenario file and the workload file.
+    pub(crate) fn option_keys(&self) -> Vec<String> {
+        let texts = self.text.iter().chain(&self.workload.options.workload_text);
+        texts.flat_map(|text| option_keys(text)).collect()
+    }
+}
+
+impl Workload {
+    /// Reports the keys of `[options]` that have no effect in any run of the workload.
+    pub(crate) fn reject_ignored_options(&self, at: &mut TableCursor<'_, '_>) {
+        for key in requested_keys(&self.options, |key| at.contains_key(key)) {
+            if let Some(reason) = self.reason_to_ignore(&key, &self.options) {
+                let ignored = IgnoredOption {
+                    key,
+                    reason,
+                    scope: Scope::Scenario,
+                };
+                at.error(&ignored.key, ignored.to_string());
+            }
+        }
+    }
+
+    fn reason_to_ignore(&self, key: &str, options: &RunOptions) -> Option<String> {
+        let lack = match key {
+            "consistency_models" => {
+                let levels = options.consistency_models.as_ref()?.levels();
+                let level = levels.iter().find(|it| !self.supports_level(**it))?;
+                &format!("cannot be checked against the level {}", level.as_str())
+            }
+            "key_count" if !self.generator_reads(key) => "has no adjustable number of keys",
+            "max_writes_per_key" if !self.generator_reads(key) => "does not retire keys",
+            "max_txn_length" if !self.generator_reads(key) => "has no transactions",
+            "topology" if !self.generator_reads(key) => "sends no topology to the nodes",
+            _ => return None,
+        };
+        Some(format!("the workload {lack}"))
+    }
+}
+
+/// Returns the keys of the given options. A value that turns an option off requests nothing.
+fn requested_keys(options: &RunOptions, is_given: impl Fn(&str) -> bool) -> Vec<String> {
+    let fields = options.to_fields().into_iter();
+    fields
+        .filter(|(key, value)| is_given(key) && !is_off(value))
+        .map(|(key, _)| key)
+        .collect()
+}
+
+/// Returns the keys in the `[options]` table of a valid file.
+pub(super) fn option_keys(text: &str) -> Vec<String> {
+    let file: toml::Table = text.parse().expect("the file has been loaded");
+    let options = file.get("options").and_then(toml::Value::as_table);
+    Vec::from_iter(options.into_iter().flat_map(|it| it.keys().cloned()))
+}
+
+fn can_aim(options: &RunOptions, target: NemesisTarget) -> bool {
+    options
+        .nemesis
+        .iter()
+        .any(|fault| target.applies_to(*fault))
+}
+
+fn is_off(value: &Value) -> bool {
+    value.is_null() || value == false || value == 0.0 || value.as_array().is_some_and(Vec::is_empty)
+}
