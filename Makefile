@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm arm test test-all restricted check fmt lint deny docs site pictures demo zoo servers exact fuzz nightly macos portable mutants suite-mutation bench raft-benchmark exhaustive rustdoc
+.PHONY: help setup build dist slurm arm test test-all restricted check fmt lint deny docs site pictures demo zoo matrix servers exact fuzz nightly macos portable mutants suite-mutation bench raft-benchmark exhaustive rustdoc
 
 CARGO ?= cargo
 # Tools are pinned, so that a new release cannot break an old commit.
@@ -121,6 +121,9 @@ demo: ## Grade a correct and a broken counter, and show both tables
 zoo: ## Check that every broken node fails and every correct node passes
 	@$(CARGO) test --locked --workspace --test fast --test slow zoo:: -- --include-ignored --nocapture
 
+matrix: ## Test every option, flag, fault and command with every transport (CELL=text)
+	@SPLITBRAIN_NIGHTLY=1 .ci/test --test slow matrix::
+
 servers: ## Install etcd, Redis, PostgreSQL and ZooKeeper, and run their scenarios (SEEDS=20)
 	@.ci/setup servers
 	@rm -f target/skipped.txt
@@ -144,7 +147,7 @@ fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute ea
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
 
 # The matrix in .github/workflows/nightly.yml lists the same targets.
-nightly: help rustdoc deny dist slurm docs pictures zoo servers restricted exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)
+nightly: help rustdoc deny dist slurm docs pictures zoo matrix servers restricted exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)
 
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.

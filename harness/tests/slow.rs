@@ -4,6 +4,7 @@
 mod cluster;
 mod exact;
 mod exercises;
+mod matrix;
 mod processes;
 mod replay;
 mod students;

@@ -5,6 +5,7 @@ mod layers;
 mod make_targets;
 mod manifests;
 mod sources;
+mod suggestions;
 
 use std::collections::BTreeSet;
 

@@ -1,0 +1,141 @@
+//! Sets each key of the file formats in each kind of table that the schema allows it in. Two
+//! different values must not parse to the same result.
+
+use serde_json::{Value, json};
+use workloads::campaign::Campaign;
+use workloads::random::Seed;
+use workloads::suite::Suite;
+use workloads::{load_scenario, load_workload, scenario_by_name};
+
+use super::check_cells;
+use super::options::option_keys;
+
+/// Valid files, separated by lines that name their format.
+const FILES: &str = include_str!("keys.txt");
+
+/// Returns the parsed file in debug format, without its source text.
+fn parse(format: &str, file: &Value) -> Result<String, String> {
+    let text = toml::to_string(&to_toml(file)).expect("a table");
+    let parsed = match format {
+        "workload" => load_workload("w.toml", &text).map(|it| format!("{it:?}")),
+        "scenario" => load_scenario("s.toml", &text).map(|it| format!("{it:?}")),
+        "suite" => Suite::parse(&text, &scenario_by_name).map(|it| format!("{it:?}")),
+        _ => Campaign::parse(&text, Seed(1), &scenario_by_name).map(|it| format!("{it:?}")),
+    };
+    Ok(parsed
+        .map_err(|it| it.to_string())?
+        .replace(&format!("{text:?}"), ""))
+}
+
+/// Serde cannot do this, because our JSON numbers have arbitrary precision.
+fn to_toml(value: &Value) -> toml::Value {
+    match value {
+        Value::Object(all) => toml::Value::Table(
+            all.iter()
+                .map(|(key, it)| (key.clone(), to_toml(it)))
+                .collect(),
+        ),
+        Value::Array(all) => toml::Value::Array(all.iter().map(to_toml).collect()),
+        scalar => scalar.to_string().parse().expect("a TOML value"),
+    }
+}
+
+/// Returns `schema` and its alternatives.
+fn alternatives(schema: &Value) -> Vec<&Value> {
+    let lists = ["anyOf", "oneOf"]
+        .into_iter()
+        .filter_map(|it| schema[it].as_array());
+    lists
+        .flatten()
+        .flat_map(alternatives)
+        .chain([schema])
+        .collect()
+}
+
+/// Returns some values of each type that `schema` allows.
+fn samples(schema: &Value) -> Vec<Value> {
+    let mut values = Vec::new();
+    for schema in alternatives(schema) {
+        let has = |name| schema["type"].to_string().contains(name);
+        values.extend(match () {
+            () if let Some(all) = schema["enum"].as_array() => all.clone(),
+            () if let Some(only) = schema.get("const") => vec![only.clone()],
+            () if has("boolean") => vec![json!(true), json!(false)],
+            () if has("integer") => vec![json!(2), json!(3), json!(201), json!(202)],
+            () if has("number") => vec![json!(0.25), json!(0.5)],
+            () if has("array") => samples(&schema["items"])
+                .into_iter()
+                .map(|it| json!([it]))
+                .collect(),
+            () if has("string") => ["n0", "n1", "{src}", "{dest}", "{x}"]
+                .map(Value::from)
+                .to_vec(),
+            () => vec![json!({"type": "a"}), json!({"type": "b"})],
+        });
+    }
+    // A single value may stand for a list of one.
+    let is_distinct = |it: &&Value| !it.is_null() && !values.contains(&json!([it]));
+    values.iter().filter(is_distinct).cloned().collect()
+}
+
+/// Collects the JSON pointer of each table in `value`, with each key that it may have and its
+/// samples.
+fn collect_keys(
+    value: &Value,
+    schema: &Value,
+    pointer: &str,
+    keys: &mut Vec<(String, String, Vec<Value>)>,
+) {
+    for schema in alternatives(schema).into_iter().filter(|it| it.is_object()) {
+        for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+            collect_keys(item, &schema["items"], &format!("{pointer}/{index}"), keys);
+        }
+        let Some(table) = value.as_object() else {
+            continue;
+        };
+        let properties = schema["properties"].as_object().into_iter().flatten();
+        keys.extend(properties.map(|(key, it)| (pointer.to_owned(), key.clone(), samples(it))));
+        for (key, item) in table {
+            let own = schema["properties"]
+                .get(key)
+                .unwrap_or(&schema["additionalProperties"]);
+            collect_keys(item, own, &format!("{pointer}/{key}"), keys);
+        }
+    }
+}
+
+#[test]
+fn key_changes_the_parsed_file_or_is_refused() {
+    let (options, mut files, mut cells) =
+        (option_keys(), Vec::new(), std::collections::BTreeMap::new());
+    for (format, text) in FILES.split("== ").filter_map(|it| it.split_once('\n')) {
+        let schema = match format {
+            "workload" => workloads::loader::schema(),
+            "scenario" => workloads::scenario::schema(),
+            "suite" => workloads::suite::schema(),
+            _ => workloads::campaign::schema(),
+        };
+        let (file, mut keys) = (toml::from_str(text).expect(text), Vec::new());
+        parse(format, &file).expect(text);
+        collect_keys(&file, &schema, "", &mut keys);
+        keys.retain(|(_, key, _)| !options.contains(key));
+        cells.extend(
+            keys.into_iter()
+                .map(|(table, key, values)| ((files.len(), table, key), values)),
+        );
+        files.push((format, file));
+    }
+    check_cells(cells.keys(), 11, |cell @ (index, table, key)| {
+        let ((format, mut file), mut results) = (files[*index].clone(), Vec::new());
+        for value in &cells[*cell] {
+            file.pointer_mut(table).expect("a table")[key] = value.clone();
+            results.extend(parse(format, &file));
+            if results.first() != results.last() {
+                return Ok(());
+            }
+        }
+        (results.len() < 2)
+            .then_some(())
+            .ok_or("the key is ignored".to_owned())
+    });
+}

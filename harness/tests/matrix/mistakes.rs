@@ -1,0 +1,99 @@
+//! Mistakes in files that once let a broken program pass.
+
+use crate::support::test_env::TestEnv;
+
+const CAMPAIGN: &str = "campaign = { name = 'c', seeds = 1 }
+    program = [{ name = 'p', bin = 'true', workloads = ['echo'] }]
+    [[run]]\nworkload = 'echo'\n";
+
+const NEGATED_CHECK: &str = "scenario.name = 's'
+    process = [{ name = 'p', command = ['true'], ports = 1 }]
+    [[check]]\nname = 'c'\nnot = true\n";
+
+const TRANSCRIPT: &str = r#"suite = { name = 's', title = 't' }
+    [[item]]
+    id = 'a'
+    kind = 'transcript'
+    input = '{"src":"c1","dest":"n0","body":{"type":"echo","msg_id":1}}'
+    output = '{"type":"echo_ok"}'
+"#;
+
+const ECHO: &str = "[workload]\n[op.echo]\ninvoke = { type = 'echo', echo = '{value}' }\n";
+
+#[test]
+fn mistake_is_refused() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    for (command, file, more, expected) in [
+        ("campaign --shard 8/8", CAMPAIGN, "", "has no runs"),
+        (
+            "campaign",
+            CAMPAIGN,
+            "[[run]]\nworkload = 'g-set'",
+            "no [[program]]",
+        ),
+        (
+            "campaign",
+            CAMPAIGN,
+            "liveness = 'all'",
+            "requires a linearizable",
+        ),
+        (
+            "test",
+            NEGATED_CHECK,
+            "get = '/'\ncontains = 'a'",
+            "add `status`",
+        ),
+        (
+            "test",
+            NEGATED_CHECK,
+            "file = 'f'\nmatches = '/a/'",
+            "remove the slashes",
+        ),
+        (
+            "grade",
+            TRANSCRIPT,
+            "nodes = ['n0']\npeers.n0 = 'p'",
+            "every node is a peer",
+        ),
+        (
+            "grade --bin true",
+            TRANSCRIPT,
+            "program = 'p'",
+            "--bin has no effect",
+        ),
+        ("test", ECHO, "ok.echo = '{vaule}'", "did you mean {value}"),
+        (
+            "test",
+            ECHO,
+            "[options]\nworkload = 'g-set'",
+            "does not apply",
+        ),
+        ("test", ECHO, "", "missing --bin"),
+    ] {
+        env.write("f.toml", &format!("{file}{more}"));
+        env.assert_prints(
+            &format!("splitbrain {command} f.toml || echo refused"),
+            &format!("{expected} ... refused"),
+        );
+    }
+}
+
+#[test]
+fn campaign_with_one_seed_injects_every_fault() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.write(
+        "c.toml",
+        &format!("{CAMPAIGN}nemesis = ['partition', 'loss', 'kill']"),
+    );
+    let plan = env.run_json("campaign c.toml --dry-run");
+    assert_eq!(
+        plan["runs"][0]["options"]["nemesis"]
+            .as_array()
+            .map(Vec::len),
+        Some(3)
+    );
+}

@@ -1,0 +1,57 @@
+//! Tests that features combine: whatever a user asks for either happens or is refused.
+//!
+//! The cells of each matrix come from the command-line definitions, the schemas and the list of
+//! faults, so a new flag, option or fault cannot be left out. The gate runs a sample of the cells
+//! that need processes, and `make matrix` runs all of them.
+
+mod flags;
+mod keys;
+mod mistakes;
+mod options;
+mod transports;
+
+use std::fmt::Debug;
+
+use crate::support::is_nightly;
+use crate::support::test_env::TestEnv;
+
+/// The scenarios in `files` that run `store.py`, one for each transport.
+const TRANSPORTS: [&str; 3] = ["stdio", "http", "adapter"];
+
+/// Returns an environment with a copy of `files`, if runs are deterministic.
+fn set_up() -> Option<TestEnv> {
+    let env = TestEnv::with_exact_replay()?;
+    env.assert_prints("cp -r $ROOT/harness/tests/matrix/files/. .", "");
+    Some(env)
+}
+
+/// Checks all `cells` at night, and otherwise one in `stride`. Panics with all errors.
+///
+/// If `CELL` is set, checks the cells whose name in the output contains that text.
+fn check_cells<T: Debug>(
+    cells: impl IntoIterator<Item = T>,
+    stride: usize,
+    mut check: impl FnMut(&T) -> Result<(), String>,
+) {
+    let filter = std::env::var("CELL").ok();
+    let stride = if is_nightly() || filter.is_some() {
+        1
+    } else {
+        stride
+    };
+    let mut errors = Vec::new();
+    for cell in cells.into_iter().step_by(stride) {
+        let name = format!("{cell:?}");
+        if filter.as_ref().is_none_or(|text| name.contains(text)) {
+            errors.extend(check(&cell).err().map(|error| format!("{name}: {error}")));
+        }
+    }
+    assert!(errors.is_empty(), "\n{}", errors.join("\n"));
+}
+
+/// Returns the Cartesian product of two lists.
+fn product<A: Copy, B: Copy>(left: &[A], right: &[B]) -> Vec<(A, B)> {
+    left.iter()
+        .flat_map(|a| right.iter().map(move |b| (*a, *b)))
+        .collect()
+}

@@ -1,0 +1,162 @@
+//! Combines each transport with each fault and each command. A broken program must fail, and a
+//! correct one must pass.
+
+use workloads::options::Fault;
+
+use super::{TRANSPORTS, check_cells, product, set_up};
+use crate::support::Output;
+use crate::support::test_env::TestEnv;
+
+/// Runs the scenario without its fault.
+const CONTROL: &str = "test s.toml --seed 1 --nemesis=";
+
+/// The arguments of each command. They may use `run`, the first run of `s.toml` that fails, or else
+/// the last one.
+const COMMANDS: [Case; 6] = [
+    Case {
+        args: "grade suite.toml --dir . --seed 1",
+        correct: (0, "1 / 1"),
+        broken: (1, "0 / 1"),
+    },
+    Case {
+        args: "campaign campaign.toml --fail-fast",
+        correct: (0, "PASS"),
+        broken: (1, "lost-element"),
+    },
+    Case {
+        args: "replay run",
+        correct: (0, "identical"),
+        broken: (0, "identical"),
+    },
+    Case {
+        args: "check run",
+        correct: (0, "PASS"),
+        broken: (1, "lost-element"),
+    },
+    Case {
+        args: "shrink run --max-runs 4",
+        correct: (65, "PASS"),
+        broken: (0, "lost-element"),
+    },
+    Case {
+        args: "blame run --max-runs 4 --format json",
+        correct: (65, "PASS"),
+        broken: (3, "\"discarded\": 0"),
+    },
+];
+
+/// A command, with the exit code and a part of the output for each program.
+#[derive(Debug, Clone, Copy)]
+struct Case {
+    args: &'static str,
+    correct: (i32, &'static str),
+    broken: (i32, &'static str),
+}
+
+/// Returns a bug of `store.py` that only a fault exposes, and the number of nodes for it.
+fn bug_for(fault: Fault) -> (&'static str, usize) {
+    match fault {
+        Fault::Kill => ("memory", 1),
+        Fault::Power => ("rare-sync", 1),
+        Fault::Duplicate => ("list", 2),
+        Fault::Partition
+        | Fault::Isolate
+        | Fault::Oneway
+        | Fault::Loss
+        | Fault::Reorder
+        | Fault::Delay
+        | Fault::Pause
+        | Fault::Skew => ("hasty", 2),
+    }
+}
+
+/// Writes the scenario `s.toml`.
+fn write_scenario(env: &TestEnv, transport: &str, fault: Fault, is_broken: bool) {
+    let (bug, node_count) = bug_for(fault);
+    let text = env.stdout(&format!("rm -rf run* seeds; cat {transport}.toml"));
+    let text = text.replace("BUG", if is_broken { bug } else { "none" });
+    let options = format!("node_count = {node_count}\nnemesis = ['{fault}']");
+    env.write("s.toml", &text.replace("node_count = 2", &options));
+}
+
+fn expect(env: &TestEnv, args: &str, (code, text): (i32, &str)) -> Result<(), String> {
+    let output = Output::from(env.run_shell(&format!("splitbrain {args} 2>&1")));
+    let is_expected = output.exit_code == Some(code) && output.stdout.contains(text);
+    is_expected
+        .then_some(())
+        .ok_or_else(|| format!("{args}: expected {code} and `{text}`, got {output}"))
+}
+
+/// Tests `s.toml`, and leaves the last run in `run`.
+fn record_run(env: &TestEnv, is_broken: bool) -> Result<(), String> {
+    if !is_broken {
+        return expect(env, "test s.toml --seed 1 --out run", (0, "PASS"));
+    }
+    expect(
+        env,
+        "test s.toml --seed 1 --test-count 9 --out seeds",
+        (1, "-element"),
+    )?;
+    env.assert_prints("ln -s $(ls -d seeds/? | tail -n 1) run", "");
+    Ok(())
+}
+
+#[test]
+fn every_fault_works_with_every_transport() {
+    let Some(env) = set_up() else { return };
+    check_cells(
+        product(Fault::ALL, &TRANSPORTS),
+        7,
+        |&(fault, transport)| {
+            write_scenario(&env, transport, fault, false);
+            if fault == Fault::Duplicate && transport != "stdio" {
+                return expect(&env, "test s.toml", (2, "TCP discards duplicates"));
+            }
+            record_run(&env, false)?;
+            write_scenario(&env, transport, fault, true);
+            expect(&env, CONTROL, (0, "PASS"))?;
+            record_run(&env, true)
+        },
+    );
+}
+
+#[test]
+fn every_command_works_with_every_transport() {
+    let Some(env) = set_up() else { return };
+    env.write(
+        "suite.toml",
+        "suite = { name = 's', title = 't' }\n\
+         item = [{ id = 'a', kind = 'run', scenario = 's.toml', seeds = 3 }]",
+    );
+    env.write(
+        "campaign.toml",
+        "campaign = { name = 'c', seeds = 5, vary = true }\nrun = [{ workload = 's.toml' }]",
+    );
+    let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);
+    check_cells(
+        product(&COMMANDS, &setups),
+        13,
+        |&(case, (fault, transport))| {
+            for (is_broken, expected) in [(false, case.correct), (true, case.broken)] {
+                write_scenario(&env, transport, fault, is_broken);
+                if case.args.contains(" run") {
+                    record_run(&env, is_broken)?;
+                }
+                expect(&env, case.args, expected)?;
+            }
+            Ok(())
+        },
+    );
+}
+
+#[test]
+fn crash_points_work_with_every_transport() {
+    let Some(env) = set_up() else { return };
+    let args = format!("{CONTROL} --crash-points=3 --rate 60");
+    check_cells(TRANSPORTS.into_iter().rev(), 3, |transport| {
+        write_scenario(&env, transport, Fault::Power, false);
+        expect(&env, &args, (0, "crash-points"))?;
+        write_scenario(&env, transport, Fault::Power, true);
+        expect(&env, &args, (1, "lost-element"))
+    });
+}
