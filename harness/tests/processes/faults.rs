@@ -14,12 +14,15 @@ use super::run::{RunBuilder, RunOutput, faults, messages};
 
 /// Returns a three-second run on five nodes, with frequent faults of the given kinds.
 fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> RunBuilder<'a> {
-    RunBuilder::new(workload, program)
+    let run = RunBuilder::new(workload, program)
         .flag("--node-count", "5")
         .flag("--nemesis", nemesis)
-        .flag("--nemesis-interval", "0.5")
         .flag("--time-limit", "3")
-        .flag("--recovery", "20")
+        .flag("--recovery", "20");
+    match nemesis {
+        "isolate" => run,
+        _ => run.flag("--nemesis-interval", "0.5"),
+    }
 }
 
 /// The (source, destination) links that a planned fault cuts.

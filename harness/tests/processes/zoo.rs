@@ -27,10 +27,12 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions, flags: &[&str]) -> Va
     }
     let mut command = splitbrain();
     command.args(["test", "--quiet", "--format", "json", "--bin", BINARY]);
-    let defaults = &workloads::workload_by_name(node).expect("built in").options;
-    command
-        .args(["-w", node])
-        .args(options.to_arguments(defaults));
+    let scenario = workloads::resolve_scenario(options).expect("built in");
+    command.args(["-w", node]).args(
+        scenario
+            .without_ignored_options(options)
+            .to_arguments(&scenario.options),
+    );
     command.args(flags).arg("--out").arg(&dir);
     command.arg(format!("--seed={seed}"));
     command.args(["--", "node", node]);

@@ -59,6 +59,8 @@ pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
     let mut flags = DEFAULT_FLAGS.to_vec();
     flags.retain(|(flag, _)| case.flags.iter().all(|(own, _)| own != flag));
     flags.extend(&case.flags);
+    // Everything after `--` goes to the program.
+    flags.sort_by_key(|(flag, _)| *flag == "--");
     let flags: Vec<&str> = flags.iter().flat_map(|(f, v)| [*f, *v]).collect();
     let output = run_program(&["test", "-w", case.workload], case.program, &flags);
     let document = output.json_or_null();

@@ -183,11 +183,12 @@ fn median_failure_report_is_short() {
         let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
         let faults = match faults.is_empty() {
             true => String::new(),
-            false => format!("--nemesis {}", faults.join(",")),
+            false if faults == ["isolate"] => "--nemesis isolate".to_owned(),
+            false => format!("--nemesis-interval 1 --nemesis {}", faults.join(",")),
         };
         let report = env.stdout(&format!(
             "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
-             --nemesis-interval 1 {faults} --bin splitbrain -- node {node} --bug {name}"
+             {faults} --bin splitbrain -- node {node} --bug {name}"
         ));
         lengths.extend(report.starts_with("FAIL").then(|| report.lines().count()));
     }

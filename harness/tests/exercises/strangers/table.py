@@ -62,7 +62,8 @@ class Scene:
         """Runs the attempts in attempts.py. Returns a map from each attempt to whether it succeeded."""
         with listen(socket.AF_INET, ("127.0.0.1", 0)) as server, subprocess.Popen(["sleep", "300"], **self.as_user) as neighbour:
             port = server.getsockname()[1]
-            options = f"--time {self.time} --node-count 2 --time-limit 1 --rate 20 --timeout 120000 --memory-limit 1024 --disk-limit 512"
+            options = f"--time {self.time} --node-count 2 --time-limit 1 --rate 20 --timeout 120000 --disk-limit 512"
+            options += "" if self.level == "none" else " --memory-limit 1024"
             printed = self.run(f"test -w echo {options} --out code/run --bin code/attempts.py -- {self.dir} $$ {neighbour.pid} {port}")
             neighbour.kill()
         for directory in ["/tmp", "/var/tmp", "/dev/shm"]:
