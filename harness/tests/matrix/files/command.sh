@@ -41,7 +41,7 @@ case $command in
     shrink | blame) args='--max-runs 2' ;;
     check) args='stale.edn --model cas-register' ;;
     list) args=runs ;;
-    prune) args='--keep 9' ;;
+    prune) mv runs/w/2* runs/w/20200101T000000-1 && args='--keep 9' ;;
     explain) args=echo ;;
 esac
 splitbrain "$command" ${ARGS:-$args} "$@" >../output 2>&1
