@@ -122,9 +122,7 @@ fn flag_changes_the_result_or_is_refused() {
         let [first, second] =
             baseline.or_insert_with(|| ["", ""].map(|none| observe(&env, cell, none)));
         if first != second {
-            return Err(format!(
-                "the result varies by itself:\n{first:?}\n{second:?}"
-            ));
+            return Err(format!("two identical runs differ:\n{first:?}\n{second:?}"));
         }
         (observed != *first)
             .then_some(())

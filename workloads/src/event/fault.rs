@@ -77,7 +77,7 @@ pub enum FaultEffect {
 pub enum LinkFault {
     /// Blocks all traffic.
     Cut {
-        /// How the failure appears to the client.
+        /// The failure that the client sees.
         how: FailureMode,
     },
     /// Adds latency.
@@ -89,7 +89,7 @@ pub enum LinkFault {
     Loss {
         /// The probability that a connection is dropped, from 0 to 1.
         probability: f64,
-        /// How the failure appears to the client.
+        /// The failure that the client sees.
         how: FailureMode,
         /// Number of bytes that are delivered in one direction before the connection is dropped.
         after_bytes: u64,
