@@ -29,7 +29,7 @@ pub(crate) struct RunFlags {
         short,
         long,
         visible_alias = "node",
-        value_name = "NAMES", value_parser = parse_node_name,
+        value_name = "NAMES",
         value_delimiter = ','
     )]
     nodes: Vec<String>,
@@ -145,14 +145,6 @@ struct JepsenFlags {
     no_ssh: bool,
 }
 
-/// Rejects a number of nodes or a list with spaces, which would count as one node.
-fn parse_node_name(text: &str) -> Result<String, &'static str> {
-    match text.parse::<u32>().is_ok() || text.trim().contains(' ') {
-        true => Err("expected names such as n1,n2,n3. For a number of nodes, use --node-count"),
-        false => Ok(text.to_owned()),
-    }
-}
-
 /// The value of `--nemesis`: a comma-separated list of faults.
 #[derive(Debug, Clone, Serialize)]
 struct FaultList(Vec<Fault>);
@@ -184,6 +176,11 @@ impl RunFlags {
         options
             .validate()
             .map_err(|error| FatalError::usage(error.to_string()))?;
+        // A number of nodes, or a list with spaces, would count as one node.
+        if matches!(&self.nodes[..], [name] if name.parse::<u32>().is_ok() || name.contains(' ')) {
+            let error = "--nodes takes names such as n1,n2,n3. For a number, use --node-count";
+            return Err(FatalError::usage(error));
+        }
         let assigned = || self.assignments.iter().filter_map(|it| it.split_once('='));
         let is_given = |key: &str| sets_field(self, key) || assigned().any(|(own, _)| own == key);
         refuse_ignored(&scenario.ignored_options(options, is_given))
