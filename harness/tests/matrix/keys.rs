@@ -1,5 +1,9 @@
 //! Sets each key of the file formats in each kind of table that the schema allows it in. Two
-//! different values must not parse to the same result.
+//! different values must not parse to the same result, and some table must accept the key. A key
+//! with a syntax of its own is instead removed from a file that has it.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use serde_json::{Value, json};
 use workloads::campaign::Campaign;
@@ -12,6 +16,24 @@ use super::options::option_keys;
 
 /// Valid files, separated by lines that name their format.
 const FILES: &str = include_str!("keys.txt");
+
+/// Returns the format and the text of the workloads, scenarios and suites that we ship.
+fn shipped_files() -> Vec<(&'static str, String)> {
+    let dirs = [
+        ("workload", "files"),
+        ("scenario", "scenarios"),
+        ("suite", "suites"),
+    ];
+    let read = |(format, dir)| {
+        let pattern = format!(
+            "{}/../workloads/{dir}/**/*.toml",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        let paths = glob::glob(&pattern).expect("a pattern").flatten();
+        paths.map(move |path| (format, std::fs::read_to_string(path).expect("a file")))
+    };
+    dirs.into_iter().flat_map(read).collect()
+}
 
 /// Returns the parsed file in debug format, without its source text.
 fn parse(format: &str, file: &Value) -> Result<String, String> {
@@ -104,38 +126,82 @@ fn collect_keys(
     }
 }
 
-#[test]
-fn key_changes_the_parsed_file_or_is_refused() {
-    let (options, mut files, mut cells) =
-        (option_keys(), Vec::new(), std::collections::BTreeMap::new());
-    for (format, text) in FILES.split("== ").filter_map(|it| it.split_once('\n')) {
-        let schema = match format {
-            "workload" => workloads::loader::schema(),
-            "scenario" => workloads::scenario::schema(),
-            "suite" => workloads::suite::schema(),
-            _ => workloads::campaign::schema(),
-        };
-        let (file, mut keys) = (toml::from_str(text).expect(text), Vec::new());
-        parse(format, &file).expect(text);
-        collect_keys(&file, &schema, "", &mut keys);
-        keys.retain(|(_, key, _)| !options.contains(key));
-        cells.extend(
-            keys.into_iter()
-                .map(|(table, key, values)| ((files.len(), table, key), values)),
-        );
-        files.push((format, file));
-    }
-    check_cells(cells.keys(), 11, |cell @ (index, table, key)| {
-        let ((format, mut file), mut results) = (files[*index].clone(), Vec::new());
-        for value in &cells[*cell] {
-            file.pointer_mut(table).expect("a table")[key] = value.clone();
+/// A table in which a key may be set.
+struct Place {
+    file: Rc<Value>,
+    pointer: String,
+    samples: Vec<Value>,
+}
+
+impl Place {
+    /// Returns whether two samples parse to different results, or an error if several are accepted
+    /// without a difference.
+    fn samples_differ(&self, format: &str, key: &str) -> Result<bool, String> {
+        let (mut file, mut results) = (Value::clone(&self.file), Vec::new());
+        for value in &self.samples {
+            file.pointer_mut(&self.pointer).expect("a table")[key] = value.clone();
             results.extend(parse(format, &file));
             if results.first() != results.last() {
-                return Ok(());
+                return Ok(true);
             }
         }
-        (results.len() < 2)
-            .then_some(())
-            .ok_or("the key is ignored".to_owned())
+        match results.as_slice() {
+            [] => Ok(false),
+            [only] => Ok(*only != parse(format, &self.file)?),
+            _ => Err(format!("the key is ignored in {}", self.pointer)),
+        }
+    }
+
+    /// Returns whether the table has `key`, and the file parses differently without it.
+    fn depends_on(&self, format: &str, key: &str) -> bool {
+        let mut file = Value::clone(&self.file);
+        let table = file
+            .pointer_mut(&self.pointer)
+            .and_then(Value::as_object_mut);
+        table.expect("a table").remove(key).is_some()
+            && parse(format, &self.file).is_ok_and(|it| Ok(it) != parse(format, &file))
+    }
+}
+
+#[test]
+fn key_changes_the_parsed_file_or_is_refused() {
+    let schemas = BTreeMap::from([
+        ("workload", workloads::loader::schema()),
+        ("scenario", workloads::scenario::schema()),
+        ("suite", workloads::suite::schema()),
+        ("campaign", workloads::campaign::schema()),
+    ]);
+    let (options, mut places) = (option_keys(), BTreeMap::<_, Vec<_>>::new());
+    let mut add = |format, text: &str, with_samples: bool| {
+        let (file, mut keys) = (Rc::new(toml::from_str(text).expect(text)), Vec::new());
+        collect_keys(&file, &schemas[format], "", &mut keys);
+        keys.retain(|(_, key, _)| !options.contains(key));
+        for (pointer, key, mut samples) in keys {
+            samples.retain(|_| with_samples);
+            let place = Place {
+                file: Rc::clone(&file),
+                pointer,
+                samples,
+            };
+            places.entry((format, key)).or_default().push(place);
+        }
+    };
+    for (format, text) in FILES.split("== ").filter_map(|it| it.split_once('\n')) {
+        parse(format, &toml::from_str(text).expect(text)).expect(text);
+        add(format, text, true);
+    }
+    for (format, text) in shipped_files() {
+        add(format, &text, false);
+    }
+    // Workloads share the table `[variant]` with suites, but have no items to name.
+    places.remove(&("workload", "items".to_owned()));
+    check_cells(places.keys(), 11, |cell @ (format, key)| {
+        let mut has_effect = false;
+        for place in &places[*cell] {
+            has_effect |= place.samples_differ(format, key)?;
+        }
+        has_effect = has_effect || places[*cell].iter().any(|it| it.depends_on(format, key));
+        let error = "no file shows an effect of this key, so add one to keys.txt";
+        has_effect.then_some(()).ok_or(error.to_owned())
     });
 }
