@@ -85,3 +85,28 @@ fn only_a_dequeue_that_found_the_queue_empty_proves_a_loss() {
         assert_eq!(check(&json, &["--model", "total-queue"]).2, Some(expected));
     }
 }
+
+#[test]
+fn capitalized_key_separates_objects() {
+    let json = r#"{"process":0,"type":"invoke","f":"write","Key":"x","value":1}
+{"process":0,"type":"ok","f":"write","Key":"x","value":1}
+{"process":0,"type":"invoke","f":"read","Key":"y"}
+{"process":0,"type":"ok","f":"read","Key":"y","value":1}"#;
+    assert_eq!(check(json, &["--model", "kv"]).2, Some(1));
+}
+
+#[test]
+fn misnamed_field_gets_a_note() {
+    let json = r#"{"process":0,"type":"invoke","f":"read","timestamp":1,"key":1,"keys":2}"#;
+    let report = check(json, &["--model", "kv"]).0;
+    assert!(
+        report.contains("timestamp") && !report.contains("keys"),
+        "{report}"
+    );
+}
+
+#[test]
+fn fencing_token_in_quotes_is_refused() {
+    let passes = |end| exit_code(&[("acquire", "nil", end)], "--model mutex") == 0;
+    assert!(passes(":ok :value \"granted\"") && !passes(":ok :value \"5\""));
+}

@@ -72,8 +72,9 @@ pub(super) fn parse_line_fast<'a>(
         } else if cursor.eat_field_name("\"final\":") {
             is_final.replace(cursor.expect("true")?).is_none()
         } else {
-            let is_ignored =
-                !matches!(cursor.parse_string()?, "final?" | "commit_ts" | "commit-ts");
+            let name = cursor.parse_string()?;
+            let is_ignored = !matches!(name, "final?" | "commit_ts" | "commit-ts" | "commitTs")
+                && !name.starts_with(|it: char| it.is_ascii_uppercase());
             cursor.expect(":")?;
             cursor.eat(" ");
             cursor.parse_value(tokens)?;
@@ -372,6 +373,7 @@ mod tests {
             "key",
             "value",
             "time",
+            "Key",
             "index",
             "processes",
             "",

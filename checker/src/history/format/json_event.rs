@@ -10,30 +10,42 @@ use super::event::ParsedEvent;
 use super::tokens::FieldValue;
 use crate::history::event_kind::EventKind;
 
-/// The deserialized form of an event.
+/// The deserialized form of an event. Names may be capitalized, as Go writes fields without a tag.
 #[derive(Deserialize)]
 #[serde(expecting = "a JSON object")]
 struct RawEvent<'a> {
-    #[serde(borrow, default, deserialize_with = "present")]
+    #[serde(borrow, default, deserialize_with = "present", alias = "Process")]
     process: Option<&'a RawValue>,
-    #[serde(rename = "type")]
+    #[serde(rename = "type", alias = "Type")]
     kind: EventKind,
-    #[serde(borrow)]
+    #[serde(borrow, alias = "F")]
     f: Option<Cow<'a, str>>,
-    #[serde(borrow, default = "null")]
+    #[serde(borrow, default = "null", alias = "Key")]
     key: &'a RawValue,
-    #[serde(borrow, default = "null")]
+    #[serde(borrow, default = "null", alias = "Value")]
     value: &'a RawValue,
-    #[serde(default)]
+    #[serde(default, alias = "Time")]
     time: Option<u64>,
     // Other tools may use `node` and `final` for their own purposes, so accept any value.
-    #[serde(borrow, default = "null")]
+    #[serde(borrow, default = "null", alias = "Node")]
     node: &'a RawValue,
-    #[serde(borrow, default = "null", rename = "final", alias = "final?")]
+    #[serde(
+        borrow,
+        default = "null",
+        rename = "final",
+        alias = "final?",
+        alias = "Final"
+    )]
     is_final: &'a RawValue,
-    #[serde(borrow, default = "null", alias = "commit-ts")]
+    #[serde(
+        borrow,
+        default = "null",
+        alias = "commit-ts",
+        alias = "commitTs",
+        alias = "CommitTs"
+    )]
     commit_ts: &'a RawValue,
-    #[serde(borrow)]
+    #[serde(borrow, alias = "Error")]
     error: Option<&'a RawValue>,
 }
 

@@ -54,7 +54,18 @@ impl Locks {
 fn parse_fencing_token(history: &History, recorded: &Op) -> Result<Option<u64>, String> {
     let response = recorded.response;
     let is_echo = response == recorded.argument;
-    if recorded.outcome != EventKind::Ok || is_echo || !history.values.is_number(response) {
+    // A token in quotes must not pass for the absence of one.
+    let is_numeric = || {
+        history.values.is_number(response)
+            || ![Val::NULL, Val::TRUE, Val::FALSE].contains(&response)
+                && history
+                    .values
+                    .display(response)
+                    .trim_matches('"')
+                    .parse::<u64>()
+                    .is_ok()
+    };
+    if recorded.outcome != EventKind::Ok || is_echo || !is_numeric() {
         return Ok(None);
     }
     let token = response

@@ -1,8 +1,12 @@
 //! Loads a history file, and adapts to the conventions of the tool that wrote it.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{BufRead, BufReader};
+
 use checker::ModelKind;
 use checker::history::{History, TimeOrder};
 use checker::report::Anomaly;
+use serde::de::IgnoredAny;
 
 use super::args::CheckArgs;
 use super::{CheckLimits, bad_data_error, input, online};
@@ -39,13 +43,19 @@ pub(super) fn load(
     online_model: Option<ModelKind>,
     limits: &CheckLimits,
 ) -> Result<LoadedHistory, FatalError> {
+    let mut notes = Vec::new();
     let online::ReadOutcome {
         parsed: (history, error),
         violation,
     } = match online_model {
         Some(model) => online::read_until_violation(args, model, limits)?,
         None => {
-            let parsed = checker::history::read(input::open(&args.file)?);
+            let mut reader = BufReader::new(input::open(&args.file)?);
+            let head = reader
+                .fill_buf()
+                .map_err(|error| input::read_error(&args.file, error))?;
+            notes = describe_misnamed_fields(head);
+            let parsed = checker::history::read(reader);
             let parsed = parsed.map_err(|error| input::read_error(&args.file, error))?;
             online::ReadOutcome {
                 parsed,
@@ -57,7 +67,7 @@ pub(super) fn load(
         history,
         truncation: error.map(|error| Truncation::new(error.line, &error)),
         violation,
-        notes: Vec::new(),
+        notes,
     };
     if online_model.is_none() {
         loaded.split_tuples(args);
@@ -71,6 +81,27 @@ pub(super) fn load(
         ));
     }
     Ok(loaded)
+}
+
+/// Returns a note for each optional field that the JSON lines in `head` lack, although they have
+/// one with a similar name. Other tools add fields of their own, so this cannot be an error.
+fn describe_misnamed_fields(head: &[u8]) -> Vec<String> {
+    let parse = |line| serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(line).ok();
+    let events = head.split(|byte| *byte == b'\n').filter_map(parse);
+    let names = BTreeSet::from_iter(events.flat_map(BTreeMap::into_keys));
+    let describe = |(field, short): (&str, &str)| {
+        let is_field = |name: &String| name.trim_end_matches('?').eq_ignore_ascii_case(field);
+        let is_similar = |name: &&String| *name == short || name.to_lowercase().contains(field);
+        let other = names
+            .iter()
+            .find(is_similar)
+            .filter(|_| !names.iter().any(is_field))?;
+        Some(format!(
+            "The field {other:?} was ignored. Did you mean \"{field}\"?"
+        ))
+    };
+    let fields = [("key", "k"), ("time", "ts"), ("final", "last")];
+    fields.into_iter().filter_map(describe).collect()
 }
 
 impl LoadedHistory {
