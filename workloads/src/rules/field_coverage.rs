@@ -11,6 +11,9 @@ use crate::syntax::pattern::Pattern;
 /// The maximum number of actual field names to keep for a suggestion.
 const MAX_NAMES: usize = 50;
 
+/// The advice for a list that was meant as a choice of values.
+pub(super) const ALTERNATIVES_HINT: &str = "For alternatives, write a list of whole patterns";
+
 /// The fields of one rule that no message has had so far.
 pub(super) struct FieldCoverage(Vec<UnseenField>);
 
@@ -24,9 +27,11 @@ struct UnseenField {
     others: BTreeSet<String>,
     /// The JSON of the value, if the pattern has a literal.
     literal: Option<String>,
-    /// Whether the field has occurred, with another value than `literal`.
+    /// Whether the pattern matches only lists.
+    is_list: bool,
+    /// Whether the field has occurred, with a value that the pattern cannot match.
     has_occurred: bool,
-    /// A value that differed from `literal` only in quotes or case.
+    /// The expected value and a hint, if an actual value suggests a mistake in the pattern.
     near_miss: Option<String>,
 }
 
@@ -60,6 +65,7 @@ impl FieldCoverage {
                             Pattern::Literal(it) => Some(it.to_string()),
                             _ => None,
                         },
+                        is_list: value.is_list(),
                         has_occurred: false,
                         near_miss: None,
                     });
@@ -83,10 +89,8 @@ impl FieldCoverage {
             .find(|it| it.near_miss.is_some() || !it.has_occurred && !it.others.is_empty())?;
         let kind = field.kind.unwrap_or("message");
         let path = [&field.parents[..], &[field.name]].concat().join(".");
-        if let (Some(literal), Some(actual)) = (&field.literal, &field.near_miss) {
-            return Some(format!(
-                "Not tested: no {kind} had `{path}` = {literal}. Did you mean {actual}?"
-            ));
+        if let Some(near_miss) = &field.near_miss {
+            return Some(format!("Not tested: no {kind} had `{path}` {near_miss}"));
         }
         let others = Vec::from_iter(field.others.iter().map(String::as_str));
         let hint = match similar_names(field.name, &others).first() {
@@ -109,16 +113,7 @@ impl UnseenField {
         }
         if let Some(actual) = object.get(self.name) {
             self.has_occurred = true;
-            let Some(literal) = self.literal.as_ref().filter(|it| *it != actual) else {
-                return true;
-            };
-            if literal
-                .trim_matches('"')
-                .eq_ignore_ascii_case(actual.trim_matches('"'))
-            {
-                self.near_miss = Some(actual.to_owned());
-            }
-            return false;
+            return self.compare_with(actual);
         }
         for (name, _) in object.iter() {
             if self.others.len() < MAX_NAMES && !self.others.contains(name) {
@@ -126,6 +121,44 @@ impl UnseenField {
             }
         }
         false
+    }
+
+    /// Returns whether the JSON value `actual` shows that the pattern can match. If not, records
+    /// any likely mistake.
+    fn compare_with(&mut self, actual: &str) -> bool {
+        if self.is_list {
+            if actual != "null" && self.near_miss.is_none() {
+                self.near_miss = Some(format!("as a list. {ALTERNATIVES_HINT}."));
+            }
+            return actual.starts_with('[');
+        }
+        let Some(literal) = self.literal.as_ref().filter(|it| *it != actual) else {
+            return true;
+        };
+        if let Some(meant) = guess_meaning(literal, actual) {
+            self.near_miss = Some(format!("= {literal}. Did you mean {meant}?"));
+        }
+        false
+    }
+}
+
+/// Returns the pattern that `literal` probably stands for, if it differs from the `actual` value in
+/// form and not only in content. Both are JSON.
+fn guess_meaning(literal: &str, actual: &str) -> Option<String> {
+    let text = literal.trim_matches('"');
+    let is_string_for_number = text != literal && actual.parse::<f64>().is_ok();
+    let is_condition = text.contains("..") || text.starts_with(['<', '>', '=', '!']);
+    let is_regex = text.len() > 2
+        && text.starts_with('/')
+        && text.ends_with('/')
+        && (text.contains(['^', '$', '|', '*']) || !actual.starts_with("\"/"));
+    if text.eq_ignore_ascii_case(actual.trim_matches('"')) {
+        Some(actual.to_owned())
+    } else if is_regex || is_string_for_number && is_condition {
+        Some(format!("\"{{_: {text}}}\""))
+    } else {
+        (is_string_for_number && text.contains(|it: char| it.is_ascii_digit()))
+            .then(|| "a number without quotes, or a range such as \"{_: 1..9}\"".to_owned())
     }
 }
 
@@ -139,17 +172,32 @@ fn triggers(rule: &Rule) -> impl Iterator<Item = &MessagePattern> {
     rule.when.iter().chain(forbidden)
 }
 
-/// Describes a type of the rule that is one edit away from one of the `sent` types, apart from case
-/// and punctuation. Any other absent type may be one that the rule forbids.
-pub(super) fn describe_misspelled_type(rule: &Rule, sent: &BTreeSet<String>) -> Option<String> {
+/// Returns whether two message types are at most one edit apart, ignoring case and punctuation.
+/// Very short names are never typos of each other.
+pub(crate) fn is_typo_of(written: &str, actual: &str) -> bool {
     let letters = |name: &str| name.to_lowercase().replace(['_', '-'], "");
+    written.len() > 2 && strsim::osa_distance(&letters(written), &letters(actual)) <= 1
+}
+
+/// Describes a type of the rule that looks like a typo of one of the `sent` types. Any other absent
+/// type may be one that the rule forbids.
+pub(super) fn describe_misspelled_type(rule: &Rule, sent: &BTreeSet<String>) -> Option<String> {
     let is_named = |name: &str| rule.patterns().any(|it| it.kind == Some(name));
     let mut absent = triggers(rule)
         .filter_map(|it| it.kind)
-        .filter(|it| it.len() > 2 && !sent.contains(*it));
+        .filter(|it| !sent.contains(*it));
+    let is_http_type = |name: &str| ["request", "response"].contains(&name);
+    let is_http = sent.contains("response") && sent.iter().all(|it| is_http_type(it));
     absent.find_map(|kind| {
-        let is_near = |it: &str| strsim::osa_distance(&letters(kind), &letters(it)) <= 1;
-        let actual = sent.iter().find(|it| is_near(it) && !is_named(it))?;
+        if is_http && !is_http_type(kind) {
+            return Some(format!(
+                "Not tested: HTTP messages have the types `request` and `response`. Did you mean \
+                 body = {{ type = \"{kind}\" }}?"
+            ));
+        }
+        let actual = sent
+            .iter()
+            .find(|it| is_typo_of(kind, it) && !is_named(it))?;
         Some(format!(
             "Not tested: no node sent the type `{kind}`. Did you mean `{actual}`?"
         ))

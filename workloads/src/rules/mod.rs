@@ -30,6 +30,7 @@ mod rule;
 mod tests;
 mod values;
 
+pub(crate) use field_coverage::is_typo_of;
 pub(crate) use message::{RawFields, parse_id};
 pub(crate) use monitor::RulesMonitor;
 pub(crate) use parse::{RawRule, parse_allowlist_rule};

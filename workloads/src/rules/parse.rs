@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::field_coverage::ALTERNATIVES_HINT;
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Quorum, Rule, RuleCondition};
 use crate::options::{MAX_DURATION_S, MIN_POSITIVE};
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, validate_operands};
@@ -205,6 +206,27 @@ fn condition_key(at: &mut TableCursor<'_, '_>) -> Option<&'static str> {
     Some(verb)
 }
 
+/// Reports a `type`, `src` or `dest` that was meant to match several names, but matches none.
+fn validate_names(at: &mut TableCursor<'_, '_>, key: &str, message: &Pattern) {
+    let is_wildcard =
+        |text: &str| text.starts_with('/') && text.ends_with('/') || text.contains(['*', '|']);
+    for (name, field) in message.fields() {
+        match name {
+            "type" | "src" | "dest" if field.is_list() => {
+                at.error(
+                    key,
+                    format!("`{name}` is never a list. {ALTERNATIVES_HINT}"),
+                );
+            }
+            "type" | "src" | "dest" if field.as_str().is_some_and(is_wildcard) => {
+                let hint = "Write a regular expression as \"{_: /^n/}\"";
+                at.error(key, format!("this `{name}` is compared literally. {hint}"));
+            }
+            _ => {}
+        }
+    }
+}
+
 fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<MessagePattern> {
     if one_or_many(raw).is_empty() {
         at.error(
@@ -223,6 +245,7 @@ fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<M
                 "the top-level field names of a message must be literal",
             );
         }
+        validate_names(at, key, &parsed.pattern);
         let mut bound = ENVELOPE_VARIABLES.into();
         for (name, field) in parsed.request.iter().chain(&parsed.fields) {
             validate_operands(at, key, field, &mut bound);

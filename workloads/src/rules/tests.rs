@@ -299,6 +299,11 @@ fn near_miss_of_a_type_value_or_node_is_unknown() {
     for (pattern, hint) in [
         ("type = 'gosip'", Some("`gossip`")),
         ("status = '500'", Some("mean 500")),
+        ("status = '5xx'", Some("a range")),
+        ("method = '/^G/'", Some("{_: /^G/}")),
+        ("status = '500..599'", Some("{_: 500..599}")),
+        ("status = [500, 503]", Some("alternatives")),
+        ("status = 'failed'", None),
         ("method = 'get'", Some("GET")),
         ("src = 'n99'", Some("no such node")),
         ("type = 'forward'", None),
@@ -313,4 +318,29 @@ fn near_miss_of_a_type_value_or_node_is_unknown() {
             assert!(result.summary.contains(hint.unwrap_or("")), "{rule}");
         }
     }
+}
+
+#[test]
+fn list_or_wildcard_is_refused_as_a_name() {
+    for field in [
+        "type = ['a', 'b']",
+        "type = 'a|b'",
+        "dest = '/^n/'",
+        "src = 'n*'",
+    ] {
+        let text = format!("when = {{ {field} }}\nat_most = 0");
+        let rule = TomlFile::parse(&text, |file, rule: RawRule| {
+            rule.parse(&mut file.cursor(""), "Rule")
+        });
+        assert!(rule.is_err(), "{field}");
+    }
+}
+
+#[test]
+fn type_of_an_http_body_is_not_the_type_of_the_message() {
+    let rule = "when = { type = 'error' }; at_most = 0";
+    assert_eq!(
+        run_script(rule, "c1>n0 request; n0>c1 response").verdict,
+        Unknown
+    );
 }

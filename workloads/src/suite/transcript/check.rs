@@ -88,6 +88,9 @@ impl Case {
                 "too many lines match this transcript's variables to try every combination"
                     .to_owned(),
             ),
+            (true, true) if let Some(mistake) = self.describe_mistaken_count(&lines) => {
+                (Verdict::Unknown, mistake)
+            }
             (true, true) => (Verdict::Valid, self.summarize(&missing, lines.len())),
             _ => (Verdict::Invalid, self.summarize(&missing, lines.len())),
         };

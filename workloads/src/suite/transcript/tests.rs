@@ -128,3 +128,20 @@ fn reports_invalid_cases() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn misspelled_forbidden_type_is_unknown() {
+    let line = r#"{"type":"nack"}"#;
+    let verdict = |expected, kind| {
+        let more = format!("count = [{{ line = {{ type = '{kind}' }}, times = 0 }}]");
+        case("", expected, &more)
+            .expect(kind)
+            .check(&[line])
+            .verdict
+    };
+    assert_eq!(verdict("", "ack"), Verdict::Unknown);
+    assert_eq!(verdict(line, "ack"), Verdict::Valid);
+    assert_eq!(verdict("", "error"), Verdict::Valid);
+    let part = case("", "", "count = [{ line = 'nack', times = 0 }]").expect("a case");
+    assert_eq!(part.check(&[line]).verdict, Verdict::Unknown);
+}

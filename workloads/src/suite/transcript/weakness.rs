@@ -3,10 +3,48 @@
 use serde_json::Value;
 
 use super::Case;
-use super::expected::{ExpectedLine, message_body};
+use super::expected::{ActualLine, ExpectedLine, LineMatcher, message_body};
 use super::variables::is_response_to;
+use crate::rules::is_typo_of;
+
+fn message_type(line: Option<&Value>) -> Option<&str> {
+    message_body(line?)["type"].as_str()
+}
 
 impl Case {
+    /// Describes a counted line that looks like a mistake, so that an upper limit on it always
+    /// holds: a typo of a type in `output`, or text that is only part of a message.
+    pub(super) fn describe_mistaken_count(&self, output: &[ActualLine]) -> Option<String> {
+        let sent = || {
+            output
+                .iter()
+                .filter_map(|it| message_type(it.json.as_ref()))
+        };
+        let counted = || self.counted.iter().map(|it| &it.line);
+        let is_named = |name| {
+            counted()
+                .chain(&self.expected)
+                .any(|it| message_type(it.json()) == Some(name))
+        };
+        counted().find_map(|line| {
+            let text = &line.text;
+            let is_part = |it: &ActualLine| it.json.is_some() && it.text.contains(text);
+            if matches!(line.matcher, LineMatcher::Text)
+                && output.iter().any(is_part)
+                && output.iter().all(|it| it.text.trim() != text)
+            {
+                return Some(format!(
+                    "not tested: text must match a whole line. Did you mean /{text}/?"
+                ));
+            }
+            let kind = message_type(line.json()).filter(|kind| sent().all(|it| it != *kind))?;
+            let actual = sent().find(|it| is_typo_of(kind, it) && !is_named(it))?;
+            Some(format!(
+                "not tested: no line had the type `{kind}`. Did you mean `{actual}`?"
+            ))
+        })
+    }
+
     /// Returns a warning if the case expects no output or only `init_ok`, so that passing it proves
     /// little.
     #[must_use]

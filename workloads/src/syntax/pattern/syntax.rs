@@ -49,6 +49,14 @@ impl Pattern {
         Self::parse_with_literals(value, &|_| false)
     }
 
+    /// Returns whether the pattern matches only lists.
+    pub(crate) fn is_list(&self) -> bool {
+        matches!(
+            self,
+            Self::Literal(Value::Array(_)) | Self::Element(_) | Self::List { .. }
+        )
+    }
+
     /// Parses a built-in pattern from a JSON string.
     ///
     /// # Panics
