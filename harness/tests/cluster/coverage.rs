@@ -167,6 +167,9 @@ fn negated_check_needs_its_file() {
     let scenario = "[[process]]\nname = 'task'\ndir = '.'\ncommand = ['true']\n\
         [[check]]\nname = 'quiet'\nnot = true\nfile = 'ap.log'\ncontains = 'ERROR'\n";
     assert_unknown(&run(&env, scenario, ""), "quiet", "does not exist");
+    env.write("app.log", "started\nERROR\n");
+    let anchored = scenario.replace("ap.log'\ncontains = '", "app.log'\nmatches = '^");
+    assert_eq!(run(&env, &anchored, "")["verdict"], "invalid");
     assert_eq!(
         run(&env, &format!("{scenario}may_be_missing = true"), "")["verdict"],
         "valid"
@@ -202,5 +205,34 @@ fn report_notes_waits_and_paths_that_differ_from_linux() {
     let notes = verdict["warnings"].to_string();
     for part in ["/proc/PID", "robust mutex", "clock jump"] {
         assert!(notes.contains(part), "{notes}");
+    }
+}
+
+#[test]
+fn check_that_forbids_a_server_error_needs_its_page() {
+    let Some(env) = set_up() else { return };
+    let scenario = "[[process]]\nname = 'web'\ndir = '.'\nlisten = [8000]\n\
+        command = ['python3', '-m', 'http.server']\n\
+        [[check]]\nname = 'healthy'\nnot = true\nget = '/helth'\nstatus = ";
+    let forbid = |status| run(&env, &format!("{scenario}{status}"), "");
+    assert_unknown(&forbid(500), "healthy", "404");
+    assert_eq!(forbid(200)["verdict"], "valid");
+}
+
+#[test]
+fn faults_that_meet_no_message_test_nothing() {
+    let Some(env) = set_up() else { return };
+    for (flags, reason) in [
+        (
+            "nemesis_duration=0.001 --nemesis partition",
+            "dropped nothing",
+        ),
+        ("service_failure=0.5", "no node used one"),
+    ] {
+        let verdict = env.run_json(&format!(
+            "test -w broadcast --node-count 2 --time-limit 3 --seed 1 --option {flags} \
+             --bin splitbrain -- node broadcast"
+        ));
+        assert_unknown(&verdict, "coverage", reason);
     }
 }

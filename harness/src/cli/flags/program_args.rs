@@ -13,9 +13,15 @@ use crate::run::ClockMode;
 use crate::supervisor::Program;
 
 /// The prefixes of our flags that are unlikely to be meant for the program under test.
-const DISTINCTIVE_FLAGS: [&str; 6] = [
+const DISTINCTIVE_FLAGS: [&str; 12] = [
+    "--availability",
     "--consistency-models",
     "--crash-points",
+    "--duplicate",
+    "--explore",
+    "--latency-dist",
+    "--liveness",
+    "--loss",
     "--nemesis",
     "--node-count",
     "--test-count",

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde::Serialize;
+use serde_json::json;
 use workloads::options::{
     Concurrency, ConsistencyModels, Fault, LatencyDist, Liveness, NemesisTarget, Topology,
 };
@@ -123,7 +124,7 @@ pub(crate) struct RunFlags {
     stop_on_violation: bool,
 
     /// Set a run option by its key in suite files, such as nemesis_delay=200 or max_msgs_per_op=30
-    /// (repeatable). Overrides the other flags. An empty VALUE unsets the option.
+    /// (repeatable). Overrides flags that take one value. An empty VALUE unsets the option.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     assignments: Vec<String>,
 
@@ -182,6 +183,13 @@ impl RunFlags {
             return Err(FatalError::usage(error));
         }
         let assigned = || self.assignments.iter().filter_map(|it| it.split_once('='));
+        // Repeating a flag adds to its list, so replacing the list would come as a surprise.
+        let sets_list = |key: &str| sets_field(self, key) && json!(self)[key].is_array();
+        if let Some((key, _)) = assigned().find(|(key, _)| sets_list(key)) {
+            let flag = key.replace('_', "-");
+            let error = format!("both --{flag} and --option set `{key}`: remove one of them");
+            return Err(FatalError::usage(error));
+        }
         let is_given = |key: &str| sets_field(self, key) || assigned().any(|(own, _)| own == key);
         refuse_ignored(&scenario.ignored_options(options, is_given))
     }

@@ -16,10 +16,13 @@ pub(super) type Outcome = Result<(), CheckFailure>;
 
 /// Applies a check's negation to the outcome of its condition.
 pub(super) fn conclude(check: &Check, condition: Outcome) -> Outcome {
+    // A missing page is a proper way to hide data, but says nothing about server errors.
+    let forbids_error = matches!(check.target, CheckTarget::Http { status: 500.., .. });
     match (condition, check.is_negated) {
         (condition, false) => condition,
         (Ok(()), true) => Err(CheckFailure::Forbidden),
         (Err(CheckFailure::NoFile), true) if !check.may_be_missing => Err(CheckFailure::NoFile),
+        (missing @ Err(CheckFailure::WrongStatus(404)), true) if forbids_error => missing,
         (Err(_), true) => Ok(()),
     }
 }

@@ -23,6 +23,8 @@ pub(super) struct FaultCoverage {
     has_clients: bool,
     running_task: Option<Arc<str>>,
     has_invoked: bool,
+    /// The number of operations in progress.
+    open_ops: usize,
     /// The node of each process, until two nodes have exchanged data.
     silent_nodes: Option<BTreeMap<String, usize>>,
     /// Whether network faults count without such data. They do for nodes on stdio, because many
@@ -45,7 +47,8 @@ struct FaultClass {
     kind: Fault,
     /// Whether the fault affects only the traffic between nodes.
     is_between_nodes: bool,
-    /// Whether the fault drops traffic on named links, which the programs may never use.
+    /// Whether the fault counts only if the run drops traffic. The programs may never use a named
+    /// link, and a short partition may fall between two operations.
     needs_drop: bool,
 }
 
@@ -89,7 +92,12 @@ impl FaultCoverage {
 
     pub(super) fn on_event(&mut self, event: &Event) {
         match event {
-            Event::Invoke(_) | Event::Complete(_) => {
+            Event::Complete(_) => {
+                self.open_ops = self.open_ops.saturating_sub(1);
+                self.on_work();
+            }
+            Event::Invoke(_) => {
+                self.open_ops += 1;
                 self.has_invoked = true;
                 self.on_work();
             }
@@ -122,6 +130,9 @@ impl FaultCoverage {
             self.started += 1;
         } else if !self.has_invoked {
             self.pending.remove(&fault.id);
+        } else if let Some(class) = self.pending.get_mut(&fault.id) {
+            let only_drops = matches!(class.kind, Fault::Partition | Fault::Oneway | Fault::Loss);
+            class.needs_drop |= only_drops && self.open_ops == 0 && !self.allows_unused_links;
         }
         if self.running_task.is_some() || self.tasks.is_empty() && !self.has_clients {
             self.on_work();
@@ -188,8 +199,9 @@ impl FaultCoverage {
                  lower --nemesis-interval, or schedule a [[fault]]."
             }
             _ if self.overlapping.keys().any(|it| it.needs_drop) => {
-                "the [[fault]] dropped nothing. Check that the programs use its link from `from` \
-                 to `to`, and that they send more than any `after_bytes`."
+                "the faults dropped nothing. Make them longer. For a [[fault]], check that the \
+                 programs use its link from `from` to `to`, and that they send more than any \
+                 `after_bytes`."
             }
             _ => {
                 "the faults affect only the traffic between nodes, and there was none. Check that \

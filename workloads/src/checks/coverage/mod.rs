@@ -11,6 +11,7 @@ use checker::Verdict;
 use checker::formatting::format_list;
 use checker::history::Operation;
 use checker::report::{CheckCategory, CheckResult};
+use protocol::Service;
 
 use super::Stats;
 use crate::event::{Event, NodeEventKind};
@@ -36,6 +37,8 @@ pub(super) struct Coverage {
     /// Sentences about the parts of the test that the options leave out.
     omissions: String,
     lacks_replicas: bool,
+    /// Whether services are set to fail, but no node has used one so far.
+    lacks_service_request: bool,
     rule: &'static AvailabilityRule,
     /// The operations before the final phase, whose retries would distort the ratio.
     attempted: u64,
@@ -53,6 +56,7 @@ impl Coverage {
                 || options.loss > 0.0,
             omissions: describe_omissions(scenario, options, layout),
             lacks_replicas: lacks_replicas(scenario, layout),
+            lacks_service_request: options.service_failure > 0.0,
             unstarted_faults: None,
             rule: &scenario.workload.availability,
             attempted: 0,
@@ -64,6 +68,9 @@ impl Coverage {
         self.faults.on_event(event);
         match event {
             Event::Complete(op) if !op.invocation.is_final => self.on_complete(op),
+            Event::Message(it) if self.lacks_service_request => {
+                self.lacks_service_request = Service::from_address(&it.dest).is_none();
+            }
             // `shrink` can remove scheduled faults, so only the events show whether there are any.
             Event::Fault(fault) => self.needs_faults |= !fault.spec.is_final,
             Event::Node(it) if matches!(it.kind, NodeEventKind::FaultsNotStarted { .. }) => {
@@ -95,6 +102,11 @@ impl Coverage {
         if self.lacks_replicas {
             let reason = "Not tested: clients used only one node, so nothing shows that the others \
                           have its data. Raise --concurrency.";
+            return Some(reason.to_owned());
+        }
+        if self.lacks_service_request && !self.needs_faults {
+            let reason = "Not tested: `service_failure` affects only services such as lin-kv, and \
+                          no node used one. To drop messages between nodes, use --loss.";
             return Some(reason.to_owned());
         }
         let gap = self.faults.find_gap().filter(|_| self.needs_faults)?;

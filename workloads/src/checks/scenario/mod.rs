@@ -67,6 +67,12 @@ fn to_result(check: &Check, outcome: Option<&(CheckEvent, Arc<str>)>) -> CheckRe
             "Not tested: the file of this check does not exist. Correct its path, or set \
              `may_be_missing = true`.",
         ),
+        Some((Some(CheckFailure::WrongStatus(404)), _)) if check.is_negated => {
+            CheckResult::untested(
+                &check.name,
+                "Not tested: the server responded with 404. Correct the path of this check.",
+            )
+        }
         Some((Some(failure), subject)) => {
             let summary = &describe::describe_failure(check, subject, failure);
             let anomaly = Anomaly::new(failure.kind(), summary);

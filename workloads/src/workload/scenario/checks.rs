@@ -1,6 +1,6 @@
 //! The `[[check]]` tables: conditions that must hold at the end of a run.
 
-use regex::Regex;
+use regex::RegexBuilder;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -262,7 +262,10 @@ impl RawCheck {
             "equals" => Ok(ExpectedText::equals(text)),
             "contains" => Ok(ExpectedText::contains(text)),
             "lines_sorted" => Ok(ExpectedText::lines(text)),
-            "matches" => Regex::new(text)
+            // `^ERROR` must forbid any such line, and not only the first.
+            "matches" => RegexBuilder::new(text)
+                .multi_line(self.not)
+                .build()
                 .map(ExpectedText::Matches)
                 .map_err(|error| format!("invalid regular expression `{text}`: {error}")),
             _ => expect_file(text, files),

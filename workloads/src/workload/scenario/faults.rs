@@ -296,6 +296,9 @@ impl Layout {
         for (a, b) in pairs.filter(|(a, b)| a != b || from.len() * to.len() == 1) {
             let link = (self.find_endpoint(a)?, self.find_endpoint(b)?);
             if !self.has_link(link.0, link.1) {
+                if a == b {
+                    return Err(format!("`from` and `to` are both `{a}`: name two ends"));
+                }
                 let list = if link.0 < self.processes.len() {
                     "needs"
                 } else {
