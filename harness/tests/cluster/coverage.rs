@@ -167,8 +167,9 @@ fn negated_check_needs_its_file() {
     let scenario = "[[process]]\nname = 'task'\ndir = '.'\ncommand = ['true']\n\
         [[check]]\nname = 'quiet'\nnot = true\nfile = 'ap.log'\ncontains = 'ERROR'\n";
     assert_unknown(&run(&env, scenario, ""), "quiet", "does not exist");
-    env.write("app.log", "started\nERROR\n");
-    let anchored = scenario.replace("ap.log'\ncontains = '", "app.log'\nmatches = '^");
+    let anchored = scenario
+        .replace("'true'", "'sh', '-c', '(echo; echo ERROR) >ap.log'")
+        .replace("contains = '", "matches = '^");
     assert_eq!(run(&env, &anchored, "")["verdict"], "invalid");
     assert_eq!(
         run(&env, &format!("{scenario}may_be_missing = true"), "")["verdict"],

@@ -41,6 +41,22 @@ fn campaign_and_results_docs_hold_true() {
     }
 }
 
+/// Returns the campaign file with only the workloads that satisfy `is_needed`.
+fn retain_workloads(text: &str, is_needed: impl Fn(&str) -> bool) -> String {
+    let mut file: toml::Table = text.parse().expect("TOML");
+    file["run"]
+        .as_array_mut()
+        .expect("runs")
+        .retain_mut(|run| match &mut run["workload"] {
+            toml::Value::Array(names) => {
+                names.retain(|it| it.as_str().is_some_and(&is_needed));
+                !names.is_empty()
+            }
+            name => name.as_str().is_some_and(&is_needed),
+        });
+    file.to_string()
+}
+
 /// The first seed finds most bugs, so only the remaining bugs are retried with all seeds.
 #[test]
 #[ignore = "slow"]
@@ -63,7 +79,11 @@ fn zoo_campaign_finds_every_bug() {
             });
             !bug_cells.any(|cell| cell["verdict"] == "invalid")
         });
-        file = full_campaign.replace("zoo = true", "shrink = false");
+        let is_needed = |name: &str| undetected.iter().any(|bug| bug.node == name);
+        file = retain_workloads(
+            &full_campaign.replace("zoo = true", "shrink = false"),
+            is_needed,
+        );
         for workloads::Bug { node, name, .. } in &undetected {
             file += &format!(
                 "[[program]]\nname = '{node}-{name}'\nbin = 'splitbrain'\nworkloads = ['{node}']\n\
