@@ -65,12 +65,18 @@ pub(crate) fn check(history: &History, settings: &Settings) -> Result<Report, Un
     let violations = (bank.find_wrong_totals(total))
         .chain(bank.find_negative_balances(settings.allows_negative_balances))
         .chain(bank.find_wrong_balances());
-    let unknown_reason = "Nothing was checked: no read succeeded.";
+    let unknown_reason = if total.is_none() && settings.initial != Val::NULL {
+        Some("The total was not checked: the initial value is neither an integer nor balances.")
+    } else {
+        bank.reads
+            .is_empty()
+            .then_some("Nothing was checked: no read succeeded.")
+    };
     Ok(Report {
         noun: "bank",
         object_count: 1,
         checked_ops: bank.reads.len() + bank.transfers.len(),
-        unknown_reason: bank.reads.is_empty().then(|| unknown_reason.to_owned()),
+        unknown_reason: unknown_reason.map(str::to_owned),
         valid_summary: Some(format!(
             "The balances have the same total in every read ({}, {}).",
             pluralize(bank.reads.len(), "read"),

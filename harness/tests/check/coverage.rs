@@ -110,3 +110,13 @@ fn fencing_token_in_quotes_is_refused() {
     let passes = |end| exit_code(&[("acquire", "nil", end)], "--model mutex") == 0;
     assert!(passes(":ok :value \"granted\"") && !passes(":ok :value \"5\""));
 }
+
+#[test]
+fn bank_total_in_quotes_is_not_ignored() {
+    let ops = [
+        ("transfer", "{:from 0 :to 1 :amount 1}", ":ok"),
+        ("read", "nil", ":ok :value {0 4 1 5}"),
+    ];
+    let check = |total| exit_code(&ops, &format!("--model bank --initial {total}"));
+    assert_eq!(["9", "10", "\"10\""].map(check), [0, 1, 3]);
+}

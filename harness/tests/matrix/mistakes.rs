@@ -70,6 +70,18 @@ fn mistake_is_refused() {
             "[options]\nworkload = 'g-set'",
             "does not apply",
         ),
+        (
+            "test",
+            ECHO,
+            "[rule.r]\nwhen.a = '{amount}'\nneeds.b = '{amuont}'",
+            "did you mean {amount}",
+        ),
+        (
+            "campaign",
+            &CAMPAIGN.replace("'true'", "'true', args = ['--nemesis']"),
+            "",
+            "--nemesis has no effect",
+        ),
         ("test", ECHO, "", "missing --bin"),
     ] {
         env.write("f.toml", &format!("{file}{more}"));

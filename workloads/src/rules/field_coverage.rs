@@ -152,8 +152,14 @@ fn guess_meaning(literal: &str, actual: &str) -> Option<String> {
         && text.starts_with('/')
         && text.ends_with('/')
         && (text.contains(['^', '$', '|', '*']) || !actual.starts_with("\"/"));
-    if text.eq_ignore_ascii_case(actual.trim_matches('"')) {
+    let variable = text.strip_prefix('{').and_then(|it| it.strip_suffix('}'));
+    if text
+        .trim_matches('/')
+        .eq_ignore_ascii_case(actual.trim_matches(['"', '/']))
+    {
         Some(actual.to_owned())
+    } else if variable.is_some_and(|it| it.starts_with(char::is_alphabetic)) {
+        Some(literal.to_lowercase())
     } else if is_regex || is_string_for_number && is_condition {
         Some(format!("\"{{_: {text}}}\""))
     } else {
@@ -172,7 +178,7 @@ fn triggers(rule: &Rule) -> impl Iterator<Item = &MessagePattern> {
     rule.when.iter().chain(forbidden)
 }
 
-/// Returns whether two message types are at most one edit apart, ignoring case and punctuation.
+/// Returns whether two names are at most one edit apart, ignoring case and punctuation.
 /// Very short names are never typos of each other.
 pub(crate) fn is_typo_of(written: &str, actual: &str) -> bool {
     let letters = |name: &str| name.to_lowercase().replace(['_', '-'], "");

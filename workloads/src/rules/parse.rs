@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::field_coverage::ALTERNATIVES_HINT;
+use super::field_coverage::{ALTERNATIVES_HINT, is_typo_of};
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Quorum, Rule, RuleCondition};
 use crate::options::{MAX_DURATION_S, MIN_POSITIVE};
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, validate_operands};
@@ -111,11 +111,7 @@ impl RawRule {
                 .map(|_| ("minus", common_variables(&others))),
         );
         for other in &mut others {
-            let shared = &other.pattern.variables() & &captured[0].1;
-            other.shared = shared
-                .into_iter()
-                .filter(|name| !ENVELOPE_VARIABLES.contains(name))
-                .collect();
+            other.shared = shared_variables(at, others_key, &other.pattern, &captured[0].1);
         }
         let per = self.per.iter().flat_map(one_or_many);
         let per = per
@@ -206,12 +202,41 @@ fn condition_key(at: &mut TableCursor<'_, '_>) -> Option<&'static str> {
     Some(verb)
 }
 
-/// Reports a `type`, `src` or `dest` that was meant to match several names, but matches none.
+/// Returns the variables of `pattern` that `when` has `captured`. Reports a likely typo of one,
+/// which would match any value.
+fn shared_variables(
+    at: &mut TableCursor<'_, '_>,
+    key: &str,
+    pattern: &Pattern,
+    captured: &BTreeSet<VarName>,
+) -> Vec<VarName> {
+    let own = pattern.variables();
+    for name in own
+        .difference(captured)
+        .filter(|it| !it.ends_with(char::is_numeric))
+    {
+        if let Some(meant) = captured.difference(&own).find(|it| is_typo_of(name, it)) {
+            at.error(
+                key,
+                format!("`when` has no {{{name}}}: did you mean {{{meant}}}?"),
+            );
+        }
+    }
+    let shared = own.intersection(captured).copied();
+    shared
+        .filter(|name| !ENVELOPE_VARIABLES.contains(name))
+        .collect()
+}
+
+/// Reports a header field that can never match.
 fn validate_names(at: &mut TableCursor<'_, '_>, key: &str, message: &Pattern) {
     let is_wildcard =
         |text: &str| text.starts_with('/') && text.ends_with('/') || text.contains(['*', '|']);
     for (name, field) in message.fields() {
         match name {
+            "in_reply_to" if let Some(kind) = field.as_str() => {
+                at.error(key, format!("write in_reply_to = {{ type = \"{kind}\" }}"));
+            }
             "type" | "src" | "dest" if field.is_list() => {
                 at.error(
                     key,

@@ -304,6 +304,8 @@ fn near_miss_of_a_type_value_or_node_is_unknown() {
         ("status = '500..599'", Some("{_: 500..599}")),
         ("status = [500, 503]", Some("alternatives")),
         ("status = 'failed'", None),
+        ("status = '{Status}'", Some("{status}")),
+        ("method = '/GET'", Some("GET")),
         ("method = 'get'", Some("GET")),
         ("src = 'n99'", Some("no such node")),
         ("type = 'forward'", None),
@@ -327,6 +329,7 @@ fn list_or_wildcard_is_refused_as_a_name() {
         "type = 'a|b'",
         "dest = '/^n/'",
         "src = 'n*'",
+        "in_reply_to = 'a'",
     ] {
         let text = format!("when = {{ {field} }}\nat_most = 0");
         let rule = TomlFile::parse(&text, |file, rule: RawRule| {

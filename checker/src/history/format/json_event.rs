@@ -69,7 +69,7 @@ impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
             value: FieldValue::Json(raw.value.get()),
             time: raw.time,
             node: FieldValue::Json(raw.node.get()),
-            is_final: raw.is_final.get() == "true",
+            is_final: raw.is_final.get().trim_matches('"') == "true",
             commit_ts: FieldValue::Json(raw.commit_ts.get()),
             error: raw.error.map(|error| error.get().as_bytes()),
         }

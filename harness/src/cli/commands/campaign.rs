@@ -16,6 +16,7 @@ use workloads::{Scenario, resolve_scenario};
 use crate::batch::campaign::{self, CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
 use crate::batch::executor::{Executor, LimitFlags};
 use crate::cli::flags::format::Format;
+use crate::cli::flags::program_args::find_own_flag;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
@@ -213,6 +214,10 @@ fn resolve_program(
     spec: &ProgramSpec,
     scenario: &Scenario,
 ) -> Result<Program, FatalError> {
+    if let Some(flag) = find_own_flag(&spec.args) {
+        let error = FatalError::ignored_flag(flag, "`args` goes to the program");
+        return Err(error.with_hint("Set the option in [[run]] instead."));
+    }
     let program = match spec.bin.as_str() {
         "" => None,
         "splitbrain" => Some(Program::new(std::env::current_exe()?, &spec.args)),

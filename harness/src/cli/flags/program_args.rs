@@ -28,6 +28,12 @@ const DISTINCTIVE_FLAGS: [&str; 12] = [
     "--time-limit",
 ];
 
+/// Returns an argument for the program that was probably meant for Splitbrain.
+pub(crate) fn find_own_flag(args: &[String]) -> Option<&String> {
+    args.iter()
+        .find(|arg| DISTINCTIVE_FLAGS.iter().any(|it| arg.starts_with(it)))
+}
+
 /// Arguments shared by `test` and `grade`.
 #[derive(Debug, Args)]
 pub(crate) struct ProgramArgs {
@@ -82,8 +88,7 @@ impl ProgramArgs {
             let args = format!("`-- {}`", self.args.join(" "));
             return Err(FatalError::ignored_flag(&args, "--bin is missing"));
         }
-        let is_ours = |arg: &&String| DISTINCTIVE_FLAGS.iter().any(|it| arg.starts_with(it));
-        if let Some(flag) = self.args.iter().find(is_ours) {
+        if let Some(flag) = find_own_flag(&self.args) {
             let error = FatalError::ignored_flag(flag, "everything after `--` goes to the program");
             return Err(error
                 .with_hint("Move it before `--`. If the program needs it, use a wrapper script."));

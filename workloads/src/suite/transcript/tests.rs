@@ -142,6 +142,15 @@ fn misspelled_forbidden_type_is_unknown() {
     assert_eq!(verdict("", "ack"), Verdict::Unknown);
     assert_eq!(verdict(line, "ack"), Verdict::Valid);
     assert_eq!(verdict("", "error"), Verdict::Valid);
-    let part = case("", "", "count = [{ line = 'nack', times = 0 }]").expect("a case");
-    assert_eq!(part.check(&[line]).verdict, Verdict::Unknown);
+    for pattern in ["'nack'", "{ tpye = 'nack' }"] {
+        let case = case(
+            "",
+            "",
+            &format!("count = [{{ line = {pattern}, times = 0 }}]"),
+        );
+        assert_eq!(
+            case.expect(pattern).check(&[line]).verdict,
+            Verdict::Unknown
+        );
+    }
 }

@@ -11,9 +11,15 @@ fn message_type(line: Option<&Value>) -> Option<&str> {
     message_body(line?)["type"].as_str()
 }
 
+/// Returns the names in the envelope and in the body of a message.
+fn field_names(line: Option<&Value>) -> impl Iterator<Item = &String> {
+    let parts = line.into_iter().flat_map(|it| [it, &it["body"]]);
+    parts.filter_map(Value::as_object).flat_map(|it| it.keys())
+}
+
 impl Case {
     /// Describes a counted line that looks like a mistake, so that an upper limit on it always
-    /// holds: a typo of a type in `output`, or text that is only part of a message.
+    /// holds: a typo of a type or field in `output`, or text that is only part of a message.
     pub(super) fn describe_mistaken_count(&self, output: &[ActualLine]) -> Option<String> {
         let sent = || {
             output
@@ -27,6 +33,16 @@ impl Case {
                 .any(|it| message_type(it.json()) == Some(name))
         };
         counted().find_map(|line| {
+            let actual_fields = || output.iter().flat_map(|it| field_names(it.json.as_ref()));
+            for name in
+                field_names(line.json()).filter(|name| actual_fields().all(|it| it != *name))
+            {
+                if let Some(meant) = actual_fields().find(|it| is_typo_of(name, it)) {
+                    return Some(format!(
+                        "not tested: no line had the field `{name}`. Did you mean `{meant}`?"
+                    ));
+                }
+            }
             let text = &line.text;
             let is_part = |it: &ActualLine| it.json.is_some() && it.text.contains(text);
             if matches!(line.matcher, LineMatcher::Text)
