@@ -200,6 +200,7 @@ impl GradeTarget {
                 .clone()
                 .filter(|_| !scenarios.is_empty() || !parts.is_empty()),
             sub_suites: parts,
+            item_programs: BTreeMap::new(),
             seed: self.seed,
             clock: self.clock,
             dir: PathBuf::new(),

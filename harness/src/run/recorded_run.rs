@@ -135,7 +135,7 @@ impl RecordedRun {
             program.bin = found.path.clone().into();
         }
         let is_present = |program: &Program| {
-            (!program.has_bin() || program.bin.exists())
+            (!program.has_bin() || crate::supervisor::split_entry(&program.bin).0.exists())
                 && program.cluster_dir.iter().all(|dir| dir.exists())
         };
         let anchored = program.to_absolute(Path::new(&self.environment.directory));

@@ -51,8 +51,10 @@ pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
 pub(crate) use model_process::{MODEL_TIMEOUT, start_model};
 pub use outbox::SendError;
-pub(crate) use program::find_in_path;
 pub use program::{GoCacheAccess, Program, program_argv};
+pub(crate) use program::{
+    fill_placeholders, find_in_path, has_placeholder, join_entry, split_entry,
+};
 pub(crate) use shebang::shebang_interpreters;
 pub use start_error::StartError;
 pub(crate) use stderr_log::StderrLog;

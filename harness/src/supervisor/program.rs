@@ -85,7 +85,7 @@ impl Program {
     /// substituted in its path and arguments.
     #[must_use]
     pub fn for_item(&self, item: &str, workload: &str) -> Self {
-        let fill = |text: &str| text.replace("{item}", item).replace("{workload}", workload);
+        let fill = |text: &str| fill_placeholders(text, item, workload);
         Self {
             bin: self
                 .bin
@@ -149,11 +149,22 @@ impl Program {
             return file();
         }
         // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
-        let is_file = || self.bin.extension().is_some() || base.join(&self.bin).exists();
+        let is_file =
+            || self.bin.extension().is_some() || split_entry(&base.join(&self.bin)).0.exists();
         find_in_path(&self.bin, base)
             .or_else(|| is_file().then(file))
             .unwrap_or_else(|| self.bin.clone())
     }
+}
+
+/// Substitutes `{item}` and `{workload}` in `text`.
+pub(crate) fn fill_placeholders(text: &str, item: &str, workload: &str) -> String {
+    text.replace("{item}", item).replace("{workload}", workload)
+}
+
+/// Returns whether `text` differs between the items of a suite.
+pub(crate) fn has_placeholder(text: &str) -> bool {
+    fill_placeholders(text, "", "") != text
 }
 
 /// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
@@ -163,6 +174,28 @@ pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
     candidates
         .into_iter()
         .find(|candidate| is_executable_file(candidate))
+}
+
+/// Splits `PROJECT#ENTRY`, which names one program of a directory or an archive. Any other path has
+/// no entry.
+pub(crate) fn split_entry(path: &Path) -> (&Path, Option<&Path>) {
+    let text = path.to_str().filter(|_| !path.exists()).unwrap_or("");
+    let mut splits = text
+        .rmatch_indices('#')
+        .map(|(at, _)| (Path::new(&text[..at]), Some(Path::new(&text[at + 1..]))));
+    splits
+        .find(|(project, _)| project.exists())
+        .unwrap_or((path, None))
+}
+
+/// The inverse of [`split_entry`].
+pub(crate) fn join_entry(project: &Path, entry: &Path) -> PathBuf {
+    format!(
+        "{}#{}",
+        project.components().as_path().display(),
+        entry.display()
+    )
+    .into()
 }
 
 /// Returns true if `path` is a regular file that the current user may execute.

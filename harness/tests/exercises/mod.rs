@@ -12,6 +12,7 @@ mod command_line;
 mod html_reports;
 mod maelstrom;
 mod programs;
+mod repositories;
 mod untrusted;
 
 use crate::support::is_nightly;

@@ -78,10 +78,22 @@ impl GradeDocument {
     }
 
     /// Returns the points, or `None` if the program was not graded: its verdict is unknown, or the
-    /// machine may have cost it points.
+    /// machine or a program that was not found may have cost it points.
     #[must_use]
     pub fn score(&self) -> Option<u32> {
-        let is_graded = self.verdict != Verdict::Unknown && !self.has_machine_failure();
+        let is_unprepared = |it: &ItemResult| {
+            it.verdict == Verdict::Unknown
+                && it.runs.is_empty()
+                && it.kind.is_empty()
+                && !it.cause.is_empty()
+        };
+        let is_graded = self.verdict != Verdict::Unknown
+            && !self.has_machine_failure()
+            && !self
+                .items
+                .iter()
+                .flat_map(ItemResult::leaves)
+                .any(is_unprepared);
         is_graded.then_some(self.points)
     }
 
@@ -117,6 +129,9 @@ pub struct ItemResult {
     pub id: String,
     /// A short description of the item.
     pub title: String,
+    /// The program that the item ran, if each item has its own.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub program: String,
     /// The verdict for this item.
     pub verdict: Verdict,
     /// The points earned.
@@ -171,6 +186,7 @@ impl ItemResult {
                 0
             },
             max_points,
+            program: String::new(),
             weak: false,
             time_s: 0.0,
             note: String::new(),

@@ -7,6 +7,7 @@
 //! output.
 
 mod built_in;
+mod challenge;
 mod parse;
 mod run_item;
 #[cfg(test)]
@@ -14,6 +15,7 @@ mod tests;
 pub mod transcript;
 
 pub use built_in::{BUILT_IN, BuiltInSuite, built_in};
+pub use challenge::{Challenges, PathMatch};
 
 use checker::Verdict;
 use schemars::JsonSchema;
@@ -49,6 +51,8 @@ pub struct Suite {
     pub calibrate: bool,
     /// The items, in file order.
     pub items: Vec<Item>,
+    /// The items for which a project may have separate programs.
+    pub challenges: Challenges,
     /// The `[variant.NAME]` tables, which adjust the expectations of `splitbrain check-suite` for
     /// variants of the reference program.
     pub variants: VariantTables,
@@ -75,6 +79,16 @@ pub struct Item {
 }
 
 impl Item {
+    /// Returns the names that the item's program may have: the ID, and then its part before any
+    /// hyphen, so that `6b-partition` can run the program of `6b`.
+    #[must_use]
+    pub fn labels(&self) -> [&str; 2] {
+        [
+            &self.id,
+            self.id.split_once('-').map_or(&self.id, |it| it.0),
+        ]
+    }
+
     /// Returns whether the item is graded as a separate sub-suite, because it is a nested suite or
     /// has its own program.
     #[must_use]
@@ -243,9 +257,19 @@ impl Suite {
             title: workload.title.to_owned(),
             notes: None,
             calibrate: false,
+            challenges: Challenges::default(),
             items: checks.iter().enumerate().map(item).collect(),
             variants: VariantTables::new(),
             requirements: Vec::new(),
+        }
+    }
+
+    /// Returns the name of the workload of `item`, or that of the suite if the item has none.
+    #[must_use]
+    pub fn workload_name<'a>(&'a self, item: &'a Item) -> &'a str {
+        match &item.kind {
+            ItemKind::Run(run) => &run.options.workload,
+            _ => &self.name,
         }
     }
 

@@ -134,6 +134,7 @@ pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, Fil
             title: header.title,
             notes: header.notes,
             calibrate: header.calibrate,
+            challenges: super::Challenges::new(&items),
             requirements: resolve_requirements(file, &raw.requirement, &items),
             variants: resolve_variants(file, raw.variant, &items),
             items,

@@ -146,10 +146,11 @@ impl CampaignPlan {
         let words = spec.args.iter().chain([&spec.bin]).filter(|_| has_files);
         for word in words.chain(&spec.dir) {
             let path = self.base_dir.join(word);
+            let (path, _) = crate::supervisor::split_entry(&path);
             let is_program = path.is_file() || !spec.args.contains(word) && path.is_dir();
             files
                 .entry(word)
-                .or_insert_with(|| is_program.then(|| hash_sources(&path)));
+                .or_insert_with(|| is_program.then(|| hash_sources(path)));
         }
     }
 

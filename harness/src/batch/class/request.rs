@@ -48,7 +48,7 @@ impl<S: SuiteSource> ClassRequest<S> {
         Ok(plan_all(
             &self.load_roster(temp.path())?,
             &layout,
-            &self.suite.name,
+            &self.suite,
         )?)
     }
 

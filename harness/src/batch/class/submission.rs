@@ -16,10 +16,10 @@ use crate::batch::grade::{
     GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, placeholder_grade,
     unprepared_grade,
 };
-use crate::driver::cancellation::Cancellation;
+use crate::driver::cancellation::{Cancellation, RunLimits};
 use crate::run::report::save_grade_reports;
 use crate::supervisor::Program;
-use crate::supervisor::prepare::{PrepareError, PrepareErrorKind, Workspace};
+use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
 
 /// Maximum size of the logs, journals and reports of one submission.
 const MAX_RESULT_BYTES: u64 = 256 << 20;
@@ -47,6 +47,8 @@ pub(super) struct Layout {
     requires_program: bool,
     /// Whether one program is enough for all items.
     accepts_program: bool,
+    /// Whether the suite expects a program for each item.
+    has_challenges: bool,
 }
 
 impl Layout {
@@ -91,10 +93,18 @@ impl Layout {
         };
         Self {
             expected: paths.iter().filter_map(first).collect(),
+            has_challenges: request.has_challenges(),
             requires_program: !is_enough(None, Some(".".into())),
             accepts_program: suite.items.iter().all(|item| item.program.is_none())
                 && is_enough(Some(Program::new("", &[])), None),
         }
+    }
+
+    /// Returns whether the items of the suite may run different programs of a submission.
+    pub(super) fn has_item_programs(&self, workspace: &Workspace, options: &BuildOptions) -> bool {
+        let has_choices =
+            self.has_challenges || options.has_placeholder() || !workspace.file.program.is_empty();
+        has_choices && self.needs_program(&workspace.root)
     }
 
     /// Returns whether an entry point must be found in the submission at `root`.
@@ -130,17 +140,18 @@ impl<S: SuiteSource> GradeTask<S> {
     ) -> Result<GradeDocument, FatalError> {
         let suite = self.suite.load()?;
         let prepared = tokio::select! {
-            prepared = self.prepare(dir, &suite.name) => prepared,
+            prepared = self.prepare(dir, &suite, cancellation.limits) => prepared,
             cause = cancellation.cancelled() =>
                 return Err(FatalError::new(Exit::Terminated, cause.to_string())),
         };
         let mut document = match prepared {
             Err(error) => unprepared_grade(&suite, &error),
-            Ok((target, workspace)) => {
-                let mut request = self.suite.request(&suite, &target)?;
+            Ok((mut request, workspace)) => {
                 request.dir = dir.to_owned();
                 let document = grade(&request, &mut ResultTrimmer(dir), cancellation).await;
-                let is_zero = document.score() == Some(0) && request.program.is_some();
+                let is_zero = document.score() == Some(0)
+                    && request.program.is_some()
+                    && request.item_programs.is_empty();
                 match is_zero
                     .then(|| workspace.doubt(&suite.name, &self.entry.options))
                     .flatten()
@@ -164,21 +175,41 @@ impl<S: SuiteSource> GradeTask<S> {
     async fn prepare(
         &self,
         dir: &Path,
-        exercise: &str,
-    ) -> Result<(GradeTarget, Workspace), PrepareError> {
-        let workspace = Workspace::stage(&self.entry.uploads, dir, &self.layout.expected)?;
-        workspace.run_custom_build(&self.entry.options).await?;
+        suite: &Suite,
+        limits: RunLimits,
+    ) -> Result<(GradeRequest, Workspace), PrepareError> {
+        let RosterEntry {
+            uploads,
+            options,
+            args,
+            ..
+        } = &self.entry;
+        let workspace = Workspace::stage(uploads, dir, &self.layout.expected)?;
+        workspace.run_custom_build(options).await?;
+        let has_item_programs = self.layout.has_item_programs(&workspace, options);
         let mut program = None;
-        if self.layout.needs_program(&workspace.root) {
-            let built = program.insert(workspace.build(exercise, &self.entry.options).await?);
-            built.args.extend(self.entry.args.clone());
+        if has_item_programs {
+            program = Some(Program::new(&workspace.root, args));
+        } else if self.layout.needs_program(&workspace.root) {
+            let recipe = workspace.detect(&suite.name, options)?;
+            let built = program.insert(workspace.build(&recipe, options).await?);
+            built.args.extend_from_slice(args);
         }
         let target = GradeTarget {
             program,
             dir: Some(workspace.root.clone()),
             ..self.target.clone()
         };
-        Ok((target, workspace))
+        let mut request = self
+            .suite
+            .request(suite, &target)
+            .map_err(|it| PrepareError::new(PrepareErrorKind::NoProgram, it.message))?;
+        if has_item_programs {
+            request
+                .prepare_from(&workspace, None, options, limits)
+                .await?;
+        }
+        Ok((request, workspace))
     }
 }
 

@@ -3,9 +3,15 @@
 //! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
 //! because they are quick and the most basic, and then runs. `points` converts results
 //! to points and has no side effects.
+//!
+//! If a project has a program for each item, `item_programs` prepares them beforehand, with the
+//! help of `finder` and `probe`.
 
+mod finder;
+mod item_programs;
 mod partial;
 mod points;
+mod probe;
 mod source;
 mod start;
 #[cfg(test)]
@@ -30,6 +36,8 @@ use crate::run::transcript::{Termination, run_transcript};
 use crate::run::{ClockMode, RunLocation, RunRequest, calibrate, run};
 use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
+pub(crate) use finder::Finder;
+pub use item_programs::ItemProgram;
 pub use partial::{check_start, grade_item};
 pub use points::{placeholder_grade, unprepared_grade};
 pub(crate) use source::{GradeTarget, SuiteSource};
@@ -41,6 +49,8 @@ pub struct GradeRequest {
     pub suite: Suite,
     /// The program, for items that run one program.
     pub program: Option<Program>,
+    /// The programs that replace `program` in individual items, by item id.
+    pub item_programs: BTreeMap<String, ItemProgram>,
     /// Whether `program` is run in place of the background processes of each cluster.
     pub replaces_cluster_programs: bool,
     /// The directory that contains the cluster programs, or `None` if `program` is run in place of
@@ -61,12 +71,13 @@ pub struct GradeRequest {
 }
 
 impl GradeRequest {
-    /// Returns the programs of a run item, or `None` if it needs `program` and there is none.
-    fn program_for(&self, item: &Item, workload: &str) -> Option<Program> {
-        let own = self
-            .program
-            .as_ref()
-            .map(|it| it.for_item(&item.id, workload));
+    /// Returns the programs of an item, or `None` if it needs `program` and there is none.
+    fn program_for(&self, item: &Item) -> Option<Program> {
+        let own = match self.item_programs.get(&item.id) {
+            Some(prepared) => prepared.program.as_ref().ok(),
+            None => self.program.as_ref(),
+        };
+        let own = own.map(|it| it.for_item(&item.id, self.suite.workload_name(item)));
         match item.network_scenario() {
             Some(scenario) if !scenario.needs_bin() => {
                 let replacement = own.filter(|_| self.replaces_cluster_programs);
@@ -77,6 +88,14 @@ impl GradeRequest {
                 )
             }
             _ => own,
+        }
+    }
+
+    /// Returns the result of an item for which [`Self::program_for`] has no program.
+    fn result_without_program(&self, item: &Item) -> ItemResult {
+        match self.item_programs.get(&item.id).map(|it| &it.program) {
+            Some(Err(error)) => points::unprepared_result(item, error),
+            _ => points::unknown_result(item, "no program given (use --bin)".to_owned()),
         }
     }
 }
@@ -163,7 +182,9 @@ pub async fn grade(
         replay: request.replay.clone(),
         confinement: crate::supervisor::sandbox_policy::current_sandbox_info(has_network),
         interrupted,
-        start: start.map(Box::new),
+        start: start
+            .filter(|_| items.iter().all(|it| it.verdict == Verdict::Invalid))
+            .map(Box::new),
         ..GradeDocument::new(&suite.name, &suite.title, &bin, items)
     }
 }
@@ -240,10 +261,9 @@ impl<'a> Grader<'a> {
     /// Runs a transcript in the item's own directory and scores it.
     async fn grade_transcript(&mut self, item: &Item, case: &Case) -> ItemResult {
         let (request, dir) = (self.request, self.request.dir.join(&item.id));
-        let Some(program) = &request.program else {
-            return points::unknown_result(item, "no program given (use --bin)".to_owned());
+        let Some(program) = request.program_for(item) else {
+            return request.result_without_program(item);
         };
-        let program = program.for_item(&item.id, &request.suite.name);
         let result = run_transcript(case, &program, &dir, request.clock, self.stop).await;
         match result.as_ref().map(|run| &run.termination) {
             Ok(Termination::Cancelled(cause)) if !matches!(cause, StopReason::Limit(_)) => {
@@ -299,8 +319,8 @@ impl<'a> Grader<'a> {
         #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
         let start_time = Instant::now();
         let seeds = run_item.seeds.expand(self.request.seed);
-        let Some(program) = self.request.program_for(item, &run_item.options.workload) else {
-            return points::unknown_result(item, "no program given (use --bin)".to_owned());
+        let Some(program) = self.request.program_for(item) else {
+            return self.request.result_without_program(item);
         };
         let dir = self.request.dir.join(&item.id);
         if self.request.suite.calibrate && self.timing.is_none() {
@@ -352,6 +372,12 @@ impl<'a> Grader<'a> {
     }
 
     fn record_result(&mut self, index: usize, result: ItemResult) {
+        let item = &self.request.suite.items[index];
+        let mut result =
+            points::excuse_missing_library(item, &result, &result.runs).unwrap_or(result);
+        if let Some(prepared) = self.request.item_programs.get(&item.id) {
+            result.program.clone_from(&prepared.name);
+        }
         self.observer.on_item_finish(&result);
         self.results[index] = Some(result);
     }

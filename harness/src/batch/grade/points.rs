@@ -4,12 +4,13 @@ use checker::Verdict;
 use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch, NodeReport};
+use results::quote::escape_and_truncate_end;
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
 use crate::run::transcript::{Termination, TranscriptRun};
 use crate::supervisor::CrashInfo;
-use crate::supervisor::prepare::PrepareError;
+use crate::supervisor::prepare::{PrepareError, find_missing_library};
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
@@ -247,11 +248,36 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
 
 /// Returns the result of an item that was skipped because the startup check failed.
 pub(super) fn start_failure_result(item: &Item, start: &VerdictDocument) -> ItemResult {
-    ItemResult {
+    let result = ItemResult {
         cause: start.cause().to_owned(),
         note: format!("not run: {}", start.summary),
         ..base_result(item, Verdict::Invalid)
-    }
+    };
+    excuse_missing_library(item, &result, std::slice::from_ref(start)).unwrap_or(result)
+}
+
+/// Returns an `unknown` result in place of a failure, if the program achieved nothing in `runs`
+/// because a library is not installed.
+pub(super) fn excuse_missing_library(
+    item: &Item,
+    result: &ItemResult,
+    runs: &[VerdictDocument],
+) -> Option<ItemResult> {
+    let idle = runs.iter().filter(|run| run.stats.ops.ok == 0);
+    let crashed = idle
+        .flat_map(|run| &run.nodes)
+        .filter(|node| node.exit.is_some());
+    let line = find_missing_library(
+        crashed
+            .flat_map(|it| &it.stderr_tail)
+            .chain(&result.stderr_tail),
+    )?;
+    let note = format!(
+        "a library is missing: {}. Install it, or list it in the project's dependencies.",
+        escape_and_truncate_end(line, 200)
+    );
+    (result.verdict == Verdict::Invalid && !item.is_sub_suite())
+        .then(|| machine_failure(item, note))
 }
 
 /// Returns an `unknown` result for an item that could not be run or checked.
@@ -297,10 +323,19 @@ pub fn placeholder_grade(
 /// Returns the grade for a program that could not be found or built.
 #[must_use]
 pub fn unprepared_grade(suite: &Suite, error: &PrepareError) -> GradeDocument {
-    let kind = error.kind;
-    let mut grade = placeholder_grade(suite, kind.verdict(), kind.as_str(), &error.message);
-    for item in &mut grade.items {
-        item.stderr_tail.clone_from(&error.output);
+    let items = suite
+        .items
+        .iter()
+        .map(|item| unprepared_result(item, error));
+    GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
+}
+
+/// Returns the result of an item whose program could not be found or built.
+pub(super) fn unprepared_result(item: &Item, error: &PrepareError) -> ItemResult {
+    ItemResult {
+        cause: error.kind.as_str().to_owned(),
+        note: error.message.clone(),
+        stderr_tail: error.output.clone(),
+        ..base_result(item, error.kind.verdict())
     }
-    grade
 }

@@ -25,7 +25,9 @@ impl Grader<'_> {
         let program = self.request.program.as_ref();
         let has_no_placeholders = |program: &&Program| program.for_item("", "") == **program;
         let program = program.filter(|candidate| {
-            has_no_placeholders(candidate) && !items.iter().any(uses_other_programs)
+            has_no_placeholders(candidate)
+                && self.request.item_programs.is_empty()
+                && !items.iter().any(uses_other_programs)
         })?;
         let dir = self.request.dir.join(START_DIR);
         // A workload may add fields to `init` that the program requires.

@@ -191,6 +191,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
     let request = GradeRequest {
         clock: crate::run::ClockMode::Auto,
         sub_suites: BTreeMap::new(),
+        item_programs: BTreeMap::new(),
         suite: Suite::parse(SUITE, &workloads::scenario_by_name).unwrap(),
         program: Some(Program {
             bin,

@@ -12,10 +12,10 @@ use serde_json::json;
 use workloads::Event;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
-use workloads::suite::Item;
+use workloads::suite::{Item, Suite};
 
 use crate::batch::class::{ClassGrader, ClassRequest, SubmissionPlan};
-use crate::batch::executor::{Executor, ProgressLine};
+use crate::batch::executor::{Executor, ProgressLine, build_runtime};
 use crate::batch::grade::{
     GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, most_relevant_run,
     placeholder_grade, unprepared_grade,
@@ -23,13 +23,15 @@ use crate::batch::grade::{
 use crate::batch::store::{DEFAULT_STORE_DIR, result_dir};
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
-use crate::cli::flags::program_args::{ProgramArgs, random_seed};
+use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::suite::{self, SuiteSelection};
-use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind};
+use crate::supervisor::Program;
+use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind};
+use crate::supervisor::sandbox_policy::is_shared;
 
 /// The next step for submissions whose program was not found.
 const OVERRIDES_HINT: &str =
@@ -56,7 +58,7 @@ pub(crate) struct GradeArgs {
     /// Grade each file, folder or archive in DIR as one submission.
     ///
     /// DIR can also be an archive from a learning management system. Run the same command again to
-    /// resume, or to regrade the submissions that changed. The default seed is 1.
+    /// resume, or to regrade the submissions that changed.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
@@ -84,9 +86,21 @@ pub(crate) struct GradeArgs {
 }
 
 impl GradeArgs {
+    /// Returns the program of `--bin`. For a suite with a program per item, the default is the
+    /// current directory, unless that is too broad to be a project.
+    fn to_program(&self, suite: &Suite) -> Option<Program> {
+        let uses_cwd = self.all.is_none()
+            && self.dir.is_none()
+            && !suite.challenges.is_empty()
+            && !is_shared(Path::new("."));
+        self.program
+            .to_program()
+            .or_else(|| uses_cwd.then(|| Program::new(".", &self.program.args)))
+    }
+
     /// Returns a usage error for a flag that has no effect on the programs.
-    fn validate(&self) -> Result<(), FatalError> {
-        let bin = self.program.bin.as_deref();
+    fn validate(&self, program: Option<&Program>) -> Result<(), FatalError> {
+        let bin = program.map(|it| it.bin.as_path());
         self.program.validate(bin.is_some() || self.all.is_some())?;
         match self
             .recipe
@@ -121,12 +135,12 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         strictness: args.strictness.clone(),
     };
     let suite = source.load()?;
-    args.validate()?;
-    // A class has a fixed default seed, so that the same command resumes it.
-    let default_seed = || args.all.as_ref().map_or_else(random_seed, |_| Seed(1));
-    let seed = args.program.seed.unwrap_or_else(default_seed);
-    let mut target = GradeTarget {
-        program: args.program.to_program(),
+    let program = args.to_program(&suite);
+    args.validate(program.as_ref())?;
+    // With a fixed default, a student sees the score that the teacher will, and a class resumes.
+    let seed = args.program.seed.unwrap_or(Seed(1));
+    let target = GradeTarget {
+        program,
         dir: args.dir.clone(),
         seed,
         clock: args.program.time,
@@ -160,12 +174,8 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
     let _lock = DirLock::acquire(&dir)?;
     let reports = &args.program.reports;
     reports.write_partial_grade(&placeholder_grade(&suite, Verdict::Unknown, "", "not run"))?;
-    let prepare = |given| crate::cli::program::try_prepare(given, &suite.name, &args.recipe);
-    let (document, signal_exit) = match target.program.take().map(prepare).transpose()?.transpose()
-    {
-        Ok(program) => {
-            target.program = program;
-            let mut request = source.request(&suite, &target)?;
+    let (document, signal_exit) = match prepare(args, &source, &suite, target)? {
+        Ok(mut request) => {
             request.dir.clone_from(&dir);
             grade_program(args, &request, output)?
         }
@@ -180,6 +190,28 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
     };
     let exit = reports.print_and_publish(&outcome, args.program.format, output)?;
     Ok(signal_exit.unwrap_or(exit))
+}
+
+/// Finds and builds the programs of `target`, and returns the request for grading them.
+fn prepare(
+    args: &GradeArgs,
+    source: &SuiteSelection,
+    suite: &Suite,
+    mut target: GradeTarget,
+) -> Result<Result<GradeRequest, PrepareError>, FatalError> {
+    let mut request = source.request(suite, &target)?;
+    if request.needs_item_programs(&args.recipe) {
+        let limits = args.program.limits.to_run_limits();
+        let prepared = build_runtime()?.block_on(request.prepare_given(&args.recipe, limits));
+        return Ok(prepared.map(|()| request));
+    }
+    if let Some(given) = target.program.take() {
+        match crate::cli::program::try_prepare(given, &suite.name, &args.recipe)? {
+            Ok(program) => target.program = Some(program),
+            Err(error) => return Ok(Err(error)),
+        }
+    }
+    source.request(suite, &target).map(Ok)
 }
 
 /// Grades one program. Also returns the exit code for a signal, if one interrupted it.

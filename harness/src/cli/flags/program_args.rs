@@ -47,7 +47,7 @@ pub(crate) struct ProgramArgs {
     #[arg(last = true, value_name = "ARGS")]
     pub(crate) args: Vec<String>,
 
-    /// Random seed [default: chosen at random]
+    /// Random seed [default: random, but 1 for grade]
     ///
     /// The same seed generates the same operations and faults. SEED can be a decimal number, a hex
     /// number (0x...) or a git hash.

@@ -11,13 +11,11 @@ use glob::{MatchOptions, Pattern};
 
 use super::error::{PrepareError, PrepareErrorKind};
 use super::language::Language;
-use super::project::{Project, SourceFile, python_top_level_imports};
+use super::project::{Project, SourceFile};
 use super::upload::walk;
 
 /// File stems that mark an entry point by convention, in lowercase and without punctuation.
 const CONVENTIONAL_STEMS: [&str; 2] = ["main", "index"];
-/// Number of imported names that are looked up in `requirements.txt`.
-const MAX_CHECKED_IMPORTS: usize = 200;
 /// Number of candidates that an error lists.
 const MAX_LISTED: usize = 5;
 
@@ -26,7 +24,15 @@ pub(super) fn find<'a>(
     project: &'a Project,
     exercise: &str,
 ) -> Result<&'a SourceFile, PrepareError> {
-    let mut candidates = plausible_files(project, exercise);
+    choose(project, plausible_files(project, Some(exercise)), exercise)
+}
+
+/// Returns the most likely entry point among `candidates`.
+pub(super) fn choose<'a>(
+    project: &Project,
+    mut candidates: Vec<&'a SourceFile>,
+    exercise: &str,
+) -> Result<&'a SourceFile, PrepareError> {
     let has_manifest = |file: &SourceFile| match file.language {
         Language::Go => project.find_manifest(&file.path, "go.mod").is_some(),
         Language::Rust => project.find_manifest(&file.path, "Cargo.toml").is_some(),
@@ -47,6 +53,11 @@ pub(super) fn find<'a>(
         let shallowest = candidates.iter().map(|file| depth(file)).min();
         narrow(&mut candidates, &|file| Some(depth(file)) == shallowest);
     }
+    // `counter/main.go` wins over an experiment in `counter-on-write/main.go`.
+    let all = candidates.clone();
+    narrow(&mut candidates, &|file| {
+        all.iter().all(|other| is_variant_of(other, file))
+    });
     match candidates[..] {
         [only] => Ok(only),
         [] => Err(no_program_error(project)),
@@ -54,49 +65,35 @@ pub(super) fn find<'a>(
     }
 }
 
-/// Returns a reason why `entry` might fail although the submission is correct: another file may be
-/// the real program, or it needs a Python package.
-pub(super) fn doubt(project: &Project, entry: &Path, exercise: &str) -> Option<String> {
-    let plausible = plausible_files(project, exercise);
-    let chosen = plausible.iter().find(|file| file.path == entry)?;
-    let others = plausible
-        .iter()
-        .map(|file| &file.path)
-        .filter(|path| *path != entry);
-    let mut others = others
-        .chain(&project.unsupported)
-        .filter(|_| !chosen.is_launcher());
-    if let Some(other) = others.next() {
-        return Some(format!("{} may be the real program", other.display()));
-    }
-    let dir = project.find_manifest(entry, "requirements.txt")?;
-    let required = project
-        .read(&dir.join("requirements.txt"))
-        .to_lowercase()
-        .replace('-', "_");
-    let is_required = |name: &&str| {
-        let mut lines = required.lines();
-        lines.any(|line| {
-            line.split(|c: char| !c.is_alphanumeric() && c != '_')
-                .next()
-                == Some(name)
-        })
-    };
-    let imports = project.files.iter().filter(|file| !file.is_auxiliary());
-    let imports: BTreeSet<&str> = imports
-        .flat_map(|it| python_top_level_imports(&it.text))
-        .collect();
-    let package = imports
-        .into_iter()
-        .take(MAX_CHECKED_IMPORTS)
-        .find(is_required)?;
-    Some(format!(
-        "it needs the Python package {package}, which may not be installed"
-    ))
+/// Returns whether the directory of `file` is that of `base`, with words appended to its name. A
+/// number may mark a later version, so it does not count.
+fn is_variant_of(file: &SourceFile, base: &SourceFile) -> bool {
+    let (dir, base_dir) = (file.dir().to_string_lossy(), base.dir().to_string_lossy());
+    let is_words = |it: &str| it.starts_with(['-', '_']) && !it.contains(char::is_numeric);
+    file.path == base.path || dir.strip_prefix(&*base_dir).is_some_and(is_words)
 }
 
-/// Returns the files that could be a node, judging by their contents and their roles.
-fn plausible_files<'a>(project: &'a Project, exercise: &str) -> Vec<&'a SourceFile> {
+/// Returns a file other than `entry` that may be the real program.
+pub(super) fn find_rival<'a>(
+    project: &'a Project,
+    entry: &Path,
+    exercise: &str,
+) -> Option<&'a PathBuf> {
+    let plausible = plausible_files(project, Some(exercise));
+    let chosen = plausible.iter().find(|file| file.path == entry)?;
+    let mut others = plausible
+        .iter()
+        .map(|file| &file.path)
+        .chain(&project.unsupported);
+    others.find(|path| *path != entry && !chosen.is_launcher())
+}
+
+/// Returns the files that could be a node, judging by their contents and their roles. Without an
+/// `exercise`, the project may have many programs, which can import each other.
+pub(super) fn plausible_files<'a>(
+    project: &'a Project,
+    exercise: Option<&str>,
+) -> Vec<&'a SourceFile> {
     let others = project
         .files
         .iter()
@@ -118,7 +115,8 @@ fn plausible_files<'a>(project: &'a Project, exercise: &str) -> Vec<&'a SourceFi
         let dir = file.dir().file_name().and_then(|name| name.to_str());
         let is_index = file.stem() == "index" && dir.is_some_and(|dir| imported.contains(dir));
         // A benchmark or a demo may import the real program, which then has a guard.
-        let is_guarded = is_conventional(file, exercise) && file.text.contains("__main__");
+        let is_guarded =
+            exercise.is_none_or(|it| is_conventional(file, it)) && file.text.contains("__main__");
         (imported.contains(file.stem()) || is_index) && !is_guarded && !is_declared(project, file)
     };
     let may_be_node = |file: &SourceFile| {
@@ -221,7 +219,7 @@ fn words(name: &str) -> Vec<String> {
         .collect()
 }
 
-fn no_program_error(project: &Project) -> PrepareError {
+pub(super) fn no_program_error(project: &Project) -> PrepareError {
     let message = match &project.unsupported {
         Some(file) => format!(
             "no program found: {} is in a language that is not built automatically",

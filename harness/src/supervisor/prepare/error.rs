@@ -26,6 +26,8 @@ pub enum PrepareErrorKind {
     Unreadable,
     /// No file is a program in a supported language.
     NoProgram,
+    /// The project has programs for other items of the suite, but none for this one.
+    NotAttempted,
     /// Several files could be the entry point.
     AmbiguousProgram,
     /// The compiler or the build command failed.
@@ -37,7 +39,14 @@ pub enum PrepareErrorKind {
 }
 
 impl PrepareError {
-    pub(super) fn new(kind: PrepareErrorKind, message: impl AsRef<str>) -> Self {
+    pub(crate) fn not_attempted(reason: &str) -> Self {
+        Self::new(
+            PrepareErrorKind::NotAttempted,
+            format!("not attempted: {reason}"),
+        )
+    }
+
+    pub(crate) fn new(kind: PrepareErrorKind, message: impl AsRef<str>) -> Self {
         Self {
             kind,
             message: escape_and_truncate_middle(message.as_ref(), MAX_MESSAGE_CHARS),
@@ -53,6 +62,7 @@ impl PrepareErrorKind {
         match self {
             Self::Unreadable => "unreadable",
             Self::NoProgram => "no-program",
+            Self::NotAttempted => "not-attempted",
             Self::AmbiguousProgram => "ambiguous-program",
             Self::BuildFailed => "build-failed",
             Self::BuildLimit => "build-limit",
@@ -60,11 +70,11 @@ impl PrepareErrorKind {
         }
     }
 
-    /// Returns the program's verdict. Only a failed build shows that the program is wrong.
+    /// Returns the program's verdict. Only a failed build or a missing solution costs points.
     #[must_use]
     pub fn verdict(self) -> Verdict {
         match self {
-            Self::BuildFailed => Verdict::Invalid,
+            Self::BuildFailed | Self::NotAttempted => Verdict::Invalid,
             _ => Verdict::Unknown,
         }
     }

@@ -24,7 +24,20 @@ const MACHINE_ERRORS: &[&str] = &[
     "download of config.json failed",
     "failed to download",
     "x509: ",
+    "Failed to clone repository",
+    "could not resolve the dependencies",
+    // A library or a tool.
+    "Could NOT find",
+    "Could not find a package configuration file",
+    "cannot find -l",
+    "in the pkg-config search path",
+    ": not found",
     // A newer toolchain.
+    "Python is too old",
+    "may not be used on the stable release channel",
+    "or higher is required",
+    "syncing channel updates",
+    "unrecognized command-line option",
     "cannot find package",
     "is not in GOROOT",
     "module requires Go",
@@ -38,7 +51,27 @@ const MACHINE_ERRORS: &[&str] = &[
 /// Returns whether a line of compiler output reports that a C or Java library is not installed.
 fn is_missing_library(line: &str) -> bool {
     let is_header = line.contains("fatal error: ") && line.ends_with("No such file or directory");
-    is_header || line.contains("error: package ") && line.ends_with(" does not exist")
+    let is_symbol = line.contains("undefined reference to") && !line.contains("`main'");
+    is_header || is_symbol || line.contains("error: package ") && line.ends_with(" does not exist")
+}
+
+/// Returns the line of `stderr` in which Python, Node.js or Ruby reports a missing library. A
+/// missing file of the program itself has a path for a name.
+pub fn find_missing_library<'a>(
+    stderr: impl IntoIterator<Item = &'a String>,
+) -> Option<&'a String> {
+    let prefixes = [
+        "ModuleNotFoundError: No module named '",
+        "Error: Cannot find module '",
+        "Cannot find package '",
+        "cannot load such file -- ",
+    ];
+    stderr.into_iter().find(|line| {
+        let mut names = prefixes
+            .iter()
+            .filter_map(|it| Some(line.split_once(it)?.1));
+        names.any(|name| !name.starts_with(['.', '/']))
+    })
 }
 
 pub(super) fn machine_error(failure: &StopReason) -> PrepareError {

@@ -8,7 +8,8 @@
 //! - `upload`, `related_files`, `archive`, `stage`: list the files, and copy or unpack them within
 //!   limits.
 //! - `language`, `project`, `entry_point`: classify the source files and choose the one to run.
-//! - `recipe`: the build command and the command line for each language.
+//! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
+//! - `recipe`, `python`, `scripts/`: the build command and the command line for each language.
 //! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
 //! - `cache`: keeps the workspaces of `--bin` programs between commands.
 //!
@@ -17,11 +18,14 @@
 
 mod archive;
 mod cache;
+mod candidates;
 mod entry_point;
 mod error;
 mod failure;
 mod language;
 mod project;
+mod project_file;
+mod python;
 mod recipe;
 mod related_files;
 mod stage;
@@ -34,12 +38,15 @@ use std::path::Path;
 
 pub use archive::is_archive;
 pub(crate) use cache::CacheEntry;
+pub use candidates::Candidates;
 pub use error::{PrepareError, PrepareErrorKind};
+pub use failure::find_missing_library;
+pub use project_file::{PROJECT_FILE, ProjectFile};
 pub use recipe::Recipe;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
 pub use workspace::{BuildOptions, Workspace};
 
-use super::Program;
+use super::{Program, split_entry};
 use language::Language;
 use project::Project;
 
@@ -63,12 +70,20 @@ impl BuildOptions {
     }
 }
 
+/// Returns whether the user named a directory or an archive.
+#[must_use]
+pub fn is_project(given: &Program) -> bool {
+    let path = given.to_absolute(Path::new(".")).bin;
+    path.is_dir() || is_archive(&path) && path.exists()
+}
+
 /// Turns the program that the user named into one that can be started. `exercise` is the name of
 /// the workload or suite, which helps to choose among several entry points.
 ///
 /// An executable is returned unchanged. So is a missing or unrecognized file, which the run then
 /// diagnoses. Scripts run in place. Anything else is built in the user's cache directory, once for
-/// each version of its files. Paths are relative to the current directory.
+/// each version of its files. Paths are relative to the current directory, and `PROJECT#ENTRY`
+/// names one program of a project.
 ///
 /// # Errors
 ///
@@ -85,8 +100,16 @@ pub async fn prepare_program(
         return Ok(given);
     }
     let language = Language::detect_file(path);
-    let build = async |uploads: &[Upload], options| cache::build(uploads, exercise, options).await;
+    let build = async |uploads: &[Upload], options: &BuildOptions| {
+        let workspace = Workspace::open_cached(uploads, options).await?;
+        workspace
+            .build(&workspace.detect(exercise, options)?, options)
+            .await
+    };
     let mut program = match language {
+        _ if let (project, Some(entry)) = split_entry(path) => {
+            build(&[Upload::new(project)], &options.with_entry(entry)).await?
+        }
         _ if path.is_dir() => match run_in_place(path, exercise, options) {
             Some(recipe) => recipe.into_program()?,
             None => build(&[Upload::new(path)], options).await?,
@@ -98,7 +121,7 @@ pub async fn prepare_program(
         }
         Some(language) => {
             let (uploads, entry) = related_files::project_of(path, language);
-            cache::build(&uploads, exercise, &options.with_entry(&entry)).await?
+            build(&uploads, &options.with_entry(&entry)).await?
         }
     };
     program.args.extend(given.args.iter().cloned());
@@ -117,9 +140,10 @@ pub async fn prepare_program(
 
 /// Returns the recipe for the project in `dir` if it needs neither a build nor a repaired copy.
 fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
-    let project = options.is_automatic().then(|| Project::scan(dir))?;
+    let is_automatic = options.is_automatic() && !dir.join(PROJECT_FILE).exists();
+    let project = is_automatic.then(|| Project::scan(dir))?;
     let entry = entry_point::find(&project, exercise).ok()?;
-    let recipe = Recipe::new(&project, entry).ok()?;
+    let recipe = Recipe::new(&project, entry);
     let is_utf8 = dir.join(&entry.path).to_str().is_some();
     (entry.language.runs_in_place() && recipe.build.is_none() && is_utf8).then_some(recipe)
 }

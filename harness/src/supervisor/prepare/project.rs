@@ -63,7 +63,7 @@ pub(super) struct SourceFile {
 }
 
 impl Project {
-    /// Lists the files below `root`, except hidden ones and third-party packages.
+    /// Lists the files below `root`, except hidden ones, third-party packages and Maelstrom's own.
     pub(super) fn scan(root: &Path) -> Self {
         let mut project = Self {
             root: root.canonicalize().unwrap_or(root.to_owned()),
@@ -78,7 +78,12 @@ impl Project {
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
             let mut names = path.iter().map(|name| name.to_string_lossy());
-            let is_skipped = names.any(|it| it.starts_with('.') || DEPENDENCY_DIRS.contains(&&*it));
+            let is_skipped = names.any(|it| it.starts_with('.') || DEPENDENCY_DIRS.contains(&&*it))
+                || entry
+                    .path()
+                    .ancestors()
+                    .take(entry.depth())
+                    .any(is_part_of_maelstrom);
             if path.extension().is_some_and(|it| it == "h" || it == "hpp") {
                 project
                     .header_dirs
@@ -133,6 +138,12 @@ impl Project {
     pub(super) fn find_manifest<'a>(&self, file: &'a Path, manifest: &str) -> Option<&'a Path> {
         let mut dirs = file.ancestors().skip(1);
         dirs.find(|dir| self.root.join(dir).join(manifest).is_file())
+    }
+
+    /// Like [`Self::find_manifest`], but returns the outermost such directory.
+    pub(super) fn find_top_manifest<'a>(&self, file: &'a Path, manifest: &str) -> Option<&'a Path> {
+        let parent = |dir: &&'a Path| self.find_manifest(dir, manifest);
+        std::iter::successors(parent(&file), parent).last()
     }
 
     /// Returns the parsed `package.json` in `dir`, or null.
@@ -208,7 +219,7 @@ impl Project {
     }
 
     /// Returns whether a source file, or a directory that contains one, has this name.
-    fn has_module(&self, name: &str) -> bool {
+    pub(super) fn has_module(&self, name: &str) -> bool {
         self.stems.contains(name) || self.dir_names.contains(name)
     }
 }
@@ -262,6 +273,27 @@ impl SourceFile {
             && regex!(r"\$\{?(0|BASH_SOURCE)").is_match(&self.text)
             && regex!(r"\.(py|[cm]?js|rb)\b").is_match(&self.text)
             && !tools.is_match(&self.text)
+    }
+}
+
+/// Returns whether `path` is one of the top entries of a copy of Maelstrom. Students also put their
+/// own programs into that directory.
+pub(super) fn is_part_of_maelstrom(path: &Path) -> bool {
+    let has = |name| path.with_file_name(name).is_file();
+    let parent = || {
+        path.parent()
+            .and_then(Path::file_name)
+            .and_then(|it| it.to_str())
+    };
+    match path.file_name().and_then(|it| it.to_str()) {
+        Some("demo") => {
+            has("maelstrom")
+                || has("src/maelstrom/core.clj")
+                || parent().is_some_and(|it| it.starts_with("maelstrom"))
+        }
+        Some("maelstrom") => read_source(path).contains("maelstrom.jar"),
+        Some("package.sh" | "project.clj" | "src" | "test") => has("src/maelstrom/core.clj"),
+        _ => false,
     }
 }
 

@@ -10,10 +10,16 @@ use super::language::{Language, Shebang};
 use super::project::{
     Project, SourceFile, java_main_class, java_package, python_top_level_imports,
 };
+use super::python::PythonNeeds;
+use crate::supervisor::sandbox_policy::env_var;
 use crate::supervisor::{Program, StartError, find_in_path, program_argv};
 
-/// The directory for build output, below the project's root. Scripts get its path as `$OUT`.
-pub(super) const OUTPUT_DIR: &str = ".built";
+/// The directory for build output, below the project's root. Each program has a subdirectory,
+/// which its script gets as `$OUT`.
+const OUTPUT_DIR: &str = ".built";
+/// The directory for downloads and intermediate files that the builds of a project share. Scripts
+/// get it as `$SCRATCH`.
+pub(super) const SCRATCH_DIR: &str = ".built/scratch";
 
 /// Maximum number of directories that a C compiler searches for headers.
 const MAX_HEADER_DIRS: usize = 50;
@@ -22,22 +28,17 @@ const MAX_HEADER_DIRS: usize = 50;
 const GO_SCRIPT: &str = r#"test -f go.mod || go mod init node 2>&-
 go list -m >"$OUT/module" 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
 test -d vendor && mode=vendor || mode=mod
+case $(go env GOWORK) in *go.work) go list -m >"$OUT/module" 2>&1 && mode=readonly || export GOWORK=off; esac
 go build -mod=$mode -buildvcs=false -o "$OUT/node" "$@""#;
-const CARGO_SCRIPT: &str = r#"cargo build --quiet --release --target-dir "$OUT/target" --bin="$NAME" &&
-mv "$OUT/target/release/$NAME" "$OUT/node" && rm -r "$OUT/target""#;
+/// Packages that are copies of each other would share their output unless their sources look new.
+const CARGO_SCRIPT: &str = r#"export CARGO_HOME="$SCRATCH/cargo" CARGO_TARGET_DIR="$SCRATCH/target"
+test "$(cat "$SCRATCH/package" 2>&-)" = "$PWD" || find . -name .built -prune -o -name '*.rs' -exec touch {} +
+mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
+cargo build --quiet --release --bin="$NAME" && cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node""#;
 const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O --crate-name node -o "$OUT/node" "$1""#;
-/// The first attempt compiles only what the entry point needs, so unrelated files may be broken.
-const JAVA_SCRIPT: &str = r#"if test -n "$MAVEN"; then
-mvn -B -q -Dmaven.repo.local="$HOME/m2" \
-dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$OUT/lib" || exit
-fi
-mkdir -p "$OUT/lib" && find . -name '*.jar' ! -path '*/.built/*' ! -path '*/target/*' -exec cp {} "$OUT/lib" \;
-compile() { javac -proc:none -encoding "$ENCODING" -cp "$OUT/lib/*:$CLASSPATH" -d "$OUT" "$@"; }
-compile -sourcepath "$SOURCES" "$1" >"$OUT/first.log" 2>&1 || compile "$@" || exit
-if test -d src/main/resources; then cp -R src/main/resources/. "$OUT"; fi"#;
-/// The second attempt is for an entry point that includes the other source files.
-const C_SCRIPT: &str = r#"compile() { $CC -O2 -I. -o "$OUT/node" "$@" -lm -pthread; }
-compile "$@" || { test $# -gt 1 && compile "$1"; }"#;
+const JAVA_SCRIPT: &str = include_str!("scripts/java.sh");
+const C_SCRIPT: &str = include_str!("scripts/c.sh");
+const PYTHON_SCRIPT: &str = include_str!("scripts/python.sh");
 const NPM_SCRIPT: &str = r#"test -d node_modules || npm install --no-audit --no-fund --loglevel=error $OMIT || exit
 test -f "$1" || npm run --silent build"#;
 /// Runs the module `argv[2]` of the packages in `argv[1]`, as `python3 -m` does in that directory.
@@ -79,10 +80,10 @@ impl Recipe {
     }
 
     /// Returns the recipe for the entry point `entry` of `project`.
-    pub(super) fn new(project: &Project, entry: &SourceFile) -> Result<Self, PrepareError> {
+    pub(super) fn new(project: &Project, entry: &SourceFile) -> Self {
         let (path, out) = (
             project.root.join(&entry.path),
-            project.root.join(OUTPUT_DIR),
+            output_dir(&project.root, &entry.path),
         );
         let compiled = Program::new(out.join("node"), &[]);
         let interpreted = |args: &[String]| interpreter(entry.language, &entry.text, args);
@@ -90,24 +91,25 @@ impl Recipe {
         let (build, program) = match entry.language {
             Language::Executable => (None, Program::new(path, &[])),
             Language::Ruby | Language::Shell | Language::Jar => (None, interpreted(&file)),
-            Language::Python => match python_module(project, entry) {
-                Some(args) => (None, interpreted(&args)),
-                None => (None, interpreted(&file)),
-            },
+            Language::Python => {
+                let module = python_module(project, entry);
+                let mut program = interpreted(module.as_ref().map_or(&file, |args| args));
+                (python_step(project, entry, &mut program), program)
+            }
             Language::JavaScript => (npm_step(project, entry), interpreted(&file)),
             Language::Go => (Some(go_step(project, entry)), compiled),
             Language::Rust => (Some(rust_step(project, entry)), compiled),
             Language::C | Language::Cpp => (Some(c_step(project, entry)), compiled),
-            Language::Java => (Some(java_step(project, entry)?), java_command(entry, &out)),
+            Language::Java => (Some(java_step(project, entry)), java_command(entry, &out)),
         };
-        Ok(Self {
+        Self {
             entry: entry.path.clone(),
             build,
             program: Program {
                 folder: Some(project.root.clone()),
                 ..program
             },
-        })
+        }
     }
 
     /// Returns the tool that builds the program, such as `go`, if it needs a build.
@@ -165,10 +167,15 @@ impl Recipe {
     }
 }
 
+/// Returns the directory for the build output that belongs to the relative path `source`.
+pub(super) fn output_dir(root: &Path, source: &Path) -> PathBuf {
+    let hash = blake3::hash(source.as_os_str().as_encoded_bytes());
+    root.join(OUTPUT_DIR).join(&hash.to_hex()[..8])
+}
+
 /// Returns the command that runs a script with `args`. The shebang line selects the interpreter
 /// only if it names a known one that is installed.
 fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
-    let is_installed = |name: &str| find_in_path(name.as_ref(), Path::new("/")).is_some();
     let shebang = Shebang::parse(text);
     let shebang = shebang.filter(|it| Language::from_interpreter(it.name) == Some(language));
     let is_system = |it: &Shebang<'_>| {
@@ -188,6 +195,10 @@ fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
     let options = options.chain((language == Language::Jar).then_some("-jar"));
     let all: Vec<String> = options.map(str::to_owned).chain(args.to_vec()).collect();
     Program::new(bin, &all)
+}
+
+fn is_installed(name: &str) -> bool {
+    find_in_path(name.as_ref(), Path::new("/")).is_some()
 }
 
 /// Returns the arguments that run `entry` as a module, if it has a relative import or imports from
@@ -257,6 +268,30 @@ fn with_modules(
     files.map(|file| project.root.join(&file.path)).collect()
 }
 
+/// Returns the step that meets the project's declared needs, and lets `program` find the packages.
+fn python_step(project: &Project, entry: &SourceFile, program: &mut Program) -> Option<BuildStep> {
+    let needs = PythonNeeds::find(project, entry)?;
+    let packages = output_dir(&project.root, needs.dir).display().to_string();
+    let mut search_path = packages.clone();
+    search_path.extend(env_var("PYTHONPATH").map(|it| format!(":{}", it.display())));
+    program.env.push(("PYTHONPATH".to_owned(), search_path));
+    Some(BuildStep {
+        env: vec![
+            ("PYTHON", program.bin.display().to_string()),
+            ("MIN_MINOR", needs.min_minor.to_string()),
+            ("IMPORTS", Vec::from_iter(needs.imports).join(" ")),
+            ("REQUIREMENTS", needs.requirements),
+            ("PACKAGES", packages),
+        ],
+        ..BuildStep::new(
+            "python3",
+            PYTHON_SCRIPT,
+            project.root.join(needs.dir),
+            Vec::new(),
+        )
+    })
+}
+
 fn go_step(project: &Project, entry: &SourceFile) -> BuildStep {
     let module = project.find_manifest(&entry.path, "go.mod");
     let is_sibling = |file: &SourceFile| file.language == Language::Go && file.dir() == entry.dir();
@@ -280,7 +315,11 @@ fn rust_step(project: &Project, entry: &SourceFile) -> BuildStep {
         toml::from_str(&project.read(&dir.join("Cargo.toml"))).unwrap_or_default();
     let path = entry.path.strip_prefix(dir).unwrap_or(&entry.path);
     let mut bins = manifest["bin"].as_array().into_iter().flatten();
-    let declared = bins.find(|bin| bin["path"].as_str().map(Path::new) == Some(path));
+    let declared = bins.find(|bin| {
+        bin["path"]
+            .as_str()
+            .is_some_and(|it| Path::new(it.trim_start_matches("./")) == path)
+    });
     let name = match (declared, path.strip_prefix("src/bin")) {
         (Some(bin), _) => bin["name"].as_str(),
         (None, Ok(rest)) => rest.iter().next().and_then(|name| name.to_str()),
@@ -313,10 +352,25 @@ fn c_step(project: &Project, entry: &SourceFile) -> BuildStep {
         Language::C => ("cc", "cc"),
         _ => ("c++", "c++ -std=gnu++20"),
     };
-    BuildStep {
-        env: vec![("CC", command.to_owned()), ("CPATH", headers.join(":"))],
-        ..BuildStep::new(tool, C_SCRIPT, project.root.clone(), files)
-    }
+    let mut step = BuildStep::new(tool, C_SCRIPT, project.root.clone(), files);
+    step.env = vec![
+        ("COMPILER", command.to_owned()),
+        ("HEADERS", headers.join(":")),
+    ];
+    let cmake = project.find_top_manifest(&entry.path, "CMakeLists.txt");
+    let make = ["Makefile", "makefile"]
+        .iter()
+        .find_map(|it| project.find_manifest(&entry.path, it));
+    let (tool, variable, dir) = match (cmake, make) {
+        // Without the tool, the compiler alone is enough for most projects.
+        (Some(dir), _) if is_installed("cmake") => ("cmake", "CMAKE_DIR", dir),
+        (_, Some(dir)) if is_installed("make") => ("make", "MAKE_DIR", dir),
+        _ => return step,
+    };
+    step.tools.insert(0, tool);
+    step.env
+        .push((variable, project.root.join(dir).display().to_string()));
+    step
 }
 
 fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildStep> {
@@ -337,7 +391,7 @@ fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildStep> {
     })
 }
 
-fn java_step(project: &Project, entry: &SourceFile) -> Result<BuildStep, PrepareError> {
+fn java_step(project: &Project, entry: &SourceFile) -> BuildStep {
     let depth = java_package(&entry.text).map_or(0, |name| name.split('.').count());
     let sources = entry.dir().ancestors().nth(depth).unwrap_or(Path::new(""));
     let is_related =
@@ -352,15 +406,14 @@ fn java_step(project: &Project, entry: &SourceFile) -> Result<BuildStep, Prepare
         Some((dir, project.read(&dir.join(name))))
     };
     let gradle = manifest("build.gradle").or_else(|| manifest("build.gradle.kts"));
-    let is_dependency = |line: &str| line.trim_start().starts_with("implementation");
-    if !has_jars
-        && gradle
-            .as_ref()
-            .is_some_and(|(_, text)| text.lines().any(is_dependency))
-    {
-        let message = "the Gradle project has dependencies, which are not downloaded automatically";
-        return Err(PrepareError::new(PrepareErrorKind::NoProgram, message));
-    }
+    let is_dependency = |line: &str| {
+        ["implementation", "api"]
+            .iter()
+            .any(|it| line.trim_start().starts_with(it))
+    };
+    let needs_gradle = gradle
+        .as_ref()
+        .is_some_and(|(_, text)| !has_jars && text.lines().any(is_dependency));
     let pom = manifest("pom.xml");
     let needs_maven = pom.as_ref().is_some_and(|(_, text)| {
         !has_jars && text.matches("<dependency>").count() > text.matches("<scope>test").count()
@@ -377,11 +430,18 @@ fn java_step(project: &Project, entry: &SourceFile) -> Result<BuildStep, Prepare
             if is_latin1 { "ISO-8859-1" } else { "UTF-8" }.to_owned(),
         ),
     ];
-    if needs_maven {
-        step.tools.insert(0, "mvn");
-        step.env.push(("MAVEN", "1".to_owned()));
+    let wrapper = project.find_manifest(&entry.path, "gradlew");
+    if let Some(dir) = wrapper.filter(|_| needs_gradle && !needs_maven) {
+        step.env.push((
+            "RESOLVER",
+            project.root.join(dir).join("gradlew").display().to_string(),
+        ));
+    } else if needs_maven || needs_gradle {
+        let tool = if needs_maven { "mvn" } else { "gradle" };
+        step.tools.insert(0, tool);
+        step.env.push(("RESOLVER", tool.to_owned()));
     }
-    Ok(step)
+    step
 }
 
 fn java_command(entry: &SourceFile, out: &Path) -> Program {
@@ -389,7 +449,7 @@ fn java_command(entry: &SourceFile, out: &Path) -> Program {
     let class = java_main_class(&entry.text).map_or_else(stem, str::to_owned);
     let package = java_package(&entry.text).map_or(String::new(), |name| format!("{name}."));
     let mut class_path = format!("{0}:{0}/lib/*", out.display());
-    if let Some(shared) = crate::supervisor::sandbox_policy::env_var("CLASSPATH") {
+    if let Some(shared) = env_var("CLASSPATH") {
         class_path += &format!(":{}", shared.display());
     }
     Program::new("java", &["-cp".to_owned(), class_path, package + &class])

@@ -24,11 +24,12 @@ pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathB
         return (vec![Upload::new(root)], relative(&file, root));
     }
     let text = read_source(file.canonicalize().as_ref().unwrap_or(&file));
-    let package_depth = java_package(&text).map_or(0, |name| name.split('.').count());
-    let root = match language {
-        Language::Java => dir.ancestors().nth(package_depth).unwrap_or(&dir),
-        _ => &dir,
+    let package_depth = match language {
+        Language::Java => java_package(&text).map_or(0, |name| name.split('.').count()),
+        Language::C | Language::Cpp => include_depth(&text),
+        _ => 0,
     };
+    let root = dir.ancestors().nth(package_depth).unwrap_or(&dir);
     let max_depth = match language {
         _ if is_shared(root) || language == Language::Go => 1 + package_depth,
         _ => 4 + package_depth,
@@ -55,6 +56,17 @@ pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathB
     };
     let uploads = others.chain([file.clone()]).map(upload).collect();
     (uploads, relative(&file, root))
+}
+
+/// Returns the number of directories that the `#include` lines of C source go up.
+fn include_depth(text: &str) -> usize {
+    let includes = text
+        .lines()
+        .filter(|line| line.trim_start().starts_with("#include"));
+    includes
+        .map(|line| line.matches("../").count())
+        .max()
+        .unwrap_or(0)
 }
 
 /// Returns the root of the project that contains `dir`, as identified by its build manifest.

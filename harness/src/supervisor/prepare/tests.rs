@@ -201,7 +201,7 @@ fn tar_entries_cannot_leave_the_workspace() {
         tar_entry(b"inside", Symlink, "dir/x"),
         tar_entry(b"m\xfcller.sh", Regular, "a\r\n"),
     ]);
-    let root = root.unwrap().root;
+    let root = root.unwrap().root.clone();
     assert!(!temp.path().join("x").exists() && !root.join("secret").is_symlink());
     assert!(root.join("inside").is_file());
     assert_eq!(fs::read(root.join("müller.sh")).unwrap(), b"a\n");

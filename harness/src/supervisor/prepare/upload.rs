@@ -20,7 +20,7 @@ pub(super) const MAX_BYTES: u64 = 512 << 20;
 pub(super) const MAX_ENTRIES: usize = 50_000;
 
 /// Files and directories that editors, operating systems and tools leave behind.
-const CLUTTER: [&str; 13] = [
+const CLUTTER: [&str; 15] = [
     ".DS_Store",
     ".built",
     ".git",
@@ -32,6 +32,8 @@ const CLUTTER: [&str; 13] = [
     "__MACOSX",
     "__pycache__",
     "desktop.ini",
+    "maelstrom.jar",
+    "maelstrom.tar.bz2",
     "runs",
     "venv",
 ];
@@ -60,8 +62,10 @@ impl Upload {
     /// Creates an upload that keeps its file name. Follows `path` if it links to a directory.
     #[must_use]
     pub fn new(path: &Path) -> Self {
-        let name = decode_name(path.file_name().unwrap_or_default());
-        Self::with_name(&path.canonicalize().unwrap_or(path.to_owned()), name)
+        let real = path.canonicalize().unwrap_or(path.to_owned());
+        // The name is hashed, so `.` must have that of its absolute path.
+        let name = path.file_name().or(real.file_name()).unwrap_or_default();
+        Self::with_name(&real, decode_name(name))
     }
 
     /// Creates an upload that is renamed to `name`. Symbolic links are not followed.
@@ -85,11 +89,17 @@ pub fn decode_name(name: &OsStr) -> String {
     name.to_str().map_or_else(latin1, str::to_owned)
 }
 
-/// Walks `root` in sorted order, including `root` itself. Skips clutter and Splitbrain's results,
+/// Walks `root` in sorted order, including `root` itself. Skips clutter and the results of tests,
 /// and does not follow symbolic links.
 pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
     let is_result = |entry: &DirEntry| {
-        let markers = [JOURNAL_FILE, RECORDS_FILE, GRADE_FILE, CLASS_FILE];
+        let markers = [
+            JOURNAL_FILE,
+            RECORDS_FILE,
+            GRADE_FILE,
+            CLASS_FILE,
+            "jepsen.log",
+        ];
         entry.file_type().is_dir() && markers.iter().any(|name| entry.path().join(name).exists())
     };
     let walker = WalkDir::new(root).follow_root_links(false);

@@ -7,19 +7,22 @@ use std::time::Duration;
 
 use clap::Args;
 use glob::Pattern;
-use results::run_dir::{PROGRAMS_DIR, remove_tree};
+use results::run_dir::{PROGRAMS_DIR, read_json, remove_tree, write_json};
 use serde::{Deserialize, Serialize};
 
+use super::cache::CacheEntry;
+use super::candidates::Candidates;
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
 use super::language::Language;
-use super::project::{Project, java_public_class, read_source};
-use super::recipe::{OUTPUT_DIR, Recipe};
+use super::project::{Project, is_part_of_maelstrom, java_public_class, read_source};
+use super::project_file::ProjectFile;
+use super::recipe::{Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
-use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload};
+use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, hash_uploads};
 use super::{entry_point, is_archive};
 use crate::supervisor::sandbox_policy::SUBMISSION_MARKER_EXTENSION;
-use crate::supervisor::{GoCacheAccess, Program, StopReason, run_to_completion};
+use crate::supervisor::{GoCacheAccess, Program, StopReason, has_placeholder, run_to_completion};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
 const DEFAULT_BUILD_LIMIT_S: u32 = 600;
@@ -28,12 +31,20 @@ const MAX_NESTED_FOLDERS: usize = 8;
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
 /// Variables that let package managers verify TLS certificates behind a proxy.
-const CERTIFICATE_VARS: [&str; 3] = ["NODE_EXTRA_CA_CERTS", "SSL_CERT_DIR", "SSL_CERT_FILE"];
+const CERTIFICATE_VARS: [&str; 4] = [
+    "NODE_EXTRA_CA_CERTS",
+    "PIP_CERT",
+    "SSL_CERT_DIR",
+    "SSL_CERT_FILE",
+];
+/// The file that marks a cached workspace as complete. It holds the path of the project, and is
+/// rewritten on each use.
+const ROOT_FILE: &str = "root.json";
 
 /// Options for finding and building a program.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
 pub struct BuildOptions {
-    /// A glob for the program inside each submission, such as 'src/*.py' [default: detect it]
+    /// A glob for the program inside each submission, such as '{item}/*.py' [default: detect it]
     #[arg(long = "program", value_name = "PATTERN", value_parser = |text: &str| Pattern::new(text).map(|_| text.to_owned()))]
     pub pattern: Option<String>,
 
@@ -63,6 +74,11 @@ impl BuildOptions {
         self.pattern.is_none() && self.build.is_none()
     }
 
+    /// Returns whether `--program` differs between the items of a suite.
+    pub(crate) fn has_placeholder(&self) -> bool {
+        self.pattern.as_deref().is_some_and(has_placeholder)
+    }
+
     /// Returns options that select `entry`, unless these options already choose differently.
     pub(super) fn with_entry(&self, entry: &Path) -> Self {
         let mut options = self.clone();
@@ -79,6 +95,21 @@ pub struct Workspace {
     dir: PathBuf,
     /// The top directory of the project, after stepping into nested folders.
     pub root: PathBuf,
+    /// The project's own settings.
+    pub file: ProjectFile,
+    /// The lock of a workspace in the cache.
+    cache_entry: Option<CacheEntry>,
+}
+
+impl Drop for Workspace {
+    fn drop(&mut self) {
+        // A build may have replaced a parent directory with a link.
+        let scratch = self.root.join(SCRATCH_DIR);
+        if scratch.canonicalize().is_ok_and(|it| it == scratch) {
+            // Files that cannot be deleted only waste space.
+            let _ = remove_tree(&scratch);
+        }
+    }
 }
 
 impl Workspace {
@@ -116,10 +147,9 @@ impl Workspace {
             }
             stager.finish()?;
             match_java_file_name(&root)?;
-            let dir = dir.canonicalize()?;
-            io::Result::Ok(Self { dir, root })
+            io::Result::Ok((dir.canonicalize()?, root))
         };
-        stage().map_err(|error| {
+        let (dir, root) = stage().map_err(|error| {
             let full_disk = StopReason::detect_full_disk(dir);
             let _ = remove_tree(&copy);
             match full_disk {
@@ -129,7 +159,43 @@ impl Workspace {
                     format!("cannot read {current}: {error}"),
                 ),
             }
+        })?;
+        Self::open(dir, root)
+    }
+
+    fn open(dir: PathBuf, root: PathBuf) -> Result<Self, PrepareError> {
+        Ok(Self {
+            file: ProjectFile::load(&root)?,
+            dir,
+            root,
+            cache_entry: None,
         })
+    }
+
+    /// Returns the workspace of `uploads` in the user's cache, after any custom build. Other
+    /// processes wait until it is dropped.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Self::stage`] and [`Self::run_custom_build`].
+    pub async fn open_cached(
+        uploads: &[Upload],
+        options: &BuildOptions,
+    ) -> Result<Self, PrepareError> {
+        let entry =
+            CacheEntry::lock(&(hash_uploads(uploads), &options.build)).map_err(write_error)?;
+        let marker = entry.dir.join(ROOT_FILE);
+        let mut workspace = if let Ok(root) = read_json(&marker) {
+            Self::open(entry.dir.canonicalize().map_err(write_error)?, root)?
+        } else {
+            entry.clear().map_err(write_error)?;
+            let workspace = Self::stage(uploads, &entry.dir, &[])?;
+            workspace.run_custom_build(options).await?;
+            workspace
+        };
+        write_json(&marker, &workspace.root).map_err(write_error)?;
+        workspace.cache_entry = Some(entry);
+        Ok(workspace)
     }
 
     /// Unpacks an archive of a whole class into `dir`, and returns the directory that contains the
@@ -152,54 +218,92 @@ impl Workspace {
     ///
     /// Fails unless there is exactly one entry point.
     pub fn detect(&self, exercise: &str, options: &BuildOptions) -> Result<Recipe, PrepareError> {
+        if let Some(pattern) = options.pattern.as_ref().or(self.file.program.get(exercise)) {
+            return self.detect_matching(pattern);
+        }
+        let project = self.scan(options);
+        Ok(Recipe::new(
+            &project,
+            entry_point::find(&project, exercise)?,
+        ))
+    }
+
+    /// Returns the recipe of the file that matches the glob `pattern`.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless exactly one file matches.
+    pub fn detect_matching(&self, pattern: &str) -> Result<Recipe, PrepareError> {
+        let project = Project::scan(&self.root);
+        Ok(Recipe::new(
+            &project,
+            &entry_point::find_matching(&project, pattern)?,
+        ))
+    }
+
+    /// Returns all files that could be a node.
+    #[must_use]
+    pub fn candidates(&self, options: &BuildOptions) -> Candidates {
+        Candidates::new(self.scan(options))
+    }
+
+    /// Lists the files, or only the output of a custom build if there is any.
+    fn scan(&self, options: &BuildOptions) -> Project {
         let mut project = Project::scan(&self.root);
-        if let Some(pattern) = &options.pattern {
-            return Recipe::new(&project, &entry_point::find_matching(&project, pattern)?);
-        }
         let is_built = |language| matches!(language, Language::Executable | Language::Jar);
-        if options.build.is_some() && project.files.iter().any(|file| is_built(file.language)) {
+        if self.custom_build(options).is_some()
+            && project.files.iter().any(|file| is_built(file.language))
+        {
             project.files.retain(|file| is_built(file.language));
+            project.unsupported = None;
         }
-        Recipe::new(&project, entry_point::find(&project, exercise)?)
+        project
     }
 
     /// Returns a reason why the detected program might fail although the submission is correct.
     #[must_use]
     pub fn doubt(&self, exercise: &str, options: &BuildOptions) -> Option<String> {
-        let project = options.is_automatic().then(|| Project::scan(&self.root))?;
+        let project = options.is_automatic().then(|| self.scan(options))?;
         let entry = &entry_point::find(&project, exercise).ok()?.path;
-        let reason = entry_point::doubt(&project, entry, exercise)?;
+        let rival = entry_point::find_rival(&project, entry, exercise)?;
+        let (entry, rival) = (entry.display(), rival.display());
         Some(format!(
-            "{} earned no points, but {reason}",
-            entry.display()
+            "{entry} earned no points, but {rival} may be the real program"
         ))
     }
 
-    /// Runs the `--build` command, if there is one.
+    /// Returns the command of `--build`, or else that of the project's own file.
+    #[must_use]
+    pub fn custom_build<'a>(&'a self, options: &'a BuildOptions) -> Option<&'a String> {
+        options.build.as_ref().or(self.file.build.as_ref())
+    }
+
+    /// Runs the custom build, if there is one.
     ///
     /// # Errors
     ///
     /// Fails if the command fails or reaches a limit.
     pub async fn run_custom_build(&self, options: &BuildOptions) -> Result<(), PrepareError> {
-        let Some(command) = &options.build else {
+        let Some(command) = self.custom_build(options) else {
             return Ok(());
         };
         self.run_build(self.shell(command), options).await
     }
 
-    /// Finds the program and compiles it if necessary.
+    /// Compiles a program of this workspace, unless that is unnecessary or already done.
     ///
     /// # Errors
     ///
-    /// Fails like [`Self::detect`], and if a tool is missing or the compiler fails.
+    /// Fails if a tool is missing or the compiler fails.
     pub async fn build(
         &self,
-        exercise: &str,
+        recipe: &Recipe,
         options: &BuildOptions,
     ) -> Result<Program, PrepareError> {
-        let recipe = self.detect(exercise, options)?;
         recipe.check_tools()?;
-        if let Some(step) = &recipe.build {
+        // The marker is outside the project, where no build can write.
+        let marker = output_dir(&self.dir, &recipe.entry);
+        if let Some(step) = recipe.build.as_ref().filter(|_| !marker.exists()) {
             let mut shell = self.shell(&format!(
                 "mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}",
                 step.script
@@ -207,12 +311,16 @@ impl Workspace {
             shell
                 .args
                 .extend(step.files.iter().map(|file| file.display().to_string()));
-            let out = ("OUT", self.root.join(OUTPUT_DIR).display().to_string());
+            let dirs = [
+                ("OUT", output_dir(&self.root, &recipe.entry)),
+                ("SCRATCH", self.root.join(SCRATCH_DIR)),
+                ("DIR", step.dir.clone()),
+            ];
             let env = step
                 .env
                 .iter()
                 .cloned()
-                .chain([out, ("DIR", step.dir.display().to_string())]);
+                .chain(dirs.map(|(name, dir)| (name, dir.display().to_string())));
             shell
                 .env
                 .extend(env.map(|(name, value)| (name.to_owned(), value)));
@@ -220,8 +328,9 @@ impl Workspace {
                 shell.go_cache = GoCacheAccess::Fills;
             }
             self.run_build(shell, options).await?;
+            fs::create_dir_all(marker).map_err(write_error)?;
         }
-        recipe.into_program()
+        recipe.clone().into_program()
     }
 
     fn shell(&self, script: &str) -> Program {
@@ -237,12 +346,16 @@ impl Workspace {
     }
 
     async fn run_build(&self, shell: Program, options: &BuildOptions) -> Result<(), PrepareError> {
+        let logs = ["build.stderr.log", "build.stdout.log"].map(|name| self.dir.join(name));
+        // The errors of an earlier program must not be blamed on this one.
+        logs.iter()
+            .try_for_each(|log| fs::write(log, ""))
+            .map_err(write_error)?;
         let limit = Duration::from_secs(options.build_limit.into());
         let Err(error) = run_to_completion(&shell, "build", &self.dir, limit).await else {
             return Ok(());
         };
-        let logs = ["build.stderr.log", "build.stdout.log"];
-        let logs = logs.map(|name| fs::read(self.dir.join(name)).unwrap_or_default());
+        let logs = logs.map(|log| fs::read(log).unwrap_or_default());
         let output = String::from_utf8_lossy(&logs.concat()).into_owned();
         let output = results::quote::strip_ansi(&output);
         Err(classify_failure(
@@ -253,11 +366,18 @@ impl Workspace {
     }
 }
 
+fn write_error(error: impl std::fmt::Display) -> PrepareError {
+    let message = format!("cannot write to the build directory: {error}");
+    PrepareError::new(PrepareErrorKind::MachineFailed, message)
+}
+
 /// Returns the visible entries of `dir`, except documents, which students add next to their code.
 fn significant_entries(dir: &Path) -> Vec<PathBuf> {
     let is_document = |path: &Path| {
         let extensions = ["doc", "docx", "html", "md", "pdf", "txt"];
         path.is_file()
+            && !path.ends_with("CMakeLists.txt")
+            && !path.ends_with("requirements.txt")
             && extensions
                 .iter()
                 .any(|e| path.extension() == Some(e.as_ref()))
@@ -281,7 +401,7 @@ fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
             break;
         };
         let is_expected = expected_dirs.iter().any(|name| inner.ends_with(name));
-        if is_expected || is_package(&inner) {
+        if is_expected || is_package(&inner) || is_part_of_maelstrom(&inner) {
             break;
         }
         dir = inner;

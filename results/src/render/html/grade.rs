@@ -61,6 +61,7 @@ fn grade_page(grade: &GradeDocument, notice: Option<&str>, links: &LinkBase) -> 
             @if let Some(at) = cause {
                 " · " a href={ "#cause-" (at + 1) } { (item.failure_kind()) }
             } @else if !item.note.is_empty() { div.soft { (render_code_spans(&item.note)) } }
+            @if !item.program.is_empty() { div.soft { code { (escape_control(&item.program)) } } }
         };
         let points = match item.verdict {
             Verdict::Unknown => "–".to_owned(),

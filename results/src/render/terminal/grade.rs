@@ -40,6 +40,7 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         );
         parts.push(text + "\n");
     }
+    parts.push(render_programs(grade, style));
     parts.push(render_score_table(grade, &causes, style));
     join_sections(parts)
 }
@@ -57,6 +58,7 @@ pub fn full_grade_report(grade: &GradeDocument, style: Style) -> String {
         .filter(|item| item.verdict != Verdict::Valid);
     parts.extend(failed.map(|item| render_failed_item(item, style)));
     parts.push(render_replay_command(grade, style));
+    parts.push(render_programs(grade, style));
     parts.push(render_score_table(grade, &[], style));
     join_sections(parts)
 }
@@ -97,8 +99,11 @@ pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<
         if item.verdict == Verdict::Valid {
             continue;
         }
-        let same =
-            |cause: &&mut ItemGroup<'_>| !item.cause.is_empty() && cause[0].cause == item.cause;
+        let same = |cause: &&mut ItemGroup<'_>| {
+            !item.cause.is_empty()
+                && cause[0].cause == item.cause
+                && (cause[0].program == item.program || cause[0].note == item.note)
+        };
         match causes.iter_mut().find(same) {
             Some(cause) => cause.push(item),
             None => causes.push(vec![item]),
@@ -199,6 +204,24 @@ fn render_header(grade: &GradeDocument, style: Style) -> String {
         text += &format!(": {}", grade.bin.join(" "));
     }
     text + "\n"
+}
+
+/// Renders the program of each item, if the items have their own.
+fn render_programs(grade: &GradeDocument, style: Style) -> String {
+    let mut items = Vec::from_iter(grade.items.iter().flat_map(ItemResult::leaves));
+    items.retain(|item| !item.program.is_empty());
+    if items.is_empty() {
+        return String::new();
+    }
+    let mut grid = Grid::new(&["items", "program"]);
+    for group in items.chunk_by(|a, b| a.program == b.program) {
+        let ids = Vec::from_iter(group.iter().map(|item| item.id.as_str()));
+        grid.push(vec![
+            ids.join(", ").into(),
+            escape_control(&group[0].program).into(),
+        ]);
+    }
+    grid.render(style, 0)
 }
 
 /// Renders the score table with one row per item. If `causes` is not empty, each row is truncated

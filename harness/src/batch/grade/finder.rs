@@ -1,0 +1,253 @@
+//! Finds the program of one item in a project: by a pattern, by its name, or else by probing.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use workloads::options::unknown_name_message;
+use workloads::suite::{BUILT_IN, Item, ItemKind, PathMatch, Suite};
+use workloads::{Workload, resolve_workload, workload_names};
+
+use super::probe::{ProbeResult, Prober, keywords, subcommands};
+use crate::supervisor::prepare::{
+    BuildOptions, Candidates, PrepareError, PrepareErrorKind, ProjectFile, Recipe, Workspace,
+};
+use crate::supervisor::{Program, fill_placeholders, has_placeholder};
+
+/// Maximum number of programs with equally good names that are built and probed for one workload.
+const MAX_PROBED: usize = 30;
+
+/// The result of probing a program, and the subcommand that it needed.
+type Probed = (ProbeResult, Option<String>);
+
+/// The programs of one project, and all that has been learned about them.
+pub(crate) struct Finder<'a> {
+    workspace: &'a Workspace,
+    options: &'a BuildOptions,
+    /// The user's arguments for every program.
+    args: &'a [String],
+    candidates: Candidates,
+    /// The builds, by entry point.
+    built: BTreeMap<PathBuf, Result<Program, PrepareError>>,
+    /// The probes, by entry point and workload.
+    probed: BTreeMap<(PathBuf, &'static str), Probed>,
+}
+
+impl<'a> Finder<'a> {
+    pub(crate) fn new(
+        workspace: &'a Workspace,
+        options: &'a BuildOptions,
+        args: &'a [String],
+    ) -> Self {
+        Self {
+            workspace,
+            options,
+            args,
+            candidates: workspace.candidates(options),
+            built: BTreeMap::new(),
+            probed: BTreeMap::new(),
+        }
+    }
+
+    /// Chooses the program of `item` without running anything, unless that takes a probe.
+    pub(crate) fn find_by_name(
+        &self,
+        suite: &Suite,
+        item: &Item,
+    ) -> Result<Option<Recipe>, PrepareError> {
+        let workload = suite.workload_name(item);
+        if let Some(pattern) = self.find_pattern(suite, item)? {
+            let filled = item
+                .labels()
+                .map(|label| fill_placeholders(pattern, label, workload));
+            for glob in &filled {
+                match self.workspace.detect_matching(glob) {
+                    Err(it)
+                        if it.kind == PrepareErrorKind::NoProgram && has_placeholder(pattern) => {}
+                    found => return found.map(Some),
+                }
+            }
+            return Err(PrepareError::not_attempted(&format!(
+                "no file matches {}",
+                filled[0]
+            )));
+        }
+        if suite.challenges.ids().all(|it| it != item.id) {
+            return self.workspace.detect(&suite.name, self.options).map(Some);
+        }
+        let named = self.paths(suite, workload, PathMatch::Named);
+        match select_stage(suite, item, &named)[..] {
+            [only] => self.candidates.choose(&[only]).map(Some),
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns the glob from `--program`, or else from the project's own file.
+    fn find_pattern(&self, suite: &Suite, item: &Item) -> Result<Option<&'a String>, PrepareError> {
+        let table = &self.workspace.file.program;
+        let mut known: Vec<&str> = Vec::<&'static str>::from_iter(
+            workload_names().chain(BUILT_IN.iter().map(|it| it.name)),
+        );
+        known.extend(
+            suite
+                .items
+                .iter()
+                .flat_map(|it| [&it.id, suite.workload_name(it), &suite.name]),
+        );
+        known.extend(suite.challenges.ids());
+        if let Some(key) = table.keys().find(|it| !known.contains(&it.as_str())) {
+            return Err(ProjectFile::error(&unknown_name_message(
+                "item",
+                key,
+                known.into_iter(),
+            )));
+        }
+        let mut keys = item
+            .labels()
+            .into_iter()
+            .chain([suite.workload_name(item), &suite.name]);
+        Ok(self
+            .options
+            .pattern
+            .as_ref()
+            .or(keys.find_map(|key| table.get(key))))
+    }
+
+    fn paths(&self, suite: &Suite, workload: &str, relation: PathMatch) -> Vec<PathBuf> {
+        let is_wanted = |path: &&Path| suite.challenges.compare(path, workload) == relation;
+        self.candidates
+            .paths()
+            .filter(is_wanted)
+            .map(Path::to_owned)
+            .collect()
+    }
+
+    /// Returns whether the project is known to be an attempt at `suite`, from its names alone.
+    pub(super) fn has_named_program(&self, suite: &Suite) -> bool {
+        self.options.pattern.is_none()
+            && self
+                .candidates
+                .paths()
+                .any(|it| suite.challenges.is_named(it))
+    }
+
+    /// Chooses the program of `item`, and the subcommand that it needs. Probes if necessary.
+    pub(super) async fn find(
+        &mut self,
+        suite: &Suite,
+        item: &Item,
+        prober: Prober,
+    ) -> Result<(Recipe, Option<String>), PrepareError> {
+        use PathMatch::{Named, Numbered, Other, Unnamed};
+        if let Some(recipe) = self.find_by_name(suite, item)? {
+            return Ok((recipe, None));
+        }
+        let ItemKind::Run(run) = &item.kind else {
+            unreachable!("challenges are runs")
+        };
+        let workload = resolve_workload(&run.options).expect("the suite has loaded the workload");
+        let (words, is_alone) = (keywords(workload), self.candidates.paths().count() == 1);
+        for relation in [Named, Numbered, Unnamed, Other] {
+            let mut attempts = BTreeMap::new();
+            for path in self
+                .paths(suite, &run.options.workload, relation)
+                .into_iter()
+                .take(MAX_PROBED)
+            {
+                let is_mentioned = self.candidates.mentions(&path, &words);
+                if relation != Other || is_mentioned {
+                    let probed = self.probe(&path, workload, prober).await?;
+                    if is_attempt(relation, probed.0, is_mentioned, is_alone) {
+                        attempts.insert(path, probed);
+                    }
+                }
+            }
+            let mut fitting = select_stage(suite, item, attempts.keys());
+            if let Some(best) = fitting.iter().map(|it| attempts[*it].0).max() {
+                fitting.retain(|it| attempts[*it].0 == best);
+                let recipe = match best {
+                    // The error of any of the builds says more than their number.
+                    ProbeResult::NotBuilt => self.candidates.choose(&fitting[..1])?,
+                    _ => self.candidates.choose(&fitting)?,
+                };
+                let subcommand = attempts[&recipe.entry].1.clone();
+                return Ok((recipe, subcommand));
+            }
+        }
+        let reason = "found no program for this item. You can name one in splitbrain.toml.";
+        Err(self
+            .candidates
+            .find_gap()
+            .unwrap_or_else(|| PrepareError::not_attempted(reason)))
+    }
+
+    /// Builds and probes a program, once for each workload.
+    async fn probe(
+        &mut self,
+        path: &Path,
+        workload: &'static Workload,
+        prober: Prober,
+    ) -> Result<Probed, PrepareError> {
+        let key = (path.to_owned(), workload.name);
+        if let Some(known) = self.probed.get(&key) {
+            return Ok(known.clone());
+        }
+        let Ok(built) = self.build(&self.candidates.choose(&[path])?).await else {
+            return Ok((ProbeResult::NotBuilt, None));
+        };
+        let mut probed = (ProbeResult::NotStarted, None);
+        for subcommand in [None]
+            .into_iter()
+            .chain(subcommands(workload).into_iter().map(Some))
+        {
+            let mut program = built.for_item("", workload.name);
+            program.args.extend(subcommand.clone());
+            let result = prober.probe(&program, workload).await?;
+            if result > probed.0 {
+                probed = (result, subcommand);
+                break;
+            }
+        }
+        Ok(self.probed.entry(key).or_insert(probed).clone())
+    }
+
+    /// Builds a program, or returns the result of its earlier build.
+    pub(super) async fn build(&mut self, recipe: &Recipe) -> Result<Program, PrepareError> {
+        if !self.built.contains_key(&recipe.entry) {
+            let result = self.workspace.build(recipe, self.options).await;
+            self.built.insert(recipe.entry.clone(), result);
+        }
+        let mut program = self.built[&recipe.entry].clone()?;
+        program.args.extend_from_slice(self.args);
+        Ok(program)
+    }
+}
+
+/// Returns whether a program is an attempt at a workload, given whether its sources mention the
+/// workload's requests and whether it is the only program.
+///
+/// A broken program counts if anything suggests that it was meant for the workload, so that the
+/// student sees the failure instead of "not attempted".
+fn is_attempt(
+    relation: PathMatch,
+    result: ProbeResult,
+    is_mentioned: bool,
+    is_alone: bool,
+) -> bool {
+    match (relation, result) {
+        (PathMatch::Named, _) | (_, ProbeResult::Passed) => true,
+        (PathMatch::Other, _) => is_alone,
+        (_, ProbeResult::Responded) => is_mentioned || is_alone,
+        (PathMatch::Numbered, _) | (_, ProbeResult::NotBuilt) if is_mentioned => true,
+        (_, ProbeResult::Started) => is_mentioned && is_alone,
+        (_, ProbeResult::NotBuilt | ProbeResult::NotStarted) => is_alone,
+    }
+}
+
+fn select_stage<'a>(
+    suite: &Suite,
+    item: &Item,
+    paths: impl IntoIterator<Item = &'a PathBuf>,
+) -> Vec<&'a Path> {
+    let paths = Vec::from_iter(paths.into_iter().map(PathBuf::as_path));
+    suite.challenges.select_stage(&item.id, &paths)
+}

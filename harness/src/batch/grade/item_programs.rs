@@ -1,0 +1,172 @@
+//! Prepares a program for each item, if the items of a suite do not all run the same one.
+
+use std::path::Path;
+
+use workloads::suite::{Item, Suite};
+
+use super::GradeRequest;
+use super::finder::Finder;
+use super::probe::Prober;
+use crate::driver::cancellation::RunLimits;
+use crate::supervisor::prepare::{
+    BuildOptions, PROJECT_FILE, PrepareError, PrepareErrorKind, Upload, Workspace, is_project,
+    prepare_program,
+};
+use crate::supervisor::{Program, has_placeholder, join_entry, split_entry};
+
+/// The program of one item.
+#[derive(Debug, Clone)]
+pub struct ItemProgram {
+    /// The entry point as shown to the user, or an empty string if none was found.
+    pub(super) name: String,
+    pub(super) program: Result<Program, PrepareError>,
+}
+
+impl From<PrepareError> for ItemProgram {
+    fn from(error: PrepareError) -> Self {
+        Self {
+            name: String::new(),
+            program: Err(error),
+        }
+    }
+}
+
+impl GradeRequest {
+    /// Returns whether a project may have a separate program for each item of the suite.
+    pub(crate) fn has_challenges(&self) -> bool {
+        let is_nested = |item: &Item| {
+            item.program.is_none()
+                && self
+                    .sub_suites
+                    .get(&item.id)
+                    .is_some_and(Self::has_challenges)
+        };
+        !self.suite.challenges.is_empty() || self.suite.items.iter().any(is_nested)
+    }
+
+    /// Returns whether the program that the user named stands for a different one in each item.
+    pub(crate) fn needs_item_programs(&self, options: &BuildOptions) -> bool {
+        self.program.as_ref().is_some_and(|given| {
+            let has_choices = self.has_challenges()
+                || options.has_placeholder()
+                || given.bin.join(PROJECT_FILE).exists();
+            has_placeholder(&given.bin.to_string_lossy()) || is_project(given) && has_choices
+        })
+    }
+
+    /// Prepares the program of each item from the one that the user named.
+    pub(crate) async fn prepare_given(
+        &mut self,
+        options: &BuildOptions,
+        limits: RunLimits,
+    ) -> Result<(), PrepareError> {
+        let Some(given) = self.program.clone() else {
+            return Ok(());
+        };
+        if is_project(&given) {
+            let uploads = [Upload::new(&given.bin)];
+            let workspace = Workspace::open_cached(&uploads, options).await?;
+            // `--bin` alone would not reproduce a custom build.
+            let source = options.build.is_none().then_some(&*given.bin);
+            return self.prepare_from(&workspace, source, options, limits).await;
+        }
+        self.assign(false, async |suite, item| {
+            let workload = suite.workload_name(item);
+            let filled = item.labels().map(|label| given.for_item(label, workload));
+            let exists =
+                |it: &&Program| split_entry(&it.to_absolute(Path::new(".")).bin).0.exists();
+            let Some(own) = filled.iter().find(exists) else {
+                let reason = format!("{} does not exist", filled[0].bin.display());
+                return PrepareError::not_attempted(&reason).into();
+            };
+            ItemProgram {
+                name: own.bin.display().to_string(),
+                program: prepare_program(own.clone(), workload, options).await,
+            }
+        })
+        .await
+    }
+
+    /// Finds and builds the program of each item in `workspace`. If the user has the project at
+    /// `source`, the runs record that, so that a replay builds its current files.
+    pub(crate) async fn prepare_from(
+        &mut self,
+        workspace: &Workspace,
+        source: Option<&Path>,
+        options: &BuildOptions,
+        limits: RunLimits,
+    ) -> Result<(), PrepareError> {
+        let args = self
+            .program
+            .as_ref()
+            .map_or(Vec::new(), |it| it.args.clone());
+        let mut finder = Finder::new(workspace, options, &args);
+        let prober = Prober {
+            clock: self.clock,
+            limits,
+        };
+        let is_recognized = finder.has_named_program(&self.suite);
+        self.assign(is_recognized, async |suite, item| {
+            let (recipe, subcommand) = match finder.find(suite, item, prober).await {
+                Ok(found) => found,
+                Err(error) => return error.into(),
+            };
+            let program = finder.build(&recipe).await.map(|mut program| {
+                let args = [&args, subcommand.as_slice()].concat();
+                program.source =
+                    source.map(|it| Box::new(Program::new(join_entry(it, &recipe.entry), &args)));
+                program.args.extend(subcommand.clone());
+                program
+            });
+            let mut name = recipe.entry.display().to_string();
+            name.extend(subcommand.map(|it| format!(" {it}")));
+            ItemProgram { name, program }
+        })
+        .await
+    }
+
+    /// Calls `prepare` for each item that runs the default program, also in nested suites.
+    ///
+    /// Fails if no item has a program, unless the project `is_recognized` as an attempt at the
+    /// suite. A wrong pattern or an unusual layout must not become a score of zero.
+    async fn assign(
+        &mut self,
+        mut is_recognized: bool,
+        mut prepare: impl AsyncFnMut(&Suite, &Item) -> ItemProgram,
+    ) -> Result<(), PrepareError> {
+        let (mut pending, mut first_missing) = (vec![self], None);
+        while let Some(request) = pending.pop() {
+            let suite = &request.suite;
+            for item in suite.items.iter().filter(|it| !it.is_sub_suite()) {
+                if !request.replaces_cluster_programs
+                    && item.network_scenario().is_some_and(|it| !it.needs_bin())
+                {
+                    continue;
+                }
+                let prepared = prepare(suite, item).await;
+                match &prepared.program {
+                    Err(error) if error.kind == PrepareErrorKind::NotAttempted => {
+                        first_missing.get_or_insert_with(|| error.clone());
+                    }
+                    _ => is_recognized = true,
+                }
+                request.item_programs.insert(item.id.clone(), prepared);
+            }
+            let has_own = |id: &str| {
+                suite
+                    .items
+                    .iter()
+                    .any(|it| it.id == id && it.program.is_some())
+            };
+            let parts = request.sub_suites.iter_mut().filter(|(id, _)| !has_own(id));
+            pending.extend(parts.map(|(_, part)| part));
+        }
+        match first_missing.filter(|_| !is_recognized) {
+            Some(error) => Err(PrepareError {
+                kind: PrepareErrorKind::NoProgram,
+                ..error
+            }),
+            None => Ok(()),
+        }
+    }
+}
