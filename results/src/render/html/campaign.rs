@@ -33,7 +33,7 @@ pub fn campaign_page(
         pluralize(programs.len(), "program"),
     ];
     let sum = |count: fn(&CellResult) -> usize| campaign.cells.iter().map(count).sum::<usize>();
-    let (failed, unknown) = (sum(|it| it.invalid), sum(|it| it.unknown));
+    let (failed, unknown) = (sum(|it| it.invalid), sum(|it| it.unknown + it.untested));
     let figures = [
         (
             (sum(|it| it.runs) - failed - unknown).to_string(),
@@ -155,7 +155,7 @@ fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
             @for it in &one.failures {
                 a href=(anomaly_url(links, &it.id, &it.cause)) { (it.runs) " " (it.cause) } " "
             }
-            @if one.flaky > 0 || !one.not_done.is_empty() { div.soft { (one.note()) } }
+            @if one.flaky + one.untested > 0 || !one.not_done.is_empty() { div.soft { (one.note()) } }
         };
         vec![
             Cell::new(&one.cell.program),
