@@ -53,24 +53,11 @@ pub(super) fn choose<'a>(
         let shallowest = candidates.iter().map(|file| depth(file)).min();
         narrow(&mut candidates, &|file| Some(depth(file)) == shallowest);
     }
-    // `counter/main.go` wins over an experiment in `counter-on-write/main.go`.
-    let all = candidates.clone();
-    narrow(&mut candidates, &|file| {
-        all.iter().all(|other| is_variant_of(other, file))
-    });
     match candidates[..] {
         [only] => Ok(only),
         [] => Err(no_program_error(project)),
         _ => Err(ambiguous_error(&candidates)),
     }
-}
-
-/// Returns whether the directory of `file` is that of `base`, with words appended to its name. A
-/// number may mark a later version, so it does not count.
-fn is_variant_of(file: &SourceFile, base: &SourceFile) -> bool {
-    let (dir, base_dir) = (file.dir().to_string_lossy(), base.dir().to_string_lossy());
-    let is_words = |it: &str| it.starts_with(['-', '_']) && !it.contains(char::is_numeric);
-    file.path == base.path || dir.strip_prefix(&*base_dir).is_some_and(is_words)
 }
 
 /// Returns a file other than `entry` that may be the real program.
@@ -180,7 +167,9 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
             .map(|e| e.into_path())
             .collect(),
     );
-    if files.is_empty() {
+    // The pattern may be the submission's own, and this search follows links without a limit.
+    let wildcard_parts = pattern.split('/').filter(|it| it.contains(['*', '?', '[']));
+    if files.is_empty() && !pattern.contains("..") && wildcard_parts.count() <= 2 {
         // The walk skips build output, such as `target/release/`.
         let root = Pattern::escape(&project.root.to_string_lossy());
         let found = glob::glob(&format!("{root}/{}", pattern.replace("**", "*")));

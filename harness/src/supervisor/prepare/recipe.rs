@@ -93,8 +93,8 @@ impl Recipe {
             Language::Ruby | Language::Shell | Language::Jar => (None, interpreted(&file)),
             Language::Python => {
                 let module = python_module(project, entry);
-                let mut program = interpreted(module.as_ref().map_or(&file, |args| args));
-                (python_step(project, entry, &mut program), program)
+                let program = interpreted(module.as_ref().map_or(&file, |args| args));
+                (python_step(project, entry, &program), program)
             }
             Language::JavaScript => (npm_step(project, entry), interpreted(&file)),
             Language::Go => (Some(go_step(project, entry)), compiled),
@@ -268,13 +268,10 @@ fn with_modules(
     files.map(|file| project.root.join(&file.path)).collect()
 }
 
-/// Returns the step that meets the project's declared needs, and lets `program` find the packages.
-fn python_step(project: &Project, entry: &SourceFile, program: &mut Program) -> Option<BuildStep> {
+/// Returns the step that meets the project's declared needs for the interpreter `program`.
+fn python_step(project: &Project, entry: &SourceFile, program: &Program) -> Option<BuildStep> {
     let needs = PythonNeeds::find(project, entry)?;
     let packages = output_dir(&project.root, needs.dir).display().to_string();
-    let mut search_path = packages.clone();
-    search_path.extend(env_var("PYTHONPATH").map(|it| format!(":{}", it.display())));
-    program.env.push(("PYTHONPATH".to_owned(), search_path));
     Some(BuildStep {
         env: vec![
             ("PYTHON", program.bin.display().to_string()),
@@ -287,7 +284,7 @@ fn python_step(project: &Project, entry: &SourceFile, program: &mut Program) -> 
             "python3",
             PYTHON_SCRIPT,
             project.root.join(needs.dir),
-            Vec::new(),
+            vec![project.root.join(entry.dir())],
         )
     })
 }

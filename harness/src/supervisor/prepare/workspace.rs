@@ -40,6 +40,9 @@ const CERTIFICATE_VARS: [&str; 4] = [
 /// The file that marks a cached workspace as complete. It holds the path of the project, and is
 /// rewritten on each use.
 const ROOT_FILE: &str = "root.json";
+/// The file that marks a workspace in which a build may have run the submission's code. That code
+/// could make a later `go build` corrupt the caches that all submissions share.
+const TAINTED_FILE: &str = ".tainted";
 
 /// Options for finding and building a program.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
@@ -324,7 +327,7 @@ impl Workspace {
             shell
                 .env
                 .extend(env.map(|(name, value)| (name.to_owned(), value)));
-            if step.tools == ["go"] {
+            if step.tools == ["go"] && !self.dir.join(TAINTED_FILE).exists() {
                 shell.go_cache = GoCacheAccess::Fills;
             }
             self.run_build(shell, options).await?;
@@ -346,6 +349,9 @@ impl Workspace {
     }
 
     async fn run_build(&self, shell: Program, options: &BuildOptions) -> Result<(), PrepareError> {
+        if shell.go_cache == GoCacheAccess::Own {
+            fs::write(self.dir.join(TAINTED_FILE), "").map_err(write_error)?;
+        }
         let logs = ["build.stderr.log", "build.stdout.log"].map(|name| self.dir.join(name));
         // The errors of an earlier program must not be blamed on this one.
         logs.iter()
