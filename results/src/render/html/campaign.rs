@@ -155,7 +155,9 @@ fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
             @for it in &one.failures {
                 a href=(anomaly_url(links, &it.id, &it.cause)) { (it.runs) " " (it.cause) } " "
             }
-            @if one.flaky + one.untested > 0 || !one.not_done.is_empty() { div.soft { (one.note()) } }
+            @if one.flaky + one.untested > 0 || !one.not_done.is_empty() {
+                div.soft { (one.note()) }
+            }
         };
         vec![
             Cell::new(&one.cell.program),
