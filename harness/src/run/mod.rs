@@ -224,9 +224,7 @@ pub(crate) async fn run_with_milestones(
         host_dirs: Vec::new(),
         setup: Setup::Ready,
     };
-    if let Some(build) = build {
-        build.install(&mut spec, &host)?;
-    }
+    let inputs = build.map(|it| it.install(&mut spec, &host)).transpose()?;
     let mut sink = |event: &Event| {
         recorder.on_event(event);
         watcher(event);
@@ -250,6 +248,7 @@ pub(crate) async fn run_with_milestones(
         reproducibility: host.reproducibility(plan),
     };
     let mut verdict = document::write_verdict(plan, scenario, &directory, program, result);
+    inputs.unwrap_or_default().remove_unchanged();
     // The verdict is already written, so failing to move the nodes' files is only a warning.
     if let Err(error) = host.close() {
         let warning = format!("some node files could not be moved to the run directory: {error}");

@@ -41,7 +41,7 @@ pub use lookup::EvidenceQuery;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
 pub use tail::read_tail;
-pub use usage::{disk_usage, exceeds_size, trim_to_size};
+pub use usage::{disk_usage, exceeds_size, tree_entries, trim_to_size};
 
 use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::ErrorKind;
+use std::io::Write as _;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -11,7 +12,7 @@ use walkdir::WalkDir;
 const MIN_ENTRY_BYTES: u64 = 4096;
 
 /// Returns the path and the size in bytes of each entry in the tree.
-fn entries(dir: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, u64)>> {
+pub fn tree_entries(dir: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, u64)>> {
     let all = WalkDir::new(dir).follow_root_links(false).into_iter();
     all.map(|entry| {
         let entry = entry?;
@@ -23,7 +24,7 @@ fn entries(dir: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, u64)>> 
 /// Returns the disk usage of the tree, in bytes. Unreadable entries are skipped.
 #[must_use]
 pub fn disk_usage(dir: &Path) -> u64 {
-    entries(dir).flatten().map(|(_, bytes)| bytes).sum()
+    tree_entries(dir).flatten().map(|(_, bytes)| bytes).sum()
 }
 
 /// Returns whether the tree takes more than `max_bytes`. Visits at most `max_bytes / 4096` entries.
@@ -33,7 +34,7 @@ pub fn disk_usage(dir: &Path) -> u64 {
 #[must_use]
 pub fn exceeds_size(dir: &Path, max_bytes: u64) -> bool {
     let mut total = 0;
-    entries(dir).any(|entry| match entry {
+    tree_entries(dir).any(|entry| match entry {
         Ok((_, bytes)) => {
             total += bytes;
             total > max_bytes
@@ -46,10 +47,10 @@ pub fn exceeds_size(dir: &Path, max_bytes: u64) -> bool {
 }
 
 /// Deletes the largest files in the tree until it takes at most `max_bytes`. Files below `keep` are
-/// neither counted nor deleted.
+/// neither counted nor deleted. The deleted files are listed in `dir/removed.txt`.
 pub fn trim_to_size(dir: &Path, keep: Option<&Path>, max_bytes: u64) {
     let is_kept = |path: &Path| keep.is_some_and(|keep| path.starts_with(keep));
-    let mut all: Vec<_> = entries(dir)
+    let mut all: Vec<_> = tree_entries(dir)
         .flatten()
         .filter(|(path, _)| !is_kept(path))
         .collect();
@@ -58,7 +59,15 @@ pub fn trim_to_size(dir: &Path, keep: Option<&Path>, max_bytes: u64) {
     while total > max_bytes
         && let Some((path, bytes)) = all.pop()
     {
-        total -= fs::remove_file(path).map_or(0, |()| bytes);
+        if fs::remove_file(&path).is_ok() {
+            total -= bytes;
+            let list = fs::File::options()
+                .create(true)
+                .append(true)
+                .open(dir.join("removed.txt"));
+            // Best effort, because the disk may be full.
+            let _ = list.and_then(|mut it| writeln!(it, "{} ({bytes} bytes)", path.display()));
+        }
     }
 }
 

@@ -18,11 +18,13 @@ use crate::batch::grade::{
 };
 use crate::driver::cancellation::{Cancellation, RunLimits};
 use crate::run::report::save_grade_reports;
-use crate::supervisor::Program;
 use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
+use crate::supervisor::{Program, join_entry};
 
-/// Maximum size of the logs, journals and reports of one submission.
+/// Maximum size of the logs, journals and reports of a submission while it is being graded.
 const MAX_RESULT_BYTES: u64 = 256 << 20;
+/// Maximum size of all files of a graded submission. It leaves a part of 5 MB for `grade.json`.
+const MAX_KEPT_BYTES: u64 = 4_400_000;
 
 /// The parameters for grading one submission.
 #[derive(Serialize, Deserialize)]
@@ -149,6 +151,9 @@ impl<S: SuiteSource> GradeTask<S> {
             Ok((mut request, workspace)) => {
                 request.dir = dir.to_owned();
                 let document = grade(&request, &mut ResultTrimmer(dir), cancellation).await;
+                if self.entry.options.build.is_none() {
+                    workspace.remove_build_output();
+                }
                 let is_zero = document.score() == Some(0)
                     && request.program.is_some()
                     && request.item_programs.is_empty();
@@ -169,6 +174,7 @@ impl<S: SuiteSource> GradeTask<S> {
         trim_to_size(dir, None, fair_share(dir));
         // Best effort: the score does not depend on the saved reports.
         let _ = save_grade_reports(dir, &document);
+        trim_to_size(dir, None, MAX_KEPT_BYTES);
         Ok(document)
     }
 
@@ -187,6 +193,8 @@ impl<S: SuiteSource> GradeTask<S> {
         let workspace = Workspace::stage(uploads, dir, &self.layout.expected)?;
         workspace.run_custom_build(options).await?;
         let has_item_programs = self.layout.has_item_programs(&workspace, options);
+        // A replay builds the program again, unless that needs `--build`.
+        let source = options.build.is_none().then_some(&*workspace.root);
         let mut program = None;
         if has_item_programs {
             program = Some(Program::new(&workspace.root, args));
@@ -194,6 +202,10 @@ impl<S: SuiteSource> GradeTask<S> {
             let recipe = workspace.detect(&suite.name, options)?;
             let built = program.insert(workspace.build(&recipe, options).await?);
             built.args.extend_from_slice(args);
+            let entry = source
+                .filter(|_| recipe.build_tool().is_some())
+                .map(|it| join_entry(it, &recipe.entry));
+            built.source = entry.map(|it| Box::new(Program::new(it, args)));
         }
         let target = GradeTarget {
             program,
@@ -206,7 +218,7 @@ impl<S: SuiteSource> GradeTask<S> {
             .map_err(|it| PrepareError::new(PrepareErrorKind::NoProgram, it.message))?;
         if has_item_programs {
             request
-                .prepare_from(&workspace, None, options, limits)
+                .prepare_from(&workspace, source, options, limits)
                 .await?;
         }
         Ok((request, workspace))

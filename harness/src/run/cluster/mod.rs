@@ -34,6 +34,7 @@ use build::{BuildError, BuiltTree};
 pub(super) use packages::program_files;
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
+use staging::LargeInputs;
 
 /// Nominal length of a run over TCP including its builds, in seconds. The CPU and wall-clock limits
 /// are derived from it.
@@ -117,7 +118,12 @@ impl<'a> Preparation<'a> {
     }
 
     /// Fills the directories in which `machine` runs the programs, and enters those in `spec`.
-    pub(super) fn install(self, spec: &mut RunSpec<'_>, machine: &Host) -> Result<(), RunError> {
+    pub(super) fn install(
+        self,
+        spec: &mut RunSpec<'_>,
+        machine: &Host,
+    ) -> Result<LargeInputs, RunError> {
+        let mut inputs = LargeInputs::default();
         let layout = self.programs.layout;
         let root_dir = |host: usize| match (machine.work_dir(host), Root::of_host(layout, host)) {
             (Some(dir), _) => Ok(dir.to_owned()),
@@ -132,6 +138,9 @@ impl<'a> Preparation<'a> {
             let output = built.as_ref().map(|it| &it.output);
             let staged = staging::stage(&self.programs, *root, output, dir);
             staged.map_err(|source| self.programs.copy_error(source))?;
+            if *root == Root::Project {
+                inputs = LargeInputs::find(dir);
+            }
             if let Some(built) = built {
                 copy_tree(&built.logs_dir, spec.nodes_dir)?;
             }
@@ -155,7 +164,7 @@ impl<'a> Preparation<'a> {
             spec.programs[index] = program;
         }
         spec.setup = self.into_setup(&spec.host_dirs);
-        Ok(())
+        Ok(inputs)
     }
 
     /// Returns whether the programs can be started in these directories.

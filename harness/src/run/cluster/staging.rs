@@ -2,9 +2,11 @@
 //! the run directory and files from an earlier run are not mistaken for results.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use results::run_dir::tree_entries;
 use workloads::Scenario;
 use workloads::scenario::CheckTarget;
 
@@ -17,6 +19,46 @@ pub(super) struct BuildOutput {
     pub(super) dir: PathBuf,
     /// The input files that it contains. Its steps may have changed them.
     pub(super) files: Vec<String>,
+}
+
+/// The size above which a run directory does not keep an unchanged file of the project.
+const MAX_KEPT_INPUT_BYTES: u64 = 64 << 10;
+
+/// The large files of a staged project, such as executables. A replay stages them again.
+#[derive(Default)]
+pub(in crate::run) struct LargeInputs(Vec<(PathBuf, FileVersion)>);
+
+/// The device, the inode and the length of a file, and the time of its last change.
+type FileVersion = ([u64; 3], [i64; 2]);
+
+fn file_version(path: &Path) -> Option<FileVersion> {
+    let it = path.symlink_metadata().ok()?;
+    Some((
+        [it.dev(), it.ino(), it.len()],
+        [it.ctime(), it.ctime_nsec()],
+    ))
+}
+
+impl LargeInputs {
+    pub(super) fn find(dir: &Path) -> Self {
+        let large = tree_entries(dir)
+            .flatten()
+            .filter(|it| it.1 > MAX_KEPT_INPUT_BYTES);
+        Self(
+            large
+                .filter_map(|(path, _)| file_version(&path).map(|it| (path, it)))
+                .collect(),
+        )
+    }
+
+    /// Removes the files that the run has not changed. A failure only wastes space.
+    pub(in crate::run) fn remove_unchanged(self) {
+        for (path, version) in self.0 {
+            if file_version(&path) == Some(version) {
+                let _ = fs::remove_file(path);
+            }
+        }
+    }
 }
 
 /// Fills `to` with the result of the root's steps, or else with the project if it is that root.

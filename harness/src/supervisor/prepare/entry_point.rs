@@ -104,6 +104,10 @@ pub(super) fn plausible_files<'a>(
         // A benchmark or a demo may import the real program, which then has a guard.
         let is_guarded =
             exercise.is_none_or(|it| is_conventional(file, it)) && file.text.contains("__main__");
+        // `echo.js` may import `handlers/echo.js`.
+        let is_namesake = |it: &SourceFile| it.stem() == file.stem() && !it.text.starts_with("#!");
+        let is_guarded =
+            is_guarded || file.text.starts_with("#!") && project.files.iter().any(is_namesake);
         (imported.contains(file.stem()) || is_index) && !is_guarded && !is_declared(project, file)
     };
     let may_be_node = |file: &SourceFile| {

@@ -16,7 +16,7 @@ use crate::supervisor::{Program, StartError, find_in_path, program_argv};
 
 /// The directory for build output, below the project's root. Each program has a subdirectory,
 /// which its script gets as `$OUT`.
-const OUTPUT_DIR: &str = ".built";
+pub(super) const OUTPUT_DIR: &str = ".built";
 /// The directory for downloads and intermediate files that the builds of a project share. Scripts
 /// get it as `$SCRATCH`.
 pub(super) const SCRATCH_DIR: &str = ".built/scratch";
@@ -26,6 +26,7 @@ const MAX_HEADER_DIRS: usize = 50;
 
 /// Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
 const GO_SCRIPT: &str = r#"test -f go.mod || go mod init node 2>&-
+test -z "$MODULES" || export GOPROXY="file://$MODULES|$(go env GOPROXY)" GOCACHE="$SCRATCH/go" GOMODCACHE="$SCRATCH/mod"
 go list -m >"$OUT/module" 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
 test -d vendor && mode=vendor || mode=mod
 case $(go env GOWORK) in *go.work) go list -m >"$OUT/module" 2>&1 && mode=readonly || export GOWORK=off; esac

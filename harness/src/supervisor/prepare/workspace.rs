@@ -17,11 +17,11 @@ use super::failure::{classify_failure, machine_error};
 use super::language::Language;
 use super::project::{Project, is_part_of_maelstrom, java_public_class, read_source};
 use super::project_file::ProjectFile;
-use super::recipe::{Recipe, SCRATCH_DIR, output_dir};
+use super::recipe::{OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, hash_uploads};
 use super::{entry_point, is_archive};
-use crate::supervisor::sandbox_policy::SUBMISSION_MARKER_EXTENSION;
+use crate::supervisor::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, go_caches};
 use crate::supervisor::{GoCacheAccess, Program, StopReason, has_placeholder, run_to_completion};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
@@ -106,16 +106,25 @@ pub struct Workspace {
 
 impl Drop for Workspace {
     fn drop(&mut self) {
-        // A build may have replaced a parent directory with a link.
-        let scratch = self.root.join(SCRATCH_DIR);
-        if scratch.canonicalize().is_ok_and(|it| it == scratch) {
-            // Files that cannot be deleted only waste space.
-            let _ = remove_tree(&scratch);
-        }
+        self.remove_dir(SCRATCH_DIR);
     }
 }
 
 impl Workspace {
+    /// Removes the results of [`Self::build`].
+    pub fn remove_build_output(&self) {
+        self.remove_dir(OUTPUT_DIR);
+    }
+
+    fn remove_dir(&self, name: &str) {
+        // A build may have replaced a parent directory with a link.
+        let dir = self.root.join(name);
+        if dir.canonicalize().is_ok_and(|it| it == dir) {
+            // Files that cannot be deleted only waste space.
+            let _ = remove_tree(&dir);
+        }
+    }
+
     /// Copies or unpacks `uploads` below `dir`.
     ///
     /// Steps into a folder that holds everything else, unless `expected_dirs` names it. Unpacks an
@@ -329,6 +338,15 @@ impl Workspace {
                 .extend(env.map(|(name, value)| (name.to_owned(), value)));
             if step.tools == ["go"] && !self.dir.join(TAINTED_FILE).exists() {
                 shell.go_cache = GoCacheAccess::Fills;
+            } else if step.tools == ["go"]
+                && let Some((_, modules)) = go_caches().find(|it| it.0 == "GOMODCACHE")
+            {
+                // The shared downloads can still serve as a read-only module proxy.
+                let downloads = modules.join("cache/download");
+                shell
+                    .env
+                    .push(("MODULES".to_owned(), downloads.display().to_string()));
+                shell.readable_dirs.push(downloads);
             }
             self.run_build(shell, options).await?;
             fs::create_dir_all(marker).map_err(write_error)?;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use crate::supervisor::{GoCacheAccess, Program};
 
@@ -41,6 +41,12 @@ const JAVA_TMPDIR: &str = "-Djava.io.tmpdir=. ";
 
 type EnvVars = BTreeMap<String, OsString>;
 
+/// The `PATH` of this process, with its shims resolved.
+static SEARCH_PATH: LazyLock<Option<OsString>> = LazyLock::new(|| {
+    let cwd = env::current_dir().unwrap_or_default();
+    Some(super::shims::resolve_shims(&env::var_os("PATH")?, &cwd))
+});
+
 /// The variables of the run that this process replays.
 static RESTORED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
 
@@ -61,6 +67,7 @@ pub(crate) fn env_var(name: &str) -> Option<OsString> {
     match RESTORED.get().map(|all| all.get(name)) {
         Some(None) => None,
         Some(Some(value)) if value != NOT_RECORDED => Some(value.into()),
+        _ if name == "PATH" => SEARCH_PATH.clone(),
         _ => env::var_os(name),
     }
 }
@@ -141,7 +148,7 @@ pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
 
 /// Returns `(environment variable, directory)` for Go's build cache and module cache. Creates the
 /// directories, and omits any that cannot be created.
-pub(super) fn go_caches() -> impl Iterator<Item = (&'static str, PathBuf)> {
+pub(crate) fn go_caches() -> impl Iterator<Item = (&'static str, PathBuf)> {
     let modules = env::var_os("GOMODCACHE")
         .map(PathBuf::from)
         .or_else(|| Some(env::home_dir()?.join("go/pkg/mod")));

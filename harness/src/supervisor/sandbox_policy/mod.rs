@@ -6,6 +6,7 @@
 mod env_vars;
 mod files;
 mod grading;
+mod shims;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,8 +22,8 @@ use workloads::event::{SandboxRestriction, StartError};
 use crate::supervisor::Program;
 
 pub(crate) use env_vars::{
-    STABLE_CWD_PATH, env_var, program_environment, recorded_environment, restore_environment,
-    restored_environment,
+    STABLE_CWD_PATH, env_var, go_caches, program_environment, recorded_environment,
+    restore_environment, restored_environment,
 };
 pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
