@@ -46,6 +46,18 @@ fn grade_class(env: &TestEnv, flags: &str) -> Vec<String> {
 }
 
 #[test]
+fn solution_of_a_similar_workload_is_not_an_attempt() {
+    let Some(env) = TestEnv::new() else { return };
+    let set = BROADCAST
+        .replace("messages", "value")
+        .replace(r#"b["message"]"#, r#"b.get("element")"#)
+        .replace("broadcast", "add")
+        .replace(": seen}", ": list(set(seen))} # add_ok");
+    write_repository(&env, "class/ada", &[("echo.py", ECHO), ("4.py", &set)]);
+    assert_eq!(grade_class(&env, "--item 4"), ["echo.py, not-attempted"]);
+}
+
+#[test]
 fn each_challenge_runs_its_own_program() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
@@ -111,7 +123,7 @@ fn probes_decide_where_names_do_not() {
     let expected = [
         "b.py, a.py",
         "main.py echo, main.py broadcast",
-        "ambiguous-program, 3.py",
+        "b/echo.py, 3.py",
         "echo.py, not-attempted",
     ];
     assert_eq!(rows[..4], expected);
@@ -119,7 +131,7 @@ fn probes_decide_where_names_do_not() {
     assert_eq!(rows[5], "not-attempted, 3a/main.py");
     assert_eq!(
         env.stdout("cut -d, -f2 p.csv | paste -sd,"),
-        "points,10,10,,5,5,5\n"
+        "points,10,10,10,5,5,5\n"
     );
 }
 

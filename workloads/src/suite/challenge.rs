@@ -11,6 +11,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::{Item, ItemKind};
+use crate::loader::registry::workload_names;
 
 /// Matches a number, or a word in any of the usual case styles.
 static WORD: LazyLock<Regex> =
@@ -85,11 +86,18 @@ impl Challenges {
             best(&self.0, |it| it.topic_score(&words))
         });
         let by_label = best(&self.0, |it| usize::from(self.has_label(it, &all)));
+        let by_title = best(&self.0, |it| {
+            usize::from(it.stage.is_some() && it.title_score(&all) > 1)
+        });
         let is_own = |it: &Challenge| it.workload == workload;
         let number = all.iter().find(|word| is_number(word));
         let is_numbered =
             |it: &Challenge| is_own(it) && number.is_some() && it.number.as_ref() == number;
-        match by_topic.chain([by_label]).find(|it| !it.is_empty()) {
+        match by_topic
+            .chain([by_label, by_title])
+            .find(|it| !it.is_empty())
+        {
+            _ if names_similar_workload(&all, workload) => PathMatch::Other,
             Some(named) if named.iter().copied().any(is_own) => PathMatch::Named,
             Some(_) => PathMatch::Other,
             None if self.0.iter().any(is_numbered) => PathMatch::Numbered,
@@ -106,9 +114,21 @@ impl Challenges {
         let Some((own, wanted)) = own.and_then(|it| Some((it, it.stage?))) else {
             return paths.to_vec();
         };
-        let rank = |path: &Path| {
+        let stages = |path: &Path| {
             let words = words(&path.with_extension("").to_string_lossy());
-            let stages = self.stages(own, &words, paths.len() > 1);
+            self.stages(own, &words, paths.len() > 1)
+        };
+        // Next to `kafka-5b`, a plain `kafka` is the first version, so `kafka-5b` also serves 5c.
+        let all = self.stages(own, &[], false);
+        let (plain, staged): (Vec<_>, Vec<_>) =
+            paths.iter().map(|it| stages(it)).partition(|it| *it == all);
+        let staged = BTreeSet::from_iter(staged.into_iter().flatten());
+        let latest = staged
+            .last()
+            .filter(|_| !plain.is_empty() && staged.first() > all.first());
+        let wanted = latest.map_or(wanted, |it| wanted.min(*it));
+        let rank = |path: &Path| {
+            let stages = stages(path);
             Some((*stages.range(wanted..).next()?, stages.len()))
         };
         let top = paths.iter().filter_map(|it| rank(it)).min();
@@ -135,10 +155,15 @@ impl Challenges {
         let siblings = self.0.iter().filter(|it| it.workload == own.workload);
         let titled = best(siblings, |it| 1 + it.title_score(words));
         let titled = BTreeSet::from_iter(titled.iter().filter_map(|it| it.stage));
-        let ordinal = rest.iter().rev().find_map(|word| match word.as_str() {
-            "i" | "ii" => Some(word.len()),
-            _ => word.parse::<usize>().ok(),
-        });
+        // `v2` is a rewrite, not a stage.
+        let numbers = (0..rest.len()).filter(|at| *at == 0 || rest[at - 1] != "v");
+        let ordinal = numbers
+            .rev()
+            .map(|at| &rest[at])
+            .find_map(|word| match word.as_str() {
+                "i" | "ii" => Some(word.len()),
+                _ => word.parse::<usize>().ok(),
+            });
         let nth = ordinal.and_then(|it| titled.iter().nth(it.checked_sub(1)?).copied());
         nth.filter(|_| has_several).map_or(titled, |it| [it].into())
     }
@@ -176,7 +201,7 @@ impl Challenge {
     }
 
     /// Counts the letters of the workload's name that are among `words`. A long word may be part of
-    /// another, as in `gcounter`. A word of one or two letters does not count by itself.
+    /// another, as in `gcounter`. A match needs at least three letters.
     fn topic_score(&self, words: &[String]) -> usize {
         let name = self::words(&self.workload);
         let has = |part: &String| {
@@ -193,14 +218,23 @@ impl Challenge {
         if letters > 2 { letters } else { 0 }
     }
 
-    /// Counts the words of the title with which one of `words` starts, as `multinode` does.
+    /// Counts the words of the title that share their first five letters with one of `words`.
     fn title_score(&self, words: &[String]) -> usize {
         let is_distinctive = |it: &&String| it.len() > 4 && !self.workload.contains(*it);
         let title = self.title.iter().filter(is_distinctive);
         title
-            .filter(|part| words.iter().any(|it| it.starts_with(*part)))
+            .filter(|part| words.iter().any(|it| it.starts_with(&part[..5])))
             .count()
     }
+}
+
+/// Returns whether a path has the full name of a built-in workload that shares a word with
+/// `workload`, as `pn-counter` does with `g-counter`, but not the name of `workload`.
+fn names_similar_workload(path: &[String], workload: &str) -> bool {
+    let (text, own) = (path.concat(), words(workload));
+    let is_similar = |name: &[String]| name.iter().any(|it| it.len() > 2 && own.contains(it));
+    let mut others = workload_names().map(words).filter(|it| it.len() > 1);
+    !text.contains(&own.concat()) && others.any(|it| is_similar(&it) && text.contains(&it.concat()))
 }
 
 /// Returns the challenges with the highest score, unless that is zero.
@@ -252,6 +286,8 @@ mod tests {
             ("ch06/a/main.go", "txn-rw-register", Named),
             ("echo/src/bin/broadcast.rs", "echo", Other),
             ("4-broadcast-multi/main.go", "g-counter", Other),
+            ("multi-node-fault-tolerance/main.go", "broadcast", Named),
+            ("cmd/pn-counter/main.go", "g-counter", Other),
             ("02-uid.rs", "unique-ids", Numbered),
             ("src/main.c", "broadcast", Unnamed),
         ] {
@@ -277,6 +313,13 @@ mod tests {
                 "broadcast.rs efficient_broadcast.rs efficient_broadcast_ii.rs",
                 "0,0,0,1,2",
             ),
+            ("broadcast.c broadcast-v2.c", "01,01,01,01,01"),
+            (
+                "3/v1-single.c 3/v4-efficiency-1.c 3/v4-efficiency-2.c",
+                "0,1,1,1,2",
+            ),
+            ("broadcast.c broadcast2.c broadcast3.c", "0,1,2,2,2"),
+            ("3a.c broadcast.c", "0,1,1,1,1"),
             ("go/3b.go rust/3b.rs", "01,01,,,"),
         ] {
             let paths = Vec::from_iter(paths.split(' ').map(Path::new));

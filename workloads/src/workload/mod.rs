@@ -196,7 +196,8 @@ impl Workload {
     }
 
     /// Returns whether this is one of Maelstrom's workloads, or extends one.
-    pub(crate) fn is_from_maelstrom(&self) -> bool {
+    #[must_use]
+    pub fn is_from_maelstrom(&self) -> bool {
         self.base
             .is_some_and(|base| MAELSTROM_WORKLOADS.contains(&base))
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use workloads::options::unknown_name_message;
 use workloads::suite::{BUILT_IN, Item, ItemKind, PathMatch, Suite};
-use workloads::{Workload, resolve_workload, workload_names};
+use workloads::{Workload, built_in_workloads, resolve_workload, workload_names};
 
 use super::probe::{ProbeResult, Prober, keywords, subcommands};
 use crate::supervisor::prepare::{
@@ -146,17 +146,19 @@ impl<'a> Finder<'a> {
         };
         let workload = resolve_workload(&run.options).expect("the suite has loaded the workload");
         let (words, is_alone) = (keywords(workload), self.candidates.paths().count() == 1);
+        let mut is_truncated = false;
         for relation in [Named, Numbered, Unnamed, Other] {
             let mut attempts = BTreeMap::new();
-            for path in self
-                .paths(suite, &run.options.workload, relation)
-                .into_iter()
-                .take(MAX_PROBED)
-            {
+            let paths = self.paths(suite, &run.options.workload, relation);
+            is_truncated |= paths.len() > MAX_PROBED;
+            for path in paths.into_iter().take(MAX_PROBED) {
                 let is_mentioned = self.candidates.mentions(&path, &words);
                 if relation != Other || is_mentioned {
                     let probed = self.probe(&path, workload, prober).await?;
-                    if is_attempt(relation, probed.0, is_mentioned, is_alone) {
+                    let is_doubtful = relation != Named && probed.0 != ProbeResult::Passed;
+                    if is_attempt(relation, probed.0, is_mentioned, is_alone)
+                        && !(is_doubtful && self.solves_other(&path, workload, prober).await?)
+                    {
                         attempts.insert(path, probed);
                     }
                 }
@@ -167,17 +169,53 @@ impl<'a> Finder<'a> {
                 let recipe = match best {
                     // The error of any of the builds says more than their number.
                     ProbeResult::NotBuilt => self.candidates.choose(&fitting[..1])?,
+                    // These are alternative solutions. `counter-v2` sorts after `counter`.
+                    ProbeResult::Passed if relation == Named => (self.candidates.choose(&fitting))
+                        .or_else(|_| {
+                            let last = fitting.iter().max_by_key(|it| it.with_extension(""));
+                            self.candidates.choose(last.copied().as_slice())
+                        })?,
                     _ => self.candidates.choose(&fitting)?,
                 };
                 let subcommand = attempts[&recipe.entry].1.clone();
                 return Ok((recipe, subcommand));
             }
         }
+        if is_truncated {
+            let reason = format!(
+                "none of the first {MAX_PROBED} programs fits. Name one in splitbrain.toml."
+            );
+            return Err(PrepareError::new(
+                PrepareErrorKind::AmbiguousProgram,
+                reason,
+            ));
+        }
         let reason = "found no program for this item. You can name one in splitbrain.toml.";
         Err(self
             .candidates
             .find_gap()
             .unwrap_or_else(|| PrepareError::not_attempted(reason)))
+    }
+
+    /// Returns whether a program passes another of Maelstrom's workloads that has the same request
+    /// types, as `txn-list-append` has those of `txn-rw-register`.
+    async fn solves_other(
+        &mut self,
+        path: &Path,
+        workload: &Workload,
+        prober: Prober,
+    ) -> Result<bool, PrepareError> {
+        let is_similar = |it: &&Workload| {
+            it.is_from_maelstrom()
+                && it.request_types(false) == workload.request_types(false)
+                && it.request_types(true) == workload.request_types(true)
+        };
+        for other in built_in_workloads().filter(is_similar) {
+            if self.probe(path, other, prober).await?.0 == ProbeResult::Passed {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Builds and probes a program, once for each workload.
