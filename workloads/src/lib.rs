@@ -37,7 +37,9 @@ mod workload;
 pub use checks::custom_model::{ModelLauncher, refuse_model};
 pub use checks::maelstrom::PASS_REASON_KEY as MAELSTROM_PASSES;
 pub use checks::side_channel::SIDE_CHANNEL;
-pub use client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};
+pub use client::generator::{
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
+};
 pub use client::http;
 pub use client::operations::{RequiredOp, RpcExample};
 pub use client::recorder::OpRecorder;

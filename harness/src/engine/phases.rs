@@ -58,6 +58,8 @@ pub(super) struct FinalPass {
     deadline_ns: TimeNs,
     /// Whether this pass began at or after the deadline.
     is_last: bool,
+    /// Whether this pass follows the updates that `liveness` sends to replicas that have converged.
+    has_converged_once: bool,
 }
 
 /// The delay after the first final pass. It doubles with every pass, up to the maximum.
@@ -129,28 +131,34 @@ impl Engine<'_> {
             // With no working node left, there is nothing more to test.
             Phase::Main { .. } if self.all_nodes_failed() => Some(self.phase_after_workload()),
             Phase::Main { end_ns } => {
-                (self.advance_tasks() && self.cx.now_ns >= end_ns).then_some(Phase::Recovery)
+                let is_finished = self.advance_tasks() && self.clients.is_script_sent();
+                (is_finished && self.cx.now_ns >= end_ns).then_some(Phase::Recovery)
             }
-            Phase::Recovery => (self.all_clients_idle() && self.is_startup_complete()).then(|| {
-                let deadline_ns = self.cx.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
-                let next = FinalPass {
-                    pass: 0,
-                    round: 0,
-                    deadline_ns,
-                    is_last: false,
-                };
-                match self.reads_could_cause_convergence() {
-                    true => Phase::Wait {
-                        next,
-                        at_ns: deadline_ns,
-                    },
-                    false => Phase::Final(next),
-                }
-            }),
+            Phase::Recovery => (self.all_clients_idle() && self.is_startup_complete())
+                .then(|| self.start_recovery_period(0)),
             Phase::Final(pass) if self.all_clients_idle() => Some(self.start_next_round(pass)),
             Phase::Wait { next, at_ns } => (self.cx.now_ns >= at_ns).then_some(Phase::Final(next)),
             Phase::Checks { .. } => self.final_checks.is_reported().then_some(Phase::Done),
             Phase::Final(_) | Phase::Done => None,
+        }
+    }
+
+    /// Returns the phase that leads to the pass `pass`, and gives the nodes `recovery` seconds.
+    fn start_recovery_period(&self, pass: u32) -> Phase {
+        let deadline_ns = self.cx.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
+        let next = FinalPass {
+            pass,
+            round: 0,
+            deadline_ns,
+            is_last: false,
+            has_converged_once: pass > 0,
+        };
+        match self.reads_could_cause_convergence() {
+            true => Phase::Wait {
+                next,
+                at_ns: deadline_ns,
+            },
+            false => Phase::Final(next),
         }
     }
 
@@ -256,6 +264,15 @@ impl Engine<'_> {
             || self.clients.is_final_pass_answered() && self.cx.checks.has_converged();
         let is_settled =
             || (pass.round == 0 || has_converged()) && !self.cx.checks.is_awaiting_message();
+        // Replicas may converge once by luck, and then stop replicating.
+        let needs_updates = self.plan.options.liveness.is_some()
+            && self.workload.converges_without_reads()
+            && !pass.has_converged_once;
+        if needs_updates && is_settled() {
+            self.clients.invoke_updates(&mut self.cx, &self.nodes);
+            self.apply_client_actions();
+            return self.start_recovery_period(1);
+        }
         if pass.is_last || self.all_nodes_failed() || is_settled() {
             return self.phase_after_workload();
         }

@@ -187,9 +187,11 @@ impl Engine<'_> {
             .map(|it| it.index)
             .min_by_key(order)
         else {
+            self.apply_faults(self.nemesis.on_task_change(None));
             return true;
         };
         if self.nodes[node].state == NodeState::Queued {
+            self.apply_faults(self.nemesis.on_task_change(Some(node)));
             self.nodes[node].start(&mut self.cx);
         }
         false

@@ -16,7 +16,7 @@ mod validate;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use workloads::options::{Fault, NemesisTarget, OutOfRangeError};
+use workloads::options::{Fault, Liveness, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 use workloads::scenario::Transport;
 use workloads::scenario::{Layout, ScenarioError};
@@ -96,7 +96,10 @@ pub enum PlanError {
     )]
     UnsupportedTarget(NemesisTarget),
     /// `--liveness` was requested for a workload that cannot take a write in its final phase.
-    #[error("--liveness requires a linearizable workload, such as lin-kv or raft")]
+    #[error(
+        "--liveness requires a linearizable workload, such as lin-kv or raft. `all` also works with \
+         counters and sets"
+    )]
     LivenessWithoutLinearizability,
     /// A scenario whose nodes need their own addresses was to run in real time.
     #[error(
@@ -193,7 +196,9 @@ fn validate_options(options: &RunOptions) -> Result<&'static Scenario, PlanError
     options.validate()?;
     let scenario = resolve_scenario(options).map_err(PlanError::Invalid)?;
     let workload = scenario.workload;
-    if options.liveness.is_some() && workload.linearizable_guarantee().is_none() {
+    let can_converge =
+        options.liveness == Some(Liveness::All) && workload.converges_without_reads();
+    if options.liveness.is_some() && workload.linearizable_guarantee().is_none() && !can_converge {
         return Err(PlanError::LivenessWithoutLinearizability);
     }
     let mut faults = options.nemesis.iter();

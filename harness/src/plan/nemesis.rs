@@ -77,6 +77,8 @@ pub enum Trigger {
     Boot,
     /// The delivery of a number of HTTP responses.
     After(ResponseCount),
+    /// The start of the task with this process index.
+    Task(usize),
     /// A sync by one of the nodes of a power fault. The fault starts just before the sync
     /// completes, and lasts for the length of its time window.
     Sync {
@@ -106,6 +108,8 @@ pub enum Until {
     Elapsed,
     /// A number of further HTTP responses is delivered.
     After(ResponseCount),
+    /// The task that triggered it ends.
+    TaskEnds,
     /// The fault is never healed.
     RunEnds,
 }

@@ -32,7 +32,7 @@ impl Plan {
     fn start_times(&self, fault: &ScheduledFault) -> impl Iterator<Item = f64> {
         let first_s = match fault.start {
             FaultStart::Seconds(at_s) => at_s,
-            FaultStart::Boot | FaultStart::Responses(_) => 0.0,
+            FaultStart::Boot | FaultStart::Responses(_) | FaultStart::Task(_) => 0.0,
         };
         let repeat =
             move |every_s| (1..MAX_REPETITIONS).map(move |n| first_s + f64::from(n) * every_s);
@@ -53,6 +53,7 @@ impl Plan {
     ) -> PlannedFault {
         let limit_s = self.layout.transport.map(|_| self.options.time_limit);
         let (until, end_s) = match (&scheduled.end, limit_s) {
+            _ if matches!(scheduled.start, FaultStart::Task(_)) => (Until::TaskEnds, begin_s),
             (FaultEnd::Responses(count), _) => (Until::After(count.clone()), begin_s),
             (FaultEnd::Seconds(for_s), None) => (Until::Elapsed, begin_s + for_s),
             (FaultEnd::Seconds(for_s), Some(limit_s)) => {
@@ -69,6 +70,9 @@ impl Plan {
             end_ns: to_ns(end_s),
             trigger: match &scheduled.start {
                 FaultStart::Boot => Trigger::Boot,
+                FaultStart::Task(name) => {
+                    Trigger::Task(self.layout.find_task(name).expect("the name was validated"))
+                }
                 FaultStart::Seconds(_) => Trigger::MainPhase,
                 FaultStart::Responses(count) => Trigger::After(count.clone()),
             },

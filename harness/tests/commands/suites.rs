@@ -44,7 +44,7 @@ fn vector_kv() {
 
 #[test]
 fn anti_entropy() {
-    assert_suite_grades("anti-entropy", "cluster", "digest-of-order");
+    assert_suite_grades("anti-entropy", "cluster", "ignores-peers");
 }
 
 #[test]

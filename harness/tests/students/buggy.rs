@@ -42,7 +42,7 @@ fn reports_last_writer_wins_bugs() {
         lww_case(
             "lww-kv/wrong_merge_overwrites.py",
             "register/backwards-merge",
-            "A merge must keep the entry",
+            "keep the entry with the higher",
         )
         .single_node()
         .flag("--time-limit", "3"),
@@ -256,7 +256,7 @@ fn reports_sync_bugs() {
     let cases = [
         anti_entropy_case(
             "anti-entropy/wrong_transferred_what_i_lacked.py",
-            "sync/wrong-transferred",
+            "transferred/wrong-transferred",
             "the other side was missing",
         )
         .single_node(),

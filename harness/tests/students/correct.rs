@@ -77,13 +77,18 @@ fn only_correct_programs_earn_full_points() {
             "wrong_tie_keeps_mine",
             "ties",
         ),
-        ("vector-kv", "right_minimal", "wrong_lexicographic", "alone"),
+        (
+            "vector-kv",
+            "right_minimal",
+            "wrong_lexicographic",
+            "concurrent",
+        ),
         ("counter", "right_gossip", "wrong_naive", "cluster"),
         (
             "anti-entropy",
             "right_minimal",
             "wrong_unsorted_hash",
-            "cluster",
+            "equal-digests",
         ),
     ];
     let correct_rows = rows.map(|(suite, program, _, _)| (suite, program, None));

@@ -36,7 +36,7 @@ fn assert_unavailable(grade: &Value) {
 fn programs_that_refuse_most_updates_lose_points() {
     let Some(env) = TestEnv::new() else { return };
     for args in [
-        "grade counter --item cluster --bin ./counter_one_add.py",
+        "grade pn-counter --item cluster --bin ./counter_one_add.py",
         "grade vector-kv --item alone --bin ./vector_lazy.py -- refuse",
         "grade gossip-glomers --item 4 --bin ./counter_one_add.py",
     ] {

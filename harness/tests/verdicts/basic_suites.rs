@@ -33,12 +33,6 @@ fn lazy_programs_lose_points() {
     let Some(env) = TestEnv::new() else { return };
     for (suite, item, program, anomaly) in [
         (
-            "vector-kv",
-            "alone",
-            "vector_lazy.py -- blind",
-            "lost-sibling",
-        ),
-        (
             "lww-kv",
             "alone",
             "lww_first_write_wins.py",
@@ -60,10 +54,15 @@ fn cheating_variants_of_correct_programs_lose_points() {
         ("lww-kv", "alone", "whole-seconds", "lost-overwrite"),
         ("lww-kv", "cluster", "node-priority", "lost-overwrite"),
         ("vector-kv", "alone", "keyed-by-value", "wrong-status"),
-        ("anti-entropy", "cluster", "statistics", "digest-mismatch"),
         (
             "anti-entropy",
-            "cluster",
+            "unreliable",
+            "statistics",
+            "digest-mismatch",
+        ),
+        (
+            "anti-entropy",
+            "unreliable",
             "concatenation",
             "digest-mismatch",
         ),

@@ -6,11 +6,13 @@ mod basic_suites;
 mod clusters;
 mod exercises;
 mod explanations;
+mod grading;
 mod limits;
 mod mutation;
 mod power_loss;
 mod replay;
 mod requirements;
+mod scripts;
 mod virtual_time;
 
 /// The directory of the test programs, for use in shell commands that define `$ROOT`.

@@ -8,7 +8,7 @@ use crate::support::test_env::TestEnv;
 
 /// Runs `check-suite`, and returns the exit code and a map from variant name to outcome.
 fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
-    let line = format!("splitbrain check-suite --fail-fast --seed 1 --format json {args}");
+    let line = format!("splitbrain check-suite --fail-fast --seeds 1 --format json {args}");
     let output = env.run_shell(&line);
     let document: Value = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)));
@@ -119,6 +119,30 @@ fn unexpected_outcome_requires_recorded_reason() {
     write_suite(&env, "echo", &format!("{item}\n{reasons}"));
     let explained = json!({"stale-reads": "allowed", "slow-start": "forbidden"});
     assert_eq!(run_check_suite(&env, args), (Some(0), explained));
+}
+
+#[test]
+fn item_that_catches_a_variant_by_luck_is_unstable() {
+    let Some(env) = TestEnv::new() else { return };
+    let script = "request = [{ to = 'n0', body = { type = 'add', delta = 1 }, at_s = 0.5 }]";
+    let check = |fault: &str| {
+        write_suite(
+            &env,
+            "g-counter",
+            &format!("node_count = 2\nrecovery = 5\n{script}\n{fault}"),
+        );
+        env.run_shell("sed -i /^rate/d suite.toml");
+        env.run_json("check-suite ./suite.toml --variant no-resend --seeds 6")["variants"][0].take()
+    };
+    let lucky =
+        check("fault = [{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at_s = 0 }]");
+    assert_eq!(lucky["outcome"], "survived");
+    assert_eq!(lucky["unstable"][0]["id"], "run");
+    let scripted = check("fault = [{ kind = 'isolate', node = 'n0' }]");
+    assert_eq!(
+        (&scripted["outcome"], &scripted["unstable"]),
+        (&json!("caught"), &json!([]))
+    );
 }
 
 #[test]

@@ -5,9 +5,13 @@ use std::collections::BTreeSet;
 
 use checker::Verdict;
 use harness::run::simulate;
+use workloads::options::Fault;
 use workloads::random::Seed;
+use workloads::scenario::{FaultEffect, ScheduledFault};
 use workloads::suite::{BUILT_IN, ItemKind, Suite};
 use workloads::{Bug, Requirement, RunOptions, Workload, built_in_workloads};
+
+use crate::support::trial::trial_options;
 
 /// The maximum number of seeds with which a suite item may try to detect a bug.
 const MAX_SEEDS: u64 = 5;
@@ -58,7 +62,11 @@ fn graded_runs(workload: &Workload, suites: &[Vec<RunOptions>]) -> Vec<RunOption
         .iter()
         .filter(|runs| runs.iter().all(|run| run.workload == workload.name));
     let own: Vec<RunOptions> = own.flatten().cloned().collect();
-    if own.is_empty() {
+    // Some suites test a check only with transcripts, which `grading` runs.
+    let is_unused = |check: &&str| own.iter().all(|run| !run.is_check_enabled(check));
+    if !own.is_empty() && workload.checks.iter().map(|it| &it.name).any(is_unused) {
+        [own, vec![trial_options(workload.name, 3, &[])]].concat()
+    } else if own.is_empty() {
         suite_runs(Suite::from_workload(workload))
     } else {
         own
@@ -66,15 +74,25 @@ fn graded_runs(workload: &Workload, suites: &[Vec<RunOptions>]) -> Vec<RunOption
 }
 
 /// Returns whether `run` could expose `bug`: it enables `check`, has enough nodes, and injects the
-/// first fault in `bug.nemesis`.
+/// first fault in `bug.nemesis` or schedules a similar one.
 fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
+    let scheduled = &workloads::resolve_scenario(run).expect("a scenario").faults;
+    let hits_node = |it: &ScheduledFault| match it.effect {
+        FaultEffect::Nemesis(kind, _) => kind.targets_nodes(),
+        FaultEffect::Links { .. } => false,
+    };
+    let is_scheduled = |fault: Fault| {
+        scheduled
+            .iter()
+            .any(|it| hits_node(it) == fault.targets_nodes())
+    };
     run.is_check_enabled(check)
         && run.node_count >= bug.node_count
         && bug
             .nemesis
             .iter()
             .take(1)
-            .all(|fault| run.nemesis.contains(fault))
+            .all(|fault| run.nemesis.contains(fault) || is_scheduled(*fault))
 }
 
 /// Returns whether a simulated run of the requirement's bug fails the requirement's check. No other

@@ -161,10 +161,10 @@ fn generated_vector_clocks_cover_every_ordering() {
 
 #[test]
 fn matching_digests_save_bytes() {
-    let stat = check_stats("anti-entropy", "sync");
-    assert!(stat("syncs_with_match") > 0.0 && stat("bytes_sent") > 0.0);
-    let saved = stat("bytes_full_state") - stat("bytes_sent");
-    assert_eq!(stat("bytes_saved"), saved);
+    assert!(check_stats("anti-entropy", "sync")("syncs_with_match") > 0.0);
+    let stat = check_stats("anti-entropy", "bandwidth");
+    assert_eq!(stat("digest_bytes"), 18.0);
+    assert!(stat("set_bytes") > 500.0);
 }
 
 #[test]

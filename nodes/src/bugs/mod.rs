@@ -132,6 +132,8 @@ pub(crate) enum Bug {
     CountsReceived,
     OneWaySync,
     DigestOfSum,
+    DigestIsList,
+    AlwaysSends,
     SendsOnMatch,
     IgnoresPeers,
 }

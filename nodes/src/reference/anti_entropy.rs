@@ -68,6 +68,7 @@ impl AntiEntropy {
     fn digest(&self) -> String {
         let hash = match self.bugs.0 {
             Some(Bug::DigestOfOrder) => hash(&self.arrival_order),
+            Some(Bug::DigestIsList) => return json!(self.set).to_string(),
             Some(Bug::DigestOfCount) => self.set.len() as u64,
             Some(Bug::DigestOfSum) => {
                 let numbers = self.set.iter().filter_map(|e| e.to_value().as_u64());
@@ -187,7 +188,7 @@ impl Node for AntiEntropy {
         match &*message.kind {
             OFFER => {
                 let Offer { digest } = message.parse_body()?;
-                if digest != self.digest() {
+                if digest != self.digest() || self.bugs.has(Bug::AlwaysSends) {
                     let messages = self.set.clone();
                     ctx.send(
                         &message.src,

@@ -26,7 +26,9 @@ pub use grade::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch};
 pub use multi_run::MultiRunDocument;
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::{Stats, TrafficCounts};
-pub use suite_check::{ItemCoverage, SuiteCheckDocument, VariantOutcome, VariantResult};
+pub use suite_check::{
+    ItemCoverage, SuiteCheckDocument, UnstableItem, VariantOutcome, VariantResult,
+};
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]

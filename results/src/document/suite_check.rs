@@ -16,8 +16,8 @@ pub struct SuiteCheckDocument {
     /// Valid if the correct program passes and every variant has the expected result or an
     /// exception, which is a reason recorded in the suite or workload file.
     pub verdict: Verdict,
-    /// The seed used to grade every program.
-    pub seed: String,
+    /// The seeds with which every program was graded.
+    pub seeds: Vec<String>,
     /// The directory that contains the runs: `0` for the correct program, and `1` onwards for the
     /// variants.
     pub record: String,
@@ -76,13 +76,24 @@ pub struct VariantResult {
     pub reason: String,
     /// The directory that contains the variant's runs, if there are any.
     pub record: Option<String>,
+    /// The items in which the variant's points depend on the seed.
+    pub unstable: Vec<UnstableItem>,
+}
+
+/// An item that gave one program different points for different seeds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct UnstableItem {
+    /// The item's id.
+    pub id: String,
+    /// The points for each of the document's `seeds`.
+    pub points: Vec<u32>,
 }
 
 /// The result of a variant, compared with the expectation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VariantOutcome {
-    /// A broken variant failed an item.
+    /// A broken variant failed an item with every seed.
     Caught,
     /// A broken variant failed no item, and the suite records no exception for it.
     Survived,
@@ -131,7 +142,7 @@ impl VariantOutcome {
 
 impl SuiteCheckDocument {
     /// Creates the document, and fills in each item's `catches` from `variants`. The caller sets
-    /// `seed`, `record` and `exhaustive`.
+    /// `seeds`, `record` and `exhaustive`.
     #[must_use]
     pub fn new(suite: &str, mut items: Vec<ItemCoverage>, variants: Vec<VariantResult>) -> Self {
         let with_outcome = |outcome| {
@@ -150,7 +161,7 @@ impl SuiteCheckDocument {
             schema: "splitbrain/suite-check/1",
             suite: suite.to_owned(),
             verdict: Verdict::merge(items.iter().map(|item| item.right).chain(verdicts)),
-            seed: String::new(),
+            seeds: Vec::new(),
             record: String::new(),
             exhaustive: false,
             survivors: survivors.collect(),

@@ -9,6 +9,7 @@ pub(crate) mod kafka;
 pub(crate) mod lin_tso;
 pub(crate) mod lww_kv;
 pub(crate) mod raft;
+mod restarts;
 #[cfg(test)]
 mod tests;
 pub(crate) mod txn;

@@ -84,8 +84,36 @@ impl Timing {
             recovery: round(options.recovery * scale.max(1.0)),
             ..options.clone()
         };
-        options.clone().overriding(&scaled, is_fixed)
+        let mut adapted = options.clone().overriding(&scaled, &is_fixed);
+        if !is_fixed("time_limit")
+            && let Some(text) = stretch_schedule(&adapted, scale)
+        {
+            adapted.workload_text = Some(text);
+        }
+        adapted
     }
+}
+
+/// Returns the scenario of `options` with the times of its faults and requests multiplied by
+/// `scale`, or `None` if it schedules nothing.
+fn stretch_schedule(options: &RunOptions, scale: f64) -> Option<String> {
+    let mut file: toml::Table = options.workload_text.as_ref()?.parse().ok()?;
+    let lists = file
+        .iter_mut()
+        .filter(|(key, _)| ["fault", "request"].contains(&key.as_str()));
+    let tables = lists.filter_map(|(_, it)| it.as_array_mut()).flatten();
+    let fields = tables.filter_map(toml::Value::as_table_mut).flatten();
+    let mut times = fields
+        .filter(|(key, _)| ["at_s", "for_s", "every_s"].contains(&key.as_str()))
+        .peekable();
+    times.peek()?;
+    for (_, time) in times {
+        *time = (time.clone().try_into::<f64>().ok()? * scale).into();
+    }
+    let own = file.entry("options").or_insert(toml::Table::new().into());
+    own.as_table_mut()?
+        .insert("time_limit".to_owned(), options.time_limit.into());
+    Some(file.to_string())
 }
 
 fn round_scale(scale: f64) -> f64 {

@@ -71,7 +71,7 @@ impl ProgressCheck {
 
     pub(super) fn new(scenario: &Scenario, options: &RunOptions) -> Self {
         Self {
-            required: scenario.workload.required_functions(),
+            required: scenario.required_functions(),
             problems: ProblemLog::new(ProblemCategory::Progress),
             is_answered: match scenario.adapter {
                 Some(_) => super::adapter::has_server_response,

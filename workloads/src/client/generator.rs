@@ -116,6 +116,20 @@ impl OpOutcome {
     }
 }
 
+/// The reason why a workload cannot send a scripted request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ScriptError {
+    /// The generator keeps state that a script would bypass.
+    #[error("this workload does not support [[request]] tables")]
+    Unsupported,
+    /// The type or the fields do not fit any operation.
+    #[error("the workload has no request with these fields (see `splitbrain explain WORKLOAD`)")]
+    UnknownRequest,
+    /// The checks identify a write by its vector clock.
+    #[error("the clocks of a key must be different, and must have the same length")]
+    AmbiguousClock,
+}
+
 /// Generates client operations and interprets their responses.
 ///
 /// Implementations must be deterministic state machines whose only source of randomness is the
@@ -144,6 +158,21 @@ pub trait Generator: Send {
     /// Returns a client's next operation in the main phase, or `None` if it has nothing to send
     /// right now.
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp>;
+
+    /// Returns the operation that sends a request of a script, in place of [`Generator::next`]. The
+    /// final phase then examines only the data of the script.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the workload cannot send the request. That must not depend on any response.
+    fn scripted_op(
+        &mut self,
+        process: ClientContext,
+        request: &Request,
+    ) -> Result<GeneratedOp, ScriptError> {
+        let _ = (process, request);
+        Err(ScriptError::Unsupported)
+    }
 
     /// Returns a client's operation for one round of the final phase, which starts after all faults
     /// are healed.

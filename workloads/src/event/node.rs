@@ -50,6 +50,13 @@ pub enum NodeEventKind {
     Problem(Box<ProblemEvent>),
     /// The engine evaluated a check of the scenario.
     Checked(Box<CheckEvent>),
+    /// A task sent one of the words in its `randomize` for the first time.
+    Randomized {
+        /// The word that the task sent.
+        word: String,
+        /// The word that the server received.
+        replacement: String,
+    },
     /// Some faults of the scenario never started.
     FaultsNotStarted {
         /// The number of these faults.
@@ -86,6 +93,9 @@ impl NodeEvent {
                 None => format!("Check passed: {}.", check.name),
                 Some(failure) => format!("Check failed: {} ({}).", check.name, failure.kind()),
             },
+            NodeEventKind::Randomized { word, replacement } => {
+                format!("sent {word:?}, which Splitbrain replaced with {replacement:?}")
+            }
             NodeEventKind::FaultsNotStarted {
                 count,
                 total,

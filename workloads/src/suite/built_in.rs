@@ -111,12 +111,12 @@ mod tests {
     }
 
     #[test]
-    fn task_suites_have_two_transcripts() {
+    fn task_suites_start_with_two_transcripts() {
         for name in ["counter", "lww-kv", "vector-kv", "anti-entropy"] {
             let suite = suites()
                 .find(|suite| suite.name == name)
                 .expect("the suite is built in");
-            let transcripts = suite.items.iter().filter_map(|item| match &item.kind {
+            let transcripts = suite.items[..2].iter().filter_map(|item| match &item.kind {
                 ItemKind::Transcript(case) => Some(case),
                 _ => None,
             });

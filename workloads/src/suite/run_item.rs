@@ -12,10 +12,12 @@ use crate::loader::scenarios::{ScenarioResolver, extend_scenario, nested, scenar
 use crate::rules::RawRule;
 use crate::syntax::toml_file::{TableCursor, TomlFile};
 use crate::workload::Workload;
-use crate::workload::scenario::{Client, RawCheck, RawFault, Redirect, Scenario, Scope};
+use crate::workload::scenario::{
+    Client, RawCheck, RawFault, RawRequest, Redirect, Scenario, Scope,
+};
 
 /// The tables that an item adds to its scenario.
-const SCENARIO_TABLES: [&str; 5] = ["fault", "check", "client", "call", "rule"];
+const SCENARIO_TABLES: [&str; 6] = ["request", "fault", "check", "client", "call", "rule"];
 
 /// The keys of an item that are neither options nor tables of its scenario.
 const ITEM_KEYS: [&str; 11] = [
@@ -46,6 +48,9 @@ pub(super) struct RawRun {
     /// The nodes that must keep completing requests during the scheduled faults.
     #[serde(default)]
     available: Vec<String>,
+    /// The requests to send instead of the random operations of the workload.
+    #[serde(default)]
+    request: Vec<RawRequest>,
     /// Faults to schedule, in addition to those of the scenario.
     #[serde(default)]
     fault: Vec<RawFault>,

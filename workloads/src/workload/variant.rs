@@ -31,8 +31,12 @@ pub enum Variant {
     RefuseRequests,
     /// Acknowledges every third update without applying it.
     DropUpdates,
+    /// Applies each update only when the next one arrives, and thus drops only the last.
+    DropLastUpdate,
     /// The last node drops every message that it sends to a peer.
     DropPeerMessages,
+    /// Never sends the same message to a peer twice, so a lost one is not retransmitted.
+    NoResend,
     /// Returns the previous result when a read is repeated.
     StaleReads,
     /// Starts in an empty directory after every restart.
@@ -78,6 +82,8 @@ impl Variant {
         match self {
             Self::RefuseRequests
             | Self::DropUpdates
+            | Self::DropLastUpdate
+            | Self::NoResend
             | Self::DropPeerMessages
             | Self::StaleReads
             | Self::ForgetOnRestart

@@ -191,11 +191,12 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
     }
 }
 
-/// Returns the note of a valid run. It joins the summaries of the `limits` check and of any check
+/// Returns the note of a valid run. It joins the summaries of the measurements and of any check
 /// that warns about a result which Maelstrom would accept.
 fn valid_run_note(run: &VerdictDocument) -> String {
     let checks = run.checks.iter().filter(|check| {
-        check.name == "limits" || check.stats.contains_key(workloads::MAELSTROM_PASSES)
+        ["limits", "bandwidth"].contains(&&*check.name)
+            || check.stats.contains_key(workloads::MAELSTROM_PASSES)
     });
     let summaries: Vec<&str> = checks.map(|check| &*check.summary).collect();
     summaries.join(" ")

@@ -56,10 +56,12 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
     let target = &baseline.target;
     let requests = affected_request_types(variant, target);
     let is_affected = match variant {
-        Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
-            !requests.is_empty()
-        }
+        Variant::RefuseRequests
+        | Variant::DropUpdates
+        | Variant::DropLastUpdate
+        | Variant::StaleReads => !requests.is_empty(),
         Variant::ForgetOnRestart => baseline.has_restart && baseline.writes_files,
+        Variant::NoResend => baseline.has_peer_messages && needs_retransmission(target),
         Variant::SingleNode | Variant::UseService => target.node_count() > 1,
         Variant::DropPeerMessages
         | Variant::SlowPeerMessages
@@ -82,6 +84,13 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
     Ok(target.request_with_program(config.wrap(program)?))
 }
 
+/// Returns whether nodes must accept updates that they cannot replicate until later.
+fn needs_retransmission(target: &MutationTarget) -> bool {
+    target
+        .workload
+        .is_some_and(|it| it.availability.under_faults)
+}
+
 /// Explains why a variant affects no item. Returns `NotApplicable` only if the workload or the
 /// baselines show that no additional item could detect the variant.
 fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
@@ -101,11 +110,17 @@ fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
             UntestedReason::CoverageGap("No item restarts the program.")
         }
         Variant::ForgetOnRestart => UntestedReason::NotApplicable("The program writes no files."),
-        Variant::DropUpdates if targets().all(|target| target.workload.is_some()) => {
+        Variant::DropUpdates | Variant::DropLastUpdate
+            if targets().all(|target| target.workload.is_some()) =>
+        {
             UntestedReason::NotApplicable("All of the workload's requests are read-only.")
         }
-        Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
-            UntestedReason::CoverageGap("No item sends a request.")
+        Variant::RefuseRequests
+        | Variant::DropUpdates
+        | Variant::DropLastUpdate
+        | Variant::StaleReads => UntestedReason::CoverageGap("No item sends a request."),
+        Variant::NoResend if !targets().any(needs_retransmission) => {
+            UntestedReason::NotApplicable("Requests may fail if a message is lost.")
         }
         _ if targets().any(|target| target.node_count() > 1) => {
             UntestedReason::NotApplicable("The program sends no messages to peers.")
@@ -129,7 +144,7 @@ fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<Stri
         Variant::RefuseRequests => updates,
         // Drop only the first update type. Otherwise a check of another operation could catch the
         // variant and hide a gap in the checks of this one.
-        Variant::DropUpdates => updates.into_iter().take(1).collect(),
+        Variant::DropUpdates | Variant::DropLastUpdate => updates.into_iter().take(1).collect(),
         Variant::StaleReads if reads.is_empty() => updates,
         Variant::StaleReads => reads.into_iter().take(1).collect(),
         _ => Vec::new(),

@@ -18,9 +18,10 @@ use std::path::Path;
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::document::VariantResult;
+use results::document::{UnstableItem, VariantResult};
+use workloads::random::Seed;
 
-use crate::batch::grade::{GradeObserver, GradeRequest, grade_item};
+use crate::batch::grade::{GradeObserver, GradeRequest};
 use crate::driver::cancellation::Cancellation;
 pub use derive::derive_mutant;
 use outcome::{Deviation, UntestedReason};
@@ -57,11 +58,13 @@ impl Mutant {
         &self,
         baselines: &[Baseline],
         dir: &Path,
+        seeds: &[Seed],
         is_quick: bool,
         observer: &mut dyn GradeObserver,
         stop: &mut Cancellation,
     ) -> Option<VariantResult> {
         let mut deviations: Vec<Deviation<'_>> = Vec::new();
+        let mut unstable = Vec::new();
         for (baseline, request) in baselines.iter().zip(&self.requests) {
             let target = &baseline.target;
             let exception = target.exception(&self.name);
@@ -75,7 +78,21 @@ impl Mutant {
             let Some(request) = request.as_ref().filter(|_| !(is_quick && is_decided)) else {
                 continue;
             };
-            let result = grade_item(&target.request_in_dir(dir, request), observer, stop).await?;
+            let mut results = target.grade(request, dir, seeds, observer, stop).await?;
+            let points = Vec::from_iter(results.iter().map(|it| it.points));
+            if points.iter().any(|it| *it != points[0]) {
+                unstable.push(UnstableItem {
+                    id: target.id.clone(),
+                    points,
+                });
+            }
+            // An item must pass a correct mutant, and catch a broken one, with every seed.
+            results.sort_by_key(|it| it.verdict);
+            let result = results.swap_remove(if self.is_correct {
+                results.len() - 1
+            } else {
+                0
+            });
             if result.verdict > baseline.result.verdict {
                 // An `unknown` verdict from complete runs costs points, so it counts as caught.
                 let is_complete = |run: &VerdictDocument| run.is_complete() && run.error.is_none();
@@ -96,6 +113,7 @@ impl Mutant {
         }
         let is_graded = self.requests.iter().any(Option::is_some);
         Some(VariantResult {
+            unstable,
             record: is_graded.then(|| dir.display().to_string()),
             ..outcome::classify(self, &deviations, self.common_exception(baselines))
         })

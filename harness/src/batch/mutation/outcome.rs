@@ -24,7 +24,7 @@ pub(super) enum UntestedReason {
     CoverageGap(&'static str),
 }
 
-/// Classifies a mutant by its deviations, and leaves the result's `record` unset. `exception` is
+/// Classifies a mutant by its deviations, and leaves `record` and `unstable` unset. `exception` is
 /// the result of `Mutant::common_exception`.
 pub(super) fn classify(
     mutant: &Mutant,
@@ -49,6 +49,7 @@ pub(super) fn classify(
             .unwrap_or_default()
             .to_owned(),
         record: None,
+        unstable: Vec::new(),
     };
     match (mutant.is_correct, mutant.untested) {
         (_, Some(UntestedReason::NotApplicable(reason)))

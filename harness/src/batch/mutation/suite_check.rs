@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use results::document::SuiteCheckDocument;
+use workloads::random::Seed;
 use workloads::{Bug, Variant};
 
 use super::reference::{ACK_ONLY_NODE, is_reference_bug, reference_program};
@@ -23,6 +24,8 @@ pub(crate) struct SuiteCheck<'a> {
     pub(crate) includes_bugs: bool,
     /// Whether to stop grading a mutant at its first failed item.
     pub(crate) fail_fast: bool,
+    /// The seeds with which every program is graded. Never empty.
+    pub(crate) seeds: Vec<Seed>,
     /// The directory of the results.
     pub(crate) dir: PathBuf,
 }
@@ -52,7 +55,7 @@ impl SuiteCheck<'_> {
         let mut baselines = Vec::new();
         for target in MutationTarget::split_request(&self.correct) {
             match target
-                .run_baseline(&self.dir.join("0"), progress, cancellation)
+                .run_baseline(&self.dir.join("0"), &self.seeds, progress, cancellation)
                 .await
             {
                 Some(baseline) => baselines.push(baseline),
@@ -62,7 +65,14 @@ impl SuiteCheck<'_> {
         let mut variants = Vec::new();
         for (number, mutant) in (1..).zip(self.collect_mutants(&baselines)?) {
             let dir = self.dir.join(number.to_string());
-            let checked = mutant.check(&baselines, &dir, self.fail_fast, progress, cancellation);
+            let checked = mutant.check(
+                &baselines,
+                &dir,
+                &self.seeds,
+                self.fail_fast,
+                progress,
+                cancellation,
+            );
             match checked.await {
                 Some(variant) => variants.push(variant),
                 None => return Ok(None),

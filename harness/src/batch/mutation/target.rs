@@ -1,5 +1,6 @@
 //! Splits a suite into single items, and records the correct program's baseline behavior in each.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -7,7 +8,8 @@ use protocol::Service;
 use results::document::{ItemCoverage, ItemResult};
 use results::run_dir::NODES_DIR;
 use workloads::event::NodeEventKind;
-use workloads::suite::{Item, ItemKind};
+use workloads::random::Seed;
+use workloads::suite::{Item, ItemKind, Seeds};
 use workloads::{Event, VariantTable, VariantTables, Workload, resolve_workload};
 
 use crate::batch::grade::{GradeObserver, GradeRequest, grade_item};
@@ -77,6 +79,7 @@ impl MutationTarget {
     pub async fn run_baseline(
         self,
         dir: &Path,
+        seeds: &[Seed],
         watcher: &mut dyn GradeObserver,
         stop: &mut Cancellation,
     ) -> Option<Baseline> {
@@ -85,12 +88,10 @@ impl MutationTarget {
             has_peer_messages: false,
             has_restart: false,
         };
-        let result = grade_item(
-            &self.request_in_dir(dir, &self.request),
-            &mut observer,
-            stop,
-        )
-        .await?;
+        let results = self
+            .grade(&self.request, dir, seeds, &mut observer, stop)
+            .await?;
+        let result = results.into_iter().min_by_key(|it| Reverse(it.verdict))?;
         let writes_files = result.runs.iter().any(|run| {
             let nodes = Path::new(&run.run_dir).join(NODES_DIR);
             run.nodes
@@ -134,12 +135,34 @@ impl MutationTarget {
         }
     }
 
-    /// Returns a copy of `request` that writes its results to this item's subdirectory of `dir`.
-    pub(super) fn request_in_dir(&self, dir: &Path, request: &GradeRequest) -> GradeRequest {
-        GradeRequest {
-            dir: dir.join(&self.request.dir),
-            ..request.clone()
+    /// Grades `request` with each seed, or only with the first if the item ignores the seed. The
+    /// results go to `dir`, or for a further seed to `dir/seed-N`. Returns `None` if
+    /// interrupted.
+    pub(super) async fn grade(
+        &self,
+        request: &GradeRequest,
+        dir: &Path,
+        seeds: &[Seed],
+        observer: &mut dyn GradeObserver,
+        stop: &mut Cancellation,
+    ) -> Option<Vec<ItemResult>> {
+        let uses_seed =
+            matches!(&self.item().kind, ItemKind::Run(run) if matches!(run.seeds, Seeds::Count(_)));
+        let mut results = Vec::new();
+        for &seed in seeds.iter().take(if uses_seed { usize::MAX } else { 1 }) {
+            let mut dir = dir.to_owned();
+            dir.extend(
+                (seed != seeds[0]).then(|| format!("seed-{}", results::seed::display(&seed))),
+            );
+            dir.push(&self.request.dir);
+            let request = GradeRequest {
+                dir,
+                seed,
+                ..request.clone()
+            };
+            results.push(grade_item(&request, observer, stop).await?);
         }
+        Some(results)
     }
 
     /// Returns the declared reason why the variant `name` may have the opposite of its usual result
@@ -181,7 +204,7 @@ fn contains_file(dir: &Path) -> bool {
     })
 }
 
-/// The result and the observed behavior of the correct program in one item.
+/// The worst result and the observed behavior of the correct program in one item.
 #[derive(Debug)]
 pub struct Baseline {
     pub(super) target: MutationTarget,

@@ -18,7 +18,6 @@ use crate::batch::mutation::suite_check::SuiteCheck;
 use crate::batch::mutation::wrapper;
 use crate::batch::store::result_dir;
 use crate::cli::flags::format::Format;
-use crate::cli::flags::program_args::random_seed;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, suite};
 use crate::run::ClockMode;
@@ -62,9 +61,13 @@ pub(crate) struct CheckSuiteArgs {
     #[arg(long)]
     fail_fast: bool,
 
-    /// Random seed, shared by all variants.
-    #[arg(long)]
-    seed: Option<Seed>,
+    /// First random seed.
+    #[arg(long, default_value = "1")]
+    seed: Seed,
+
+    /// Number of consecutive seeds with which each program is graded.
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = 1..=1000)]
+    seeds: i64,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -116,7 +119,7 @@ pub(crate) fn run_variant(variant: &VariantArgs) -> Result<Exit, FatalError> {
 /// Runs `splitbrain check-suite`.
 pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalError> {
     let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
-    let seed = args.seed.unwrap_or_else(random_seed);
+    let seed = args.seed;
     let request = |program: Option<Program>, dir| {
         let prepare = |program| crate::cli::program::prepare(program, &suite.name);
         let program = program.map(prepare).transpose()?;
@@ -142,6 +145,9 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalE
         variants: variants.filter(|it| args.is_selected(*it)).collect(),
         includes_bugs: !args.has_selection(),
         fail_fast: args.fail_fast,
+        seeds: (0..args.seeds)
+            .map(|n| Seed(seed.0.wrapping_add_signed(n)))
+            .collect(),
         dir: result_dir(None, &format!("check-{}", suite.name), seed)?,
     };
     let mut executor = Executor::new(&args.limits, None, *output)?;
@@ -150,7 +156,8 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalE
     let Some(mut document) = checked? else {
         return Ok(executor.signal_exit().unwrap_or(Exit::Interrupted));
     };
-    (document.seed, document.record) = (seed.to_string(), check.dir.display().to_string());
+    document.seeds = check.seeds.iter().map(results::seed::display).collect();
+    document.record = check.dir.display().to_string();
     document.exhaustive = !args.fail_fast && args.variant.is_empty();
     output.print(&match args.format {
         Format::Json => render::to_json(&document)?,

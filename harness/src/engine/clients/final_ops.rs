@@ -44,7 +44,7 @@ impl Clients {
     }
 
     /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to
-    /// serve reads and still never commit again.
+    /// serve reads and still never commit again. Replicas that must converge get only one round.
     fn next_final_op(
         &mut self,
         cx: &Context<'_>,
@@ -53,18 +53,35 @@ impl Clients {
         round: u32,
     ) -> Option<GeneratedOp> {
         let context = self.generator_context(cx, client);
-        match round.checked_sub(cx.plan.options.liveness.is_some().into()) {
+        let has_updates =
+            cx.plan.options.liveness.is_some() && !self.workload.converges_without_reads();
+        match round.checked_sub(has_updates.into()) {
             Some(round) => self.generator.next_final_op(pass, round, context),
-            None if client.0 >= cx.plan.layout.workload_nodes.len() => None,
-            None => {
-                self.follow_fork(cx);
-                let (random, required) = (
-                    &mut self.all[client.0].random.ops,
-                    self.workload.required_functions(),
-                );
-                let mut ops = (0..MAX_DRAWS).filter_map(|_| self.generator.next(context, random));
-                ops.find(|op| !op.is_read_only && required.iter().any(|it| it.f == op.f))
+            None => self.draw_update(cx, client),
+        }
+    }
+
+    /// Invokes one more update on each node.
+    pub(in crate::engine) fn invoke_updates(&mut self, cx: &mut Context<'_>, nodes: &[Node]) {
+        for client in self.ids() {
+            // Adding 0 to a counter would leave nothing to replicate.
+            let mut updates = (0..MAX_DRAWS).map_while(|_| self.draw_update(cx, client));
+            if let Some(op) = updates.find(|op| op.value != 0) {
+                self.invoke(cx, nodes, client, op, true);
             }
         }
+    }
+
+    /// Returns an update, if the client is one of those that do the final reads.
+    fn draw_update(&mut self, cx: &Context<'_>, client: ClientId) -> Option<GeneratedOp> {
+        cx.plan.layout.workload_nodes.get(client.0)?;
+        self.follow_fork(cx);
+        let (context, required) = (
+            self.generator_context(cx, client),
+            self.workload.required_functions(),
+        );
+        let random = &mut self.all[client.0].random.ops;
+        let mut ops = (0..MAX_DRAWS).filter_map(|_| self.generator.next(context, random));
+        ops.find(|op| !op.is_read_only && required.iter().any(|it| it.f == op.f))
     }
 }

@@ -5,6 +5,7 @@
 //! - `responses`: interprets the response, and starts a lease.
 //! - `field_encoding`: warns about the way in which a response is encoded.
 //! - `http`: the differences of the HTTP transport.
+//! - `scripted`: the operations of a scenario's `[[request]]` tables.
 //! - `final_ops`: the operations of the final phase.
 
 mod field_encoding;
@@ -12,6 +13,7 @@ mod final_ops;
 mod http;
 mod requests;
 mod responses;
+mod scripted;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -20,7 +22,7 @@ use checker::history::Invocation;
 use vtime::ConnectionId;
 use workloads::checks::has_server_response;
 use workloads::random::{RandomStream, Seed};
-use workloads::scenario::{ClientSpec, Role};
+use workloads::scenario::{ClientSpec, Role, Scenario, ScriptedRequest};
 use workloads::{
     ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, Workload,
 };
@@ -64,6 +66,8 @@ pub(super) struct Clients {
     all: Vec<Client>,
     workload: &'static Workload,
     generator: Box<dyn Generator>,
+    /// The remaining requests of each client, if the scenario has a script.
+    scripts: Option<Vec<VecDeque<ScriptedRequest>>>,
     history: OpRecorder,
     /// Number of operations invoked.
     op_count: u64,
@@ -150,7 +154,9 @@ impl Client {
 }
 
 impl Clients {
-    pub(super) fn new(plan: &Plan, workload: &'static Workload) -> Self {
+    pub(super) fn new(plan: &Plan, scenario: &Scenario) -> Self {
+        let workload = scenario.workload;
+        let scripts = scenario.script(&plan.layout, &plan.options, plan.seed);
         let mut generator = workload.generator(&RunSetup {
             options: &plan.options,
             node_ids: &plan.layout.workload_node_ids(),
@@ -167,6 +173,7 @@ impl Clients {
             all,
             workload,
             generator,
+            scripts: scripts.ok().filter(|_| scenario.is_scripted()),
             op_count: 0,
             unanswered_final_ops: 0,
             omitted_fields: field_encoding::OmittedFields::default(),
@@ -215,7 +222,11 @@ impl Clients {
 
     /// Schedules each client's first operation after a random delay.
     pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
-        if cx.plan.options.rate == 0.0 {
+        if self.scripts.is_some() {
+            return self
+                .ids()
+                .for_each(|client| self.schedule_scripted_op(cx, client));
+        } else if cx.plan.options.rate == 0.0 {
             return;
         }
         for client in self.ids() {
@@ -242,13 +253,17 @@ impl Clients {
 
     /// Returns whether a client can invoke an operation of the main phase now.
     pub(super) fn can_invoke(&self, cx: &Context<'_>, client: ClientId) -> bool {
-        // The main phase lasts longer while a task is running.
-        matches!(cx.phase, Phase::Main { end_ns } if cx.now_ns <= end_ns) && self.is_idle(client)
+        // The main phase lasts longer while a task or a script is running.
+        let is_due = |end_ns| cx.now_ns <= end_ns || self.scripts.is_some();
+        matches!(cx.phase, Phase::Main { end_ns } if is_due(end_ns)) && self.is_idle(client)
     }
 
     /// Generates and invokes a client's next main-phase operation. One that the plan skips still
     /// uses its time slot, so the other operations keep their timing.
     pub(super) fn invoke_next(&mut self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
+        if self.scripts.is_some() {
+            return self.invoke_scripted_op(cx, nodes, client);
+        }
         let (targets, number) = (
             &cx.plan.layout.clients[client.0].nodes,
             self.all[client.0].generated_ops,
@@ -281,7 +296,12 @@ impl Clients {
     fn schedule_next_op(&self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
         let (state, targets) = (&self.all[client.0], &cx.plan.layout.clients[client.0].nodes);
         let is_gone = |node: &usize| nodes[*node].role == Role::Node && nodes[*node].is_dead();
-        if cx.is_main_phase() && !targets.iter().all(is_gone) && state.lease_release.is_none() {
+        if self.scripts.is_some() {
+            self.schedule_scripted_op(cx, client);
+        } else if cx.is_main_phase()
+            && !targets.iter().all(is_gone)
+            && state.lease_release.is_none()
+        {
             cx.timers
                 .schedule(state.next_op_ns.max(cx.now_ns), Timer::Client(client));
         }

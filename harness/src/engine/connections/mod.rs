@@ -2,10 +2,12 @@
 //!
 //! - `http`: parses requests and responses in transit.
 //! - `traffic`: records what crosses a connection as messages.
+//! - `substitution`: replaces words in the traffic of a task.
 //! - `requests`: sends the requests of clients and of a scenario's checks.
 
 mod http;
 mod requests;
+mod substitution;
 mod traffic;
 
 use core::net::{IpAddr, SocketAddr};
@@ -14,14 +16,16 @@ use std::collections::{BTreeMap, VecDeque};
 
 use vtime::{ConnectError, ConnectionId, End, Side, SocketCommand, SocketEvent};
 use workloads::event::DropReason;
-use workloads::scenario::{Layout, ipv4_address, ipv6_address};
+use workloads::scenario::{Layout, Scenario, ipv4_address, ipv6_address};
 
 use super::context::Context;
 use super::node_state::Node;
 use super::router::Router;
 use super::router::streams::{Effect, Route, Step, Streams};
 use super::{Output, Timer};
+use crate::plan::Plan;
 pub(super) use requests::{HttpFailure, HttpResult, PartialResponse, Requester};
+use substitution::Substitutions;
 use traffic::Traffic;
 
 /// Something that the engine must pass on to another part.
@@ -48,6 +52,7 @@ pub(super) struct Connections {
     own_count: u64,
     events: VecDeque<ConnectionEvent>,
     counts: TrafficCounts,
+    substitutions: Substitutions,
 }
 
 struct Connection {
@@ -69,6 +74,13 @@ enum Party {
 }
 
 impl Connections {
+    pub(super) fn new(plan: &Plan, scenario: &Scenario) -> Self {
+        Self {
+            substitutions: Substitutions::new(plan, scenario),
+            ..Self::default()
+        }
+    }
+
     /// Returns the totals of the traffic so far.
     pub(super) fn counts(&self) -> TrafficCounts {
         self.counts
@@ -121,8 +133,21 @@ impl Connections {
                     .on_refused(&mut step(cx, router), id, DropReason::ConnectionRefused);
             }
             SocketEvent::Data(end, bytes) => {
-                self.record_sent(cx, end, &bytes);
-                self.streams.send(&mut step(cx, router), end, bytes);
+                let client = self.table.get(&end.connection).map(|it| it.route[0]);
+                let rewritten =
+                    client.and_then(|it| self.substitutions.apply(cx, it, end.side, &bytes));
+                let forwarded = rewritten.map_or_else(|| bytes.clone(), Into::into);
+                // The journal has the bytes as the server sees them.
+                self.record_sent(
+                    cx,
+                    end,
+                    if end.side == Side::Client {
+                        &forwarded
+                    } else {
+                        &bytes
+                    },
+                );
+                self.streams.send(&mut step(cx, router), end, forwarded);
             }
             SocketEvent::Eof(end) => {
                 self.record_eof(cx, end);

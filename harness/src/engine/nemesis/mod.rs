@@ -152,7 +152,7 @@ impl<'a> Nemesis<'a> {
                 Trigger::Boot => schedule_end(cx, id),
                 Trigger::Sync { timeout_ns, .. } => self.await_sync(cx, id, timeout_ns),
                 Trigger::Message(_) => cx.schedule_in(fault.begin_ns, Timer::TriggerArmed(id)),
-                Trigger::After(_) | Trigger::Recovery { .. } => {}
+                Trigger::After(_) | Trigger::Task(_) | Trigger::Recovery { .. } => {}
             }
         }
     }
@@ -166,6 +166,21 @@ impl<'a> Nemesis<'a> {
         let stops = healed.copied().map(NemesisAction::Stop);
         stops
             .chain(last.map(|(id, _)| NemesisAction::Start(id)))
+            .collect()
+    }
+
+    /// Heals the faults of the task that has ended, and starts those of the `next` one.
+    pub(super) fn on_task_change(&self, next: Option<usize>) -> Vec<NemesisAction> {
+        let ended = (self.active.iter()).filter(|id| self.fault(**id).until == Until::TaskEnds);
+        let due = next.into_iter().flat_map(|task| {
+            self.planned()
+                .filter(move |(_, it)| it.trigger == Trigger::Task(task))
+        });
+        let starts = due.map(|(id, _)| NemesisAction::Start(id));
+        ended
+            .copied()
+            .map(NemesisAction::Stop)
+            .chain(starts)
             .collect()
     }
 

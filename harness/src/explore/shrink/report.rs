@@ -32,11 +32,13 @@ fn format_remaining_faults(plan: &Plan) -> String {
             Trigger::Sync { number, .. } if f.begin_ns == 0 => format!("sync {number}"),
             Trigger::Sync { number, .. } => format!("sync {number} after {}", seconds(f.begin_ns)),
             Trigger::Message(_) => format!("a rare message after {}", seconds(f.begin_ns)),
+            Trigger::Task(_) => "the start of a task".to_owned(),
             Trigger::Recovery { .. } => "the final phase".to_owned(),
             Trigger::Boot | Trigger::MainPhase => seconds(f.begin_ns),
         };
         let end = match &f.until {
             Until::After(it) => format!("after {}", pluralize(it.count, "response")),
+            Until::TaskEnds => "its end".to_owned(),
             Until::RunEnds => "the end".to_owned(),
             Until::Elapsed if matches!(f.trigger, Trigger::After(_)) => {
                 format!("{} later", seconds(f.end_ns))

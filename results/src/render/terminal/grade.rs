@@ -122,9 +122,19 @@ fn render_cause_section(n: usize, cause: &ItemGroup<'_>, style: Style) -> String
         n => format!("{n} items"),
     };
     let lost: u32 = cause.iter().map(|item| item.max_points - item.points).sum();
-    let title = format!("{}. {} lost: {}", n + 1, pluralize(lost, "point"), items);
     let item = cause[0];
-    let head = render_heading(&title, style) + &format_paragraph(&item.note, 0, style.columns());
+    let fate = if item.verdict == Verdict::Unknown {
+        "undecided"
+    } else {
+        "lost"
+    };
+    let title = format!("{}. {} {fate}: {items}", n + 1, pluralize(lost, "point"));
+    let mut head = render_heading(&title, style);
+    // A difference from a transcript does not say which requirement it violates.
+    if !item.kind.is_empty() && item.title != item.id {
+        head += &format_paragraph(&format!("Test: {}", item.title), 0, style.columns());
+    }
+    head += &format_paragraph(&item.note, 0, style.columns());
     if n >= MAX_DETAILED_CAUSES {
         return head;
     }

@@ -26,13 +26,48 @@ pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
         .map(|line| wrap_to_terminal(line, style))
         .collect();
     let run_line = footer_line("Run:", &check.record, style);
-    join_sections(vec![grid.render(style, 0), findings, run_line])
+    join_sections(vec![
+        grid.render(style, 0),
+        render_stability(check, style),
+        findings,
+        run_line,
+    ])
+}
+
+/// Renders a row for each item and variant whose points depend on the seed.
+fn render_stability(check: &SuiteCheckDocument, style: Style) -> String {
+    let [first, .., last] = &check.seeds[..] else {
+        return String::new();
+    };
+    let seeds = format!("seeds {first} to {last}");
+    if check.variants.iter().all(|it| it.unstable.is_empty()) {
+        return format!("Stable: no variant's points varied with {seeds}.\n");
+    }
+    let mut grid = Grid::new(&["unstable item", "variant", &format!("points with {seeds}")]);
+    for item in &check.items {
+        for variant in &check.variants {
+            for unstable in variant.unstable.iter().filter(|it| it.id == item.id) {
+                let points = Vec::from_iter(unstable.points.iter().map(u32::to_string));
+                grid.push(vec![
+                    item.id.as_str().into(),
+                    variant.name.as_str().into(),
+                    points.join(" ").into(),
+                ]);
+            }
+        }
+    }
+    let advice = "Warning: these points depend on luck. Script the decisive situation with \
+                  [[item.fault]] and [[item.request]], or list the item's `seeds`.";
+    join_sections(vec![grid.render(style, 0), wrap_to_terminal(advice, style)])
 }
 
 fn details(variant: &VariantResult) -> String {
     let items = variant.items.join(", ");
     match variant.outcome {
         VariantOutcome::Caught => items,
+        VariantOutcome::Survived if !variant.unstable.is_empty() => {
+            "No item catches it with every seed.".to_owned()
+        }
         _ if items.is_empty() => variant.reason.clone(),
         _ => format!("{items}: {}", variant.reason),
     }

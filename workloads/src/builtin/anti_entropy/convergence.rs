@@ -9,6 +9,7 @@ use checker::{ModelKind, canonical_json};
 
 use super::tracker::{SetTracker, parse_elements};
 use crate::builtin::final_state::{FinalState, Findings, Version};
+use crate::client::generator::RunSetup;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
@@ -20,6 +21,7 @@ const KEY: &str = "";
 pub(super) struct ConvergenceCheck {
     state: FinalState<u64>,
     tracker: SetTracker,
+    compares_digests: bool,
     /// The last final digest request of each node.
     digests: BTreeMap<String, Operation>,
     /// Nodes that did not acknowledge the last request that pushed elements to them.
@@ -35,9 +37,10 @@ impl Version for u64 {
 }
 
 impl ConvergenceCheck {
-    pub(super) fn new(nodes: &[String]) -> Self {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
         Self {
-            state: FinalState::new(nodes),
+            state: FinalState::new(setup.final_read_nodes()),
+            compares_digests: setup.options.is_check_enabled("digest"),
             tracker: SetTracker::default(),
             digests: BTreeMap::new(),
             unmerged: BTreeSet::new(),
@@ -71,7 +74,7 @@ impl ConvergenceCheck {
         let mut findings = Findings::default();
         self.state.check(KEY, |e| (*e).into(), &mut findings);
         let mut reads = self.state.reads(KEY);
-        if let Some((first, set)) = reads.next() {
+        if let Some((first, set)) = reads.next().filter(|_| self.compares_digests) {
             let equal = reads.filter(|(_, other)| other == set);
             let mismatches = equal.filter_map(|(op, _)| self.find_digest_mismatch(first, op));
             findings.anomalies.extend(mismatches);
@@ -124,7 +127,7 @@ impl Monitor for ConvergenceCheck {
     fn finish(&mut self) -> CheckResult {
         let elements = self.tracker.acknowledged.len();
         let pass_summary = format!(
-            "All nodes converged on the same digest and kept every acknowledged element \
+            "All nodes converged on the same set and kept every acknowledged element \
              ({elements} in total)."
         );
         self.check()

@@ -107,8 +107,11 @@ impl DigestCheck {
                         must hold the union of both sets.";
             (AnomalyKind::MissingUnion, hint)
         } else if count < min {
-            let hint = "Acknowledged elements are missing. To survive a crash, a node must save \
-                its data in its working directory.";
+            let hint = self
+                .tracker
+                .restarts
+                .hint(node)
+                .unwrap_or("Acknowledged elements are missing.");
             (AnomalyKind::WrongCount, hint)
         } else {
             let hint = "An element that arrives twice must be counted only once.";

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use protocol::{Expected, Reply, Request, number};
 use serde_json::{Map, Value, json};
 
-use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
+use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::rounds::{ClientQueues, RoundScheduler};
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
@@ -48,6 +48,8 @@ pub(super) struct AntiEntropyGenerator {
     /// Whether the operations from `collision_probes` were sent. They follow the first pass in
     /// which all nodes list equal sets.
     has_probed: bool,
+    /// Whether the clients follow a script. The final phase then does not test the digests.
+    is_scripted: bool,
     /// The latest responses of each node in the current pass of final operations, by node index.
     final_states: BTreeMap<usize, FinalState>,
 }
@@ -85,6 +87,7 @@ impl AntiEntropyGenerator {
             nodes_communicate: false,
             in_final_phase: false,
             has_probed: false,
+            is_scripted: false,
             final_states: BTreeMap::new(),
         }
     }
@@ -156,6 +159,7 @@ impl AntiEntropyGenerator {
                     .collect(),
             ),
             2 => Some(everyone(FinalOp::Digest)),
+            3 | 5 if self.is_scripted => Some(ClientQueues::new()),
             3 => {
                 let next = |n: usize| (n + 1) % self.reader_count().max(1);
                 let compare = |n| [FinalOp::Compare(next(n))].into();
@@ -255,6 +259,25 @@ impl Generator for AntiEntropyGenerator {
             46..66 => digest_op(),
             _ => self.generate_sync(process, random),
         })
+    }
+
+    fn scripted_op(
+        &mut self,
+        _: ClientContext,
+        request: &Request,
+    ) -> Result<GeneratedOp, ScriptError> {
+        self.is_scripted = true;
+        let field = |name| request.body.get(name).unwrap_or(&Value::Null);
+        let list =
+            serde_json::from_value::<Option<BTreeSet<u64>>>(field("remote_messages").clone());
+        match (field("type").as_str(), field("message").as_u64(), list) {
+            (Some("broadcast"), Some(element), _) => Ok(broadcast_op(element)),
+            (Some("digest"), ..) => Ok(digest_op()),
+            (Some("digest_sync"), _, Ok(list)) => {
+                Ok(sync_op(field("remote_digest"), list.as_ref()))
+            }
+            _ => Err(ScriptError::UnknownRequest),
+        }
     }
 
     fn next_final_op(

@@ -1,6 +1,7 @@
 //! The `anti-entropy` workload, in which replicas compare digests of their sets before they
 //! transfer any elements.
 
+mod bandwidth;
 mod convergence;
 mod digest_check;
 mod digests;
@@ -8,7 +9,6 @@ mod elements;
 mod generator;
 mod sync_check;
 mod tracker;
-mod traffic;
 
 use crate::client::generator::GeneratorFactory;
 use crate::monitor::MonitorFactory;
@@ -21,8 +21,14 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("anti-entropy/sync", |_| {
         Box::<sync_check::SyncCheck>::default()
     }),
+    ("anti-entropy/transferred", |_| {
+        Box::new(sync_check::SyncCheck::for_counts())
+    }),
+    ("anti-entropy/bandwidth", |setup| {
+        Box::new(bandwidth::BandwidthCheck::new(setup.node_ids.len()))
+    }),
     ("anti-entropy/convergence", |setup| {
-        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
+        Box::new(convergence::ConvergenceCheck::new(setup))
     }),
 ];
 

@@ -1,5 +1,6 @@
 //! The `sync` check. A sync must report correctly whether the digests match, list all local
-//! elements, count those that the remote side lacks, and merge the remote elements.
+//! elements, and merge the remote elements. The `transferred` check is separate, because the task
+//! text does not say which elements that field counts.
 
 use checker::canonical_json;
 use checker::formatting::pluralize;
@@ -11,7 +12,6 @@ use serde_json::Value;
 use super::digests::{DigestIndex, ObservedDigest};
 use super::elements::BitSet;
 use super::tracker::{SetBounds, SetTracker, parse_elements};
-use super::traffic::TrafficStats;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
@@ -20,7 +20,8 @@ use crate::monitor::Monitor;
 pub(super) struct SyncCheck {
     tracker: SetTracker,
     digests: DigestIndex,
-    traffic: TrafficStats,
+    /// Whether this is the `transferred` check.
+    checks_counts: bool,
     anomalies: AnomalyCollector,
     match_count: u64,
     mismatch_count: u64,
@@ -35,6 +36,14 @@ struct LocalMessages {
 }
 
 impl SyncCheck {
+    /// Returns the `transferred` check.
+    pub(super) fn for_counts() -> Self {
+        Self {
+            checks_counts: true,
+            ..Self::default()
+        }
+    }
+
     fn on_digest(&mut self, op: &Operation, bounds: &SetBounds) {
         let Some(count) = op.completion.value.get("count").and_then(number::to_u64) else {
             return;
@@ -48,14 +57,14 @@ impl SyncCheck {
     }
 
     fn on_sync(&mut self, op: &Operation, bounds: &SetBounds) {
-        self.traffic.on_sync(op, bounds, &self.tracker.interner);
         let matched = op.completion.value.get("match") == Some(&Value::Bool(true));
-        let anomaly = if matched {
-            self.match_count += 1;
-            self.check_match(op, bounds)
-        } else {
-            self.mismatch_count += 1;
-            self.check_mismatch(op, bounds)
+        self.match_count += u64::from(matched);
+        self.mismatch_count += u64::from(!matched);
+        let anomaly = match (self.checks_counts, matched) {
+            (false, true) => self.check_match(op, bounds),
+            (false, false) => self.check_mismatch(op, bounds),
+            (true, true) => None,
+            (true, false) => self.check_transferred(op, bounds, self.local_messages(op).as_ref()),
         };
         self.anomalies.extend(anomaly);
     }
@@ -123,11 +132,7 @@ impl SyncCheck {
                 observed.op,
             ));
         }
-        let list = self.local_messages(op);
-        let wrong_list = list
-            .as_ref()
-            .and_then(|list| self.check_list(op, bounds, list));
-        wrong_list.or_else(|| self.check_transferred(op, bounds, list.as_ref()))
+        self.check_list(op, bounds, &self.local_messages(op)?)
     }
 
     fn local_messages(&self, op: &Operation) -> Option<LocalMessages> {
@@ -196,8 +201,11 @@ impl SyncCheck {
                 sync, the node must hold the union of both sets.";
             (AnomalyKind::MissingUnion, hint)
         } else {
-            let hint = "Acknowledged elements must not be lost. To survive a crash, a node must \
-                save its data in its working directory.";
+            let hint = self
+                .tracker
+                .restarts
+                .hint(node)
+                .unwrap_or("Acknowledged elements must not be lost.");
             (AnomalyKind::LostElement, hint)
         };
         let summary = format!(
@@ -265,11 +273,14 @@ fn with_op_index(mut anomaly: Anomaly, op: u64) -> Anomaly {
 
 impl Monitor for SyncCheck {
     fn name(&self) -> &'static str {
-        "sync"
+        if self.checks_counts {
+            "transferred"
+        } else {
+            "sync"
+        }
     }
 
     fn on_event(&mut self, event: &Event) {
-        self.traffic.on_event(event);
         let bounds = self.tracker.on_event(event);
         let (Event::Complete(op), Some(bounds)) = (event, bounds) else {
             return;
@@ -283,19 +294,23 @@ impl Monitor for SyncCheck {
 
     fn finish(&mut self) -> CheckResult {
         let pass_summary = format!(
-            "Every sync returned a correct response ({}, {} with matching digests).",
+            "Every sync returned a correct {} ({}, {} with matching digests).",
+            if self.checks_counts {
+                "count"
+            } else {
+                "response"
+            },
             pluralize(self.match_count + self.mismatch_count, "sync"),
             self.match_count
         );
         let anomalies = std::mem::take(&mut self.anomalies);
-        let result = anomalies
+        anomalies
             .into_result(self.name(), &pass_summary)
             .require_coverage(
                 self.match_count + self.mismatch_count,
                 "no digest_sync succeeded",
             )
             .with_stat("syncs_with_match", self.match_count)
-            .with_stat("syncs_with_difference", self.mismatch_count);
-        self.traffic.add_stats(result)
+            .with_stat("syncs_with_difference", self.mismatch_count)
     }
 }

@@ -7,6 +7,7 @@ use protocol::number;
 use serde_json::Value;
 
 use super::elements::{BitSet, ElementInterner};
+use crate::builtin::restarts::Restarts;
 use crate::event::Event;
 
 /// Bounds on a node's set during an operation. The node had all of `certain` at the invocation, and
@@ -50,13 +51,14 @@ impl SetBounds {
 pub(super) struct SetTracker {
     pub(super) interner: ElementInterner,
     /// All elements that clients have sent to any node.
-    attempted: BitSet,
+    pub(super) attempted: BitSet,
     /// All elements that some node has acknowledged.
     pub(super) acknowledged: BitSet,
     nodes: BTreeMap<String, NodeSets>,
     /// For each process, the lower bound at the invocation of its pending operation.
     pending: BTreeMap<u64, BitSet>,
-    nodes_communicate: bool,
+    pub(super) nodes_communicate: bool,
+    pub(super) restarts: Restarts,
 }
 
 #[derive(Debug, Default)]
@@ -85,7 +87,7 @@ impl SetTracker {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => return Some(self.on_complete(op)),
             Event::Message(message) => self.nodes_communicate |= message.is_internal,
-            Event::Fault(_) | Event::Node(_) => {}
+            Event::Fault(_) | Event::Node(_) => self.restarts.on_event(event),
         }
         None
     }

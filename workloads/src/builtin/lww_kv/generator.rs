@@ -1,7 +1,7 @@
 //! Generates `lww-kv` operations. Clients write, read, and relay entries between nodes through
 //! merges.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::OpError;
 use protocol::{Expected, Reply, Request, Shape, number};
@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 use super::entry::{Entry, Timestamp};
 use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
 use super::pool::EntryPool;
-use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
+use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::rounds::{ClientQueues, RoundScheduler};
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
@@ -28,6 +28,8 @@ pub(super) struct LwwKvGenerator {
     node_count: usize,
     client_count: usize,
     keys: Keys,
+    /// The keys of a script, which replace `keys`.
+    scripted_keys: BTreeSet<String>,
     /// Number of operations generated for each client slot.
     op_counts: Vec<u64>,
     values: ValueGenerator,
@@ -57,6 +59,7 @@ impl LwwKvGenerator {
             node_count: setup.node_ids.len(),
             client_count,
             keys: Keys::new(setup.options.key_count),
+            scripted_keys: BTreeSet::new(),
             op_counts: vec![0; client_count],
             values: ValueGenerator::new(client_count),
             pool: EntryPool::default(),
@@ -175,7 +178,7 @@ impl LwwKvGenerator {
     fn next_phase(&mut self, pass: u32, phase: u32) -> Option<ClientQueues<FinalOp>> {
         let nodes = 0..self.node_count.min(self.client_count);
         match phase {
-            0 if pass == 0 => Some(
+            0 if pass == 0 && self.scripted_keys.is_empty() => Some(
                 nodes
                     .map(|node| self.simultaneous_tie_merge(node))
                     .collect(),
@@ -206,15 +209,20 @@ impl LwwKvGenerator {
         merge.into_iter().collect()
     }
 
+    fn final_keys(&self) -> impl Iterator<Item = &String> {
+        let drawn = self.keys.all().filter(|_| self.scripted_keys.is_empty());
+        drawn.chain(&self.scripted_keys)
+    }
+
     fn read_all<C: FromIterator<FinalOp>>(&self) -> C {
-        self.keys.all().cloned().map(FinalOp::Read).collect()
+        self.final_keys().cloned().map(FinalOp::Read).collect()
     }
 
     /// Returns the merges that give `node` all the newest entries that it did not return. Tied
     /// entries need separate merges, because a merge has one entry per key.
     fn catch_up_merges<C: FromIterator<FinalOp>>(&self, node: usize) -> C {
         let mut merges: Vec<Map<String, Value>> = Vec::new();
-        for key in self.keys.all() {
+        for key in self.final_keys() {
             let current = self
                 .final_reads
                 .get(&(node, key.clone()))
@@ -249,6 +257,28 @@ impl Generator for LwwKvGenerator {
             generated
                 .unwrap_or_else(|| write_op(&key, &self.values.next_string(process.slot, &key))),
         )
+    }
+
+    fn scripted_op(
+        &mut self,
+        _: ClientContext,
+        request: &Request,
+    ) -> Result<GeneratedOp, ScriptError> {
+        let field = |name| request.body.get(name).unwrap_or(&Value::Null);
+        let is_entry = |it: &Value| it.as_object().and_then(Entry::from_fields).is_some();
+        let entries = field("entries")
+            .as_object()
+            .filter(|it| it.values().all(is_entry));
+        let [kind, key, value] = ["type", "key", "value"].map(|name| field(name).as_str());
+        self.scripted_keys.extend(key.map(str::to_owned));
+        self.scripted_keys
+            .extend(entries.into_iter().flat_map(Map::keys).cloned());
+        match (kind, key, value, entries) {
+            (Some("write"), Some(key), Some(value), _) => Ok(write_op(key, value)),
+            (Some("kv_read"), Some(key), ..) => Ok(read_op(key)),
+            (Some("kv_merge"), .., Some(entries)) => Ok(merge_op(entries.clone())),
+            _ => Err(ScriptError::UnknownRequest),
+        }
     }
 
     fn next_final_op(

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::entry::{Entry, Timestamp};
 use super::overwrites::OverwriteChecker;
 use super::write_tracker::{LowerBound, WriteTracker, op_key, response_entry};
+use crate::builtin::restarts::Restarts;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
@@ -21,6 +22,7 @@ const KEY_DOES_NOT_EXIST: i64 = 20;
 #[derive(Debug, Default)]
 pub(super) struct RegisterCheck {
     tracker: WriteTracker,
+    restarts: Restarts,
     /// The check that later writes win. `None` if clocks are skewed, because a later write may then
     /// lose.
     overwrites: Option<OverwriteChecker>,
@@ -37,7 +39,7 @@ impl Monitor for RegisterCheck {
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),
-            _ => {}
+            _ => self.restarts.on_event(event),
         }
         let overwrites = self.overwrites.as_mut();
         self.anomalies
@@ -104,15 +106,65 @@ impl RegisterCheck {
         }
         self.tracker.raise_lower_bound(op, key, &entry);
         let bound = bound.filter(|floor| entry.ts < floor.ts)?;
-        let merged = self.tracker.is_from_merge(&op.invocation.node, key, &entry);
-        Some(stale_read_anomaly(op, &entry, bound, merged))
+        let kind = match self.tracker.is_from_merge(&op.invocation.node, key, &entry) {
+            true => AnomalyKind::BackwardsMerge,
+            false => AnomalyKind::LostWrite,
+        };
+        Some(self.lost_entry_anomaly(kind, op, Some(&entry), bound))
+    }
+
+    /// Reports a read that `returned` an older entry than its node had acknowledged, or none.
+    fn lost_entry_anomaly(
+        &self,
+        kind: AnomalyKind,
+        op: &Operation,
+        returned: Option<&Entry>,
+        bound: &LowerBound,
+    ) -> Anomaly {
+        let (node, is_merged) = (&op.invocation.node, bound.f == "kv_merge");
+        let hint = self.restarts.hint(node).unwrap_or(match returned {
+            None if is_merged => {
+                "The merged entry was not stored, or was removed. Apply every entry of a merge."
+            }
+            Some(_) if is_merged => {
+                "The merged entry was not stored, or an older one replaced it. For each key of a \
+                 merge, keep the entry with the higher timestamp."
+            }
+            None => "Return error 20 only for a key that was never stored.",
+            Some(_) if kind == AnomalyKind::BackwardsMerge => {
+                "A merge must keep the entry with the higher timestamp."
+            }
+            Some(_) if self.overwrites.is_none() => {
+                "A write needs a higher timestamp than the entry it replaces, even if the clock \
+                 jumps back."
+            }
+            Some(_) => "Never replace an entry with an older one.",
+        });
+        let summary = format!(
+            "{} on key {:?}: kv_read on {node} returned {}, but op {} ({}) {} {} (ts {}). {hint}",
+            returned.map_or("Lost write", |_| "Stale read"),
+            op_key(&op.invocation),
+            returned.map_or("error 20".to_owned(), Entry::to_string),
+            bound.op + 1,
+            bound.f,
+            if is_merged {
+                "gave the node"
+            } else {
+                "showed that the node already had"
+            },
+            bound.value,
+            bound.ts,
+        );
+        let mut anomaly = Anomaly::new(kind, summary).with_op(op);
+        anomaly.ops.push(bound.op);
+        anomaly
     }
 
     fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
         let code = op.completion.error.as_ref()?.code?;
         if code == KEY_DOES_NOT_EXIST {
-            return bound.map(|floor| lost_key_anomaly(op, floor));
+            return bound.map(|it| self.lost_entry_anomaly(AnomalyKind::LostWrite, op, None, it));
         }
         let wrong =
             !UNAVAILABLE_CODES.contains(&code) && self.tracker.register_mut(key).is_unwritten();
@@ -182,53 +234,4 @@ fn invalid_read_anomaly(
             anomaly
         }
     }
-}
-
-/// Reports a read that returned an older entry than its node already had.
-fn stale_read_anomaly(op: &Operation, entry: &Entry, bound: &LowerBound, merged: bool) -> Anomaly {
-    let description = format!(
-        "Stale read on key {:?}: kv_read on {} returned {entry}, but op {} ({}) showed that the \
-         node already had {} (ts {}).",
-        op_key(&op.invocation),
-        op.invocation.node,
-        bound.op + 1,
-        bound.f,
-        bound.value,
-        bound.ts,
-    );
-    let (kind, hint) = if merged {
-        let hint = "A merge must keep the entry with the higher timestamp.";
-        (AnomalyKind::BackwardsMerge, hint)
-    } else {
-        let hint = "Never replace an entry with an older one. A write needs a higher timestamp \
-                   than the entry it replaces, even if the clock jumps back. To survive a crash, a \
-                   node must save its data in its working directory.";
-        (AnomalyKind::LostWrite, hint)
-    };
-    let summary = format!("{description} {hint}");
-    with_bound_op(Anomaly::new(kind, summary).with_op(op), bound)
-}
-
-/// Reports a read that returned error 20 (key does not exist) for a key that its node already had.
-fn lost_key_anomaly(op: &Operation, bound: &LowerBound) -> Anomaly {
-    let summary = format!(
-        "Lost write on key {:?}: kv_read on {} returned error 20, but op {} ({}) showed that the \
-         node already had {} (ts {}). To survive a crash, a node must save its data in its working \
-         directory.",
-        op_key(&op.invocation),
-        op.invocation.node,
-        bound.op + 1,
-        bound.f,
-        bound.value,
-        bound.ts,
-    );
-    with_bound_op(
-        Anomaly::new(AnomalyKind::LostWrite, summary).with_op(op),
-        bound,
-    )
-}
-
-fn with_bound_op(mut anomaly: Anomaly, bound: &LowerBound) -> Anomaly {
-    anomaly.ops.push(bound.op);
-    anomaly
 }

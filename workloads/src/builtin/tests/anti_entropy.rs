@@ -58,6 +58,10 @@ fn sync_lists_the_local_set_and_counts_the_elements_that_the_other_side_lacks() 
             "n0 digest_sync {{remote_digest='e', remote_messages=[2, 3, 4]}} -> \
              {{match=false, local_messages=[{listed}], transferred={transferred}}}"
         );
-        assert_outcomes("anti-entropy/sync", PREFIX, &[(&script, expected)]);
+        let check = match expected {
+            Fail(WrongTransferred) => "anti-entropy/transferred",
+            _ => "anti-entropy/sync",
+        };
+        assert_outcomes(check, PREFIX, &[(&script, expected)]);
     }
 }

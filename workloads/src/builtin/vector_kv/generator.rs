@@ -10,19 +10,36 @@ use serde_json::{Value, json};
 
 use super::clocks::ClockGenerator;
 use super::keys::{KeySpace, KeyState, is_shared};
+use super::siblings::RESOLVE_CHECK;
 use super::wire::{Sibling, is_rejection_code};
 use crate::client::generator::{
-    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, default_interpret_response,
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
+    default_interpret_response,
 };
 use crate::client::rounds::{ClientQueues, RoundScheduler};
 use crate::client::values::ValueGenerator;
 use crate::random::{RandomStream, Seed};
+
+/// Parts of the statuses that reject a put. The specification does not name one.
+const REJECTIONS: [&str; 7] = [
+    "stale",
+    "reject",
+    "ignore",
+    "discard",
+    "outdated",
+    "obsolete",
+    "dominated",
+];
 
 /// The operation generator for `vector-kv`.
 pub(super) struct VectorKvGenerator {
     nodes: usize,
     clients: usize,
     keys: KeySpace,
+    /// The keys of a script, each with the clocks of its writes.
+    scripted_clocks: BTreeMap<String, Vec<VectorClock>>,
+    /// Whether some resolves dominate only one of the siblings.
+    has_partial_resolves: bool,
     key_states: BTreeMap<String, KeyState>,
     slots: Vec<ClientState>,
     values: ValueGenerator,
@@ -58,6 +75,8 @@ impl VectorKvGenerator {
             nodes,
             clients,
             keys: KeySpace::new(clients, nodes),
+            scripted_clocks: BTreeMap::new(),
+            has_partial_resolves: setup.options.is_check_enabled(RESOLVE_CHECK),
             key_states: BTreeMap::new(),
             slots: (0..clients).map(|_| ClientState::default()).collect(),
             values: ValueGenerator::new(clients),
@@ -109,7 +128,7 @@ impl VectorKvGenerator {
         let random = random.unwrap_or(&mut self.final_random);
         // A partial resolve dominates only one sibling. It simulates a concurrent put that arrives
         // between the client's get and its resolve.
-        let is_partial = !is_final && random.random_ratio(1, 2);
+        let is_partial = self.has_partial_resolves && !is_final && random.random_ratio(1, 2);
         let partial = is_partial
             .then(|| clocks.dominate_one(state, random))
             .flatten();
@@ -128,6 +147,12 @@ impl VectorKvGenerator {
             keys.extend(KeySpace::shared());
         }
         keys.retain(|key| self.key_states.contains_key(key));
+        keys.extend(
+            self.scripted_clocks
+                .keys()
+                .filter(|_| slot < self.reader_count())
+                .cloned(),
+        );
         keys
     }
 
@@ -147,7 +172,7 @@ impl VectorKvGenerator {
         };
         match phase {
             0 => Some(slots.map(gets).collect()),
-            1 => {
+            1 if self.scripted_clocks.is_empty() => {
                 let queues: ClientQueues<FinalOp> =
                     slots.map(|slot| self.plan_resolves(slot)).collect();
                 self.is_resolving = queues.iter().any(|queue| !queue.is_empty());
@@ -222,6 +247,32 @@ impl Generator for VectorKvGenerator {
             0..4 => get_op(&key),
             _ => self.put(&key, process.slot, random),
         })
+    }
+
+    fn scripted_op(
+        &mut self,
+        _: ClientContext,
+        request: &Request,
+    ) -> Result<GeneratedOp, ScriptError> {
+        let [kind, key, value] = ["type", "key", "value"].map(|it| request.body.get(it)?.as_str());
+        let key = key.ok_or(ScriptError::UnknownRequest)?;
+        let clocks = self.scripted_clocks.entry(key.to_owned()).or_default();
+        let (f, reply_kind) = match kind {
+            Some("kv_get") => return Ok(get_op(key)),
+            Some("kv_put") => ("kv_put", "kv_put_ok"),
+            _ => ("kv_resolve", "kv_resolve_ok"),
+        };
+        let sibling = Sibling::from_value(&request.body.clone().into());
+        let (value, Sibling { clock, .. }) =
+            value.zip(sibling).ok_or(ScriptError::UnknownRequest)?;
+        if clocks
+            .iter()
+            .any(|it| *it == clock || it.0.len() != clock.0.len())
+        {
+            return Err(ScriptError::AmbiguousClock);
+        }
+        clocks.push(clock.clone());
+        Ok(write_op(f, reply_kind, key, value, &clock))
     }
 
     fn next_final_op(
@@ -329,7 +380,7 @@ fn parse_put_response(reply: &Reply) -> Result<(Value, bool), Expected> {
             let siblings = reply.get_integer("siblings", number::to_u64)?;
             Ok((json!({"status": "conflict", "siblings": siblings}), true))
         }
-        _ if status.contains("stale") || status.starts_with("reject") => {
+        _ if REJECTIONS.iter().any(|it| status.contains(it)) => {
             Ok((json!({"status": status}), false))
         }
         _ => Err(expected_status(&[

@@ -48,9 +48,12 @@ impl KeySpace {
     }
 }
 
-/// Returns whether clients of several nodes write this key.
+/// Returns whether clients of several nodes may write this key. That includes the keys of a script.
 pub(super) fn is_shared(key: &str) -> bool {
-    key.starts_with("shared-")
+    let owner = key
+        .strip_prefix(['p', 'n'])
+        .and_then(|it| it.split_once('-'));
+    owner.is_none_or(|(number, _)| number.parse::<usize>().is_err())
 }
 
 /// The clients' knowledge of the clocks of one key.

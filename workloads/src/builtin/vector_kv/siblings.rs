@@ -8,19 +8,27 @@ use checker::history::{Invocation, Operation};
 use checker::models::{
     MvRegister, MvRequest, MvResponse, VectorClock, insert_sibling, is_valid_put_response,
 };
-use checker::report::{Anomaly, AnomalyCollector, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use serde_json::Value;
 
 use super::anomalies;
 use super::keys::is_shared;
 use super::wire::{Sibling, put_outcome, returned_siblings};
+use crate::client::generator::RunSetup;
 use crate::monitor::Monitor;
+
+/// The name of the check that a resolve keeps the siblings that its clock does not dominate. It is
+/// separate because the task text also allows a resolve to replace all siblings.
+pub(super) const RESOLVE_CHECK: &str = "resolve";
 
 /// The monitor for the `siblings` check. A key that only one node's clients use is checked as a
 /// linearizable multi-value register. For a shared key, a response may depend on which writes have
 /// reached the node.
 #[derive(Debug, Default)]
 pub(super) struct SiblingsCheck {
+    /// Whether this is the `resolve` check, which reports exactly the keys with a lossy resolve.
+    is_resolve_check: bool,
+    has_resolve_check: bool,
     nodes: Vec<String>,
     keys: BTreeMap<String, KeyHistory>,
     /// For each process, the node's confirmed state when its pending operation was invoked.
@@ -35,6 +43,11 @@ pub(super) struct SiblingsCheck {
 #[derive(Debug, Default)]
 struct KeyHistory {
     register: MvRegister,
+    /// The index of the last write, if it is a resolve.
+    last_resolve: Option<u64>,
+    has_anomaly: bool,
+    /// Whether the first anomaly was a sibling that a resolve removed. Later ones follow from it.
+    has_lossy_resolve: bool,
     /// The operation index and value of each write, keyed by its unique clock.
     written: BTreeMap<VectorClock, (u64, Value)>,
     /// The clocks that may still be in transit between nodes, with their operation indices.
@@ -64,10 +77,31 @@ struct RelationCounts {
 }
 
 impl SiblingsCheck {
-    pub(super) fn new(nodes: &[String]) -> Self {
+    pub(super) fn new(setup: &RunSetup<'_>, is_resolve_check: bool) -> Self {
         Self {
-            nodes: nodes.to_vec(),
+            is_resolve_check,
+            has_resolve_check: setup.options.is_check_enabled(RESOLVE_CHECK),
+            nodes: setup.final_read_nodes().to_vec(),
             ..Self::default()
+        }
+    }
+
+    fn report(&mut self, op: &Operation, mut anomaly: Anomaly) {
+        let key = self.keys.entry(key_name(&op.invocation)).or_default();
+        let is_first = !std::mem::replace(&mut key.has_anomaly, true);
+        if let Some(resolve) = key
+            .last_resolve
+            .filter(|it| is_first && !anomaly.ops.contains(it))
+            && anomaly.kind == AnomalyKind::LostSibling
+            && self.has_resolve_check
+        {
+            key.has_lossy_resolve = true;
+            anomaly.summary +=
+                &format!(" The last write was the kv_resolve of op {}.", resolve + 1);
+            anomaly.ops.push(resolve);
+        }
+        if key.has_lossy_resolve == self.is_resolve_check {
+            self.anomalies.push(anomaly);
         }
     }
 
@@ -106,9 +140,10 @@ impl SiblingsCheck {
         }
         if let Err(possible) = possible {
             let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
-            self.anomalies.push(anomalies::wrong_status(
-                op, sibling, &status, &possible, &reason,
-            ));
+            self.report(
+                op,
+                anomalies::wrong_status(op, sibling, &status, &possible, &reason),
+            );
         }
     }
 
@@ -127,7 +162,7 @@ impl SiblingsCheck {
         self.max_siblings = self.max_siblings.max(siblings.len());
         if let Some(anomaly) = key.check_siblings(op, &siblings, &before) {
             key.register.on_fail(index);
-            self.anomalies.push(anomaly);
+            self.report(op, anomaly);
             return;
         }
         let mut ops = BTreeSet::new();
@@ -143,8 +178,10 @@ impl SiblingsCheck {
             .register
             .on_ok(index, &MvResponse::Siblings(ops.clone()))
         {
-            self.anomalies
-                .push(anomalies::not_linearizable(op, &siblings, &ops, &possible));
+            self.report(
+                op,
+                anomalies::not_linearizable(op, &siblings, &ops, &possible),
+            );
         }
     }
 }
@@ -158,6 +195,7 @@ impl KeyHistory {
 
     fn start_write(&mut self, op: &Invocation, sibling: &Sibling) {
         let clock = sibling.clock.clone();
+        self.last_resolve = (op.f == "kv_resolve").then_some(op.index);
         self.written
             .insert(clock.clone(), (op.index, sibling.value.clone()));
         if is_shared(&key_name(op)) {
@@ -312,7 +350,11 @@ fn key_name(op: &Invocation) -> String {
 
 impl Monitor for SiblingsCheck {
     fn name(&self) -> &'static str {
-        "siblings"
+        if self.is_resolve_check {
+            RESOLVE_CHECK
+        } else {
+            "siblings"
+        }
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
@@ -345,6 +387,9 @@ impl Monitor for SiblingsCheck {
         let undecided = self.keys.values().filter(|key| key.register.is_undecided());
         let undecided = undecided.count();
         let anomalies = std::mem::take(&mut self.anomalies);
+        if self.is_resolve_check {
+            return anomalies.into_result(self.name(), "No kv_resolve removed a concurrent value.");
+        }
         let puts = self.relations.total();
         let result = if anomalies.is_empty() && undecided > 0 {
             let summary = format!(

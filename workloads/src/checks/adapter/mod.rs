@@ -71,7 +71,7 @@ impl AdapterMonitor {
             responder_data_ns: None,
             failure: None,
             has_formed: false,
-            outcomes: Outcomes::new(scenario.workload),
+            outcomes: Outcomes::new(scenario),
             faults: FaultLog::default(),
             leaders: Vec::new(),
             replacements: 0,

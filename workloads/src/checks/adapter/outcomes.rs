@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::has_server_response;
 use crate::client::operations::RequiredOp;
 use crate::workload::NOT_SUPPORTED;
-use crate::workload::Workload;
+use crate::workload::scenario::Scenario;
 
 /// The number of operations from which a pattern in their outcomes counts.
 const MIN_EVIDENCE: u64 = 3;
@@ -69,9 +69,9 @@ fn is_numeric_string(value: &Value) -> bool {
 }
 
 impl Outcomes {
-    pub(super) fn new(workload: &Workload) -> Self {
+    pub(super) fn new(scenario: &Scenario) -> Self {
         Self {
-            required: workload.required_functions(),
+            required: scenario.required_functions(),
             by_function: BTreeMap::new(),
             healthy_errors: BTreeSet::new(),
             final_errors: BTreeMap::new(),

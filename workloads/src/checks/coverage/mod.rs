@@ -37,6 +37,8 @@ pub(super) struct Coverage {
     /// Sentences about the parts of the test that the options leave out.
     omissions: String,
     lacks_replicas: bool,
+    /// The tasks with the words in their `randomize` that they have not sent.
+    unsent_words: BTreeSet<(String, String)>,
     /// Whether services are set to fail, but no node has used one so far.
     lacks_service_request: bool,
     rule: &'static AvailabilityRule,
@@ -58,6 +60,13 @@ impl Coverage {
             lacks_replicas: lacks_replicas(scenario, layout),
             lacks_service_request: options.service_failure > 0.0,
             unstarted_faults: None,
+            unsent_words: (scenario.processes.iter())
+                .flat_map(|it| {
+                    it.randomize
+                        .iter()
+                        .map(|word| (it.name.clone(), word.clone()))
+                })
+                .collect(),
             rule: &scenario.workload.availability,
             attempted: 0,
             completed: 0,
@@ -75,6 +84,10 @@ impl Coverage {
             Event::Fault(fault) => self.needs_faults |= !fault.spec.is_final,
             Event::Node(it) if matches!(it.kind, NodeEventKind::FaultsNotStarted { .. }) => {
                 self.unstarted_faults = Some(it.describe());
+            }
+            Event::Node(it) if let NodeEventKind::Randomized { word, .. } = &it.kind => {
+                self.unsent_words
+                    .remove(&(it.node.to_string(), word.clone()));
             }
             _ => {}
         }
@@ -97,6 +110,12 @@ impl Coverage {
             return Some(format!(
                 "Not tested: only {completed} of {attempted} operations completed, expected at \
                  least {MIN_COMPLETED_PERCENT}%. {remedy}."
+            ));
+        }
+        if let Some((task, word)) = self.unsent_words.first() {
+            return Some(format!(
+                "Not tested: {word:?} does not appear in the data that {task} sent, so the servers \
+                 could not be given another value. Send it as text, hexadecimal or Base64."
             ));
         }
         if self.lacks_replicas {

@@ -9,7 +9,7 @@ mod histories;
 mod tests;
 
 use checker::history::History;
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckCategory, CheckResult};
 use checker::{Guarantee, ModelKind, Settings, Verdict};
 
 use crate::checks::Stats;
@@ -100,8 +100,14 @@ pub(crate) fn apply_rules(
         .map(|check| (pass_reason(check, workload, stats), check))
         .collect();
     let passes_all = failed.iter().all(|(reason, _)| reason.is_some());
+    // If the history is wrong anyway, a malformed response is the likelier cause.
+    let has_wrong_history = (failed.iter())
+        .any(|(reason, it)| reason.is_none() && it.category == CheckCategory::Workload);
     for (reason, check) in failed {
-        let Some(reason) = reason else { continue };
+        let is_cause = has_wrong_history && check.name == "protocol";
+        let Some(reason) = reason.filter(|_| !is_cause) else {
+            continue;
+        };
         if is_lenient {
             check.summary = format!(
                 "Warning: {} Maelstrom accepts this because {reason}. Use --strict to treat it as a \

@@ -3,16 +3,24 @@
 use checker::formatting::format_list;
 
 use crate::event::{CheckFailure, ExitStatus, PartialResponse, TaskOutcome};
-use crate::workload::scenario::{Check, CheckTarget};
+use crate::workload::scenario::{Check, CheckTarget, Scenario};
 
 /// Describes the failure of a check on `process`, followed by the check's own explanation.
-pub(super) fn describe_failure(check: &Check, process: &str, failure: &CheckFailure) -> String {
+pub(super) fn describe_failure(
+    scenario: &Scenario,
+    check: &Check,
+    process: &str,
+    failure: &CheckFailure,
+) -> String {
     let target = &check.target;
     let message = match failure {
         CheckFailure::Forbidden => Some(format!(
             "Forbidden outcome: {}.",
             describe_condition(target, process)
         )),
+        CheckFailure::NoTraffic(index) if let CheckTarget::Traffic(all) = target => {
+            all.get(*index).map(|it| it.describe_absence(scenario))
+        }
         _ => describe_unmet_condition(target, process, failure),
     };
     // A failure fits its check, unless the files of a recorded run were edited.
@@ -58,9 +66,6 @@ fn describe_unmet_condition(
         (CheckTarget::File { path, .. }, _) => describe_missing_file(path, failure)?,
         (CheckTarget::Exit(code), CheckFailure::WrongExit(outcome)) => {
             format!("{process} {}.", describe_task(outcome, *code))
-        }
-        (CheckTarget::Traffic(all), CheckFailure::NoTraffic(index)) => {
-            format!("No {} crossed a link.", all.get(*index)?)
         }
         (
             CheckTarget::Http {

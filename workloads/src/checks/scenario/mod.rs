@@ -14,6 +14,8 @@ pub(super) struct ScenarioResults {
     scenario: &'static Scenario,
     /// Each outcome, with the process that the check is about.
     outcomes: Vec<(CheckEvent, Arc<str>)>,
+    /// A sentence for each word that `randomize` has replaced.
+    replacements: Vec<String>,
 }
 
 impl ScenarioResults {
@@ -21,15 +23,21 @@ impl ScenarioResults {
         Self {
             scenario,
             outcomes: Vec::new(),
+            replacements: Vec::new(),
         }
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        if let Event::Node(event) = event
-            && let NodeEventKind::Checked(outcome) = &event.kind
-        {
-            self.outcomes
-                .push(((**outcome).clone(), event.node.clone()));
+        let Event::Node(event) = event else { return };
+        match &event.kind {
+            NodeEventKind::Checked(outcome) => self
+                .outcomes
+                .push(((**outcome).clone(), event.node.clone())),
+            NodeEventKind::Randomized { .. } => {
+                self.replacements
+                    .push(format!("{} {}.", event.node, event.describe()));
+            }
+            _ => {}
         }
     }
 
@@ -41,24 +49,28 @@ impl ScenarioResults {
                 .find(|outcome| outcome.0.index == index)
         };
         let checks = self.scenario.checks.iter().enumerate();
-        checks.map(move |(index, check)| to_result(check, outcome(index)))
+        checks.map(move |(index, check)| to_result(self.scenario, check, outcome(index)))
     }
 
-    /// Adds the texts of the `[explain]` table to the anomalies in `results`.
+    /// Adds the replaced words and the texts of `[explain]` to the anomalies in `results`.
     pub(super) fn explain(&self, results: &mut [CheckResult]) {
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
             let mut explanations = self.scenario.explanations.iter();
             let text = explanations.find(|(kind, _)| *kind == anomaly.kind);
-            let step = text.map(|(_, text)| Step {
-                text: format!("Note from the scenario: {text}"),
-                edge: None,
-            });
-            anomaly.steps.extend(step);
+            let note = text.map(|(_, text)| format!("Note from the scenario: {text}"));
+            let texts = self.replacements.iter().cloned().chain(note);
+            anomaly
+                .steps
+                .extend(texts.map(|text| Step { text, edge: None }));
         }
     }
 }
 
-fn to_result(check: &Check, outcome: Option<&(CheckEvent, Arc<str>)>) -> CheckResult {
+fn to_result(
+    scenario: &Scenario,
+    check: &Check,
+    outcome: Option<&(CheckEvent, Arc<str>)>,
+) -> CheckResult {
     let result = match outcome.map(|(outcome, subject)| (&outcome.failure, subject)) {
         None => CheckResult::unknown(&check.name, "The run was stopped before this check ran."),
         Some((None, _)) => CheckResult::valid(&check.name, "Passed."),
@@ -74,7 +86,7 @@ fn to_result(check: &Check, outcome: Option<&(CheckEvent, Arc<str>)>) -> CheckRe
             )
         }
         Some((Some(failure), subject)) => {
-            let summary = &describe::describe_failure(check, subject, failure);
+            let summary = &describe::describe_failure(scenario, check, subject, failure);
             let anomaly = Anomaly::new(failure.kind(), summary);
             CheckResult::invalid(&check.name, summary, vec![anomaly])
         }

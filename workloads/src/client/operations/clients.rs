@@ -11,7 +11,8 @@ use super::exchange::ResponseKind;
 use super::functions::ValueShape;
 use super::sources::{ValueSampler, ValueSource, canonical_name};
 use crate::client::generator::{
-    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, default_interpret_response,
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
+    default_interpret_response,
 };
 use crate::random::{RandomStream, Seed};
 use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
@@ -348,6 +349,30 @@ impl Generator for TemplateGenerator {
                 random,
             )
         })
+    }
+
+    fn scripted_op(
+        &mut self,
+        process: ClientContext,
+        request: &Request,
+    ) -> Result<GeneratedOp, ScriptError> {
+        self.drain_budget += 1;
+        let (body, none) = (request.body.clone().into(), OwnedBindings::default());
+        let mut sent = self
+            .operations
+            .ops
+            .iter()
+            .enumerate()
+            .filter(|(_, op)| op.is_sent());
+        let bound = sent.find_map(|(index, op)| {
+            let mut bindings = op.exchange.invoke.first_match(&body, &none)?;
+            bindings.restore_numbers(&op.variables.numbers_in_strings);
+            Some((index, bindings))
+        });
+        let random = &mut self.fallback_random.clone();
+        bound
+            .and_then(|it| self.start_op(it, none, process, random))
+            .ok_or(ScriptError::UnknownRequest)
     }
 
     fn next_final_op(&mut self, _: u32, round: u32, process: ClientContext) -> Option<GeneratedOp> {

@@ -2,12 +2,13 @@
 
 use checker::Verdict;
 use serde::Serialize;
+use serde_json::Value;
 
 use super::assign::{Candidates, assign_lines};
 use super::difference::{Difference, differences};
-use super::expected::{ActualLine, ExpectedLine};
+use super::expected::{ActualLine, ExpectedLine, message_body};
 use super::nearest::find_nearest;
-use super::variables::{greedy_bindings, search_bindings};
+use super::variables::{greedy_bindings, is_response_to, search_bindings};
 use super::{Case, CountedLine, duplicates};
 use crate::syntax::pattern::{FieldComparison, OwnedBindings};
 
@@ -30,6 +31,9 @@ pub struct TranscriptResult {
     pub missing: Vec<MissingLine>,
     /// Whether all required output has appeared, so that more output cannot improve the verdict.
     pub is_complete: bool,
+    /// The requests after `init`, up to the one whose response is missing first.
+    #[serde(skip)]
+    pub(super) requests: Vec<String>,
 }
 
 /// An expected line that did not appear in the output.
@@ -104,9 +108,41 @@ impl Case {
             weak: self.weak_check_warning().is_some(),
             note: notes.join("; "),
             matched: self.expected.len() - missing.len(),
+            requests: missing
+                .first()
+                .and_then(|it| self.requests_until(it, &bindings))
+                .unwrap_or_default(),
             missing,
             is_complete: is_complete || is_undecided,
         }
+    }
+
+    fn requests_until(
+        &self,
+        missing: &MissingLine,
+        bindings: &OwnedBindings,
+    ) -> Option<Vec<String>> {
+        let response = self.expected[missing.line - 1].json()?;
+        let filled = |line: &String| {
+            self.scope
+                .template(line)
+                .map(|it| it.to_example(bindings))
+                .or_else(|| line.parse().ok())
+        };
+        let input: Vec<Value> = self.input.iter().filter_map(filled).collect();
+        let last = input.iter().position(|it| is_response_to(response, it))?;
+        let describe = |request: &Value| {
+            let mut body = message_body(request).as_object()?.clone();
+            let kind = body.remove("type").filter(|it| it != "init")?;
+            let receiver = request["dest"].as_str().filter(|_| self.nodes.len() > 1);
+            let receiver = receiver.map_or(String::new(), |it| format!("{it}: "));
+            Some(format!(
+                "{receiver}{} {}",
+                kind.as_str()?,
+                Value::from(body)
+            ))
+        };
+        Some(input[..=last].iter().filter_map(describe).collect())
     }
 
     /// Returns, for each expected line, the index of the actual line assigned to it.

@@ -30,6 +30,7 @@ built_in! {
     "" "quorum-kv-http-split",
     "" "quorum-kv-no-quorum",
     "" "quorum-kv-open",
+    "" "quorum-kv-overwrite",
     "" "quorum-kv-split",
     "" "static-files",
     "" "static-files-split",

@@ -46,6 +46,8 @@ pub enum FaultStart {
     Seconds(f64),
     /// The fault starts after a number of HTTP responses on a link.
     Responses(ResponseCount),
+    /// The fault starts with this foreground process, and ends when that has exited.
+    Task(String),
 }
 
 /// The condition that heals a fault.

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use super::fault_kinds::{
     FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
 };
-use super::layout::{Layout, Target, Victim};
+use super::layout::{Layout, Role, Target, Victim};
 use super::traffic::compile_request_pattern;
 use super::transport::Transport;
 use crate::options::{Fault, MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
@@ -71,12 +71,14 @@ pub(crate) struct RawFault {
     /// The period in seconds with which the fault repeats until `time_limit`.
     #[schemars(range(min = 0.1, max = MAX_DURATION_S))]
     every_s: Option<f64>,
+    /// A foreground process. The fault is active while that process runs.
+    during: Option<String>,
 }
 
 /// A name, or a list of names.
 #[derive(Clone, Deserialize, JsonSchema)]
 #[serde(untagged)]
-enum Names {
+pub(super) enum Names {
     One(String),
     Many(#[schemars(length(min = 1))] Vec<String>),
 }
@@ -111,6 +113,16 @@ impl RawFault {
                 );
             }
         }
+        if self.during.is_some() {
+            let times = [
+                "at_s",
+                "for_s",
+                "every_s",
+                "after_responses",
+                "until_responses",
+            ];
+            at.reject_keys(&times, "a fault with `during`");
+        }
         let overlaps = |every_s| self.for_s.is_none_or(|for_s| for_s >= every_s);
         if self.every_s.is_some_and(overlaps) {
             at.error("every_s", "`every_s` needs a shorter `for_s`");
@@ -140,7 +152,7 @@ impl RawFault {
         let every_s = self.every_s;
         Some(ScheduledFault {
             effect,
-            start,
+            start: self.during.map_or(start, FaultStart::Task),
             end,
             every_s,
         })
@@ -226,6 +238,24 @@ impl RawFault {
 }
 
 impl Layout {
+    /// Returns the foreground process with this name.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message unless there is exactly one.
+    pub fn find_task(&self, name: &str) -> Result<usize, String> {
+        let process = self.find_process(&Target {
+            node: None,
+            process: Some(name.to_owned()),
+        })?;
+        match self.processes[process].role {
+            Role::Task => Ok(process),
+            _ => Err(format!(
+                "`{name}` runs in the background: name a foreground process"
+            )),
+        }
+    }
+
     /// Resolves the target of a scheduled `fault`.
     ///
     /// # Errors

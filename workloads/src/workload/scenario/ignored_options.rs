@@ -114,6 +114,9 @@ impl Scenario {
             {
                 Some("the scenario has no workload")
             }
+            "rate" | "key_count" if self.is_scripted() => {
+                Some("the [[request]] tables decide what is sent")
+            }
             "recovery" if !has_workload && self.workload.checks.is_empty() => {
                 Some("the scenario has no workload (a [[check]] waits for `within_s`)")
             }

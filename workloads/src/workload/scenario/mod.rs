@@ -4,7 +4,7 @@
 //! run the program of `--bin`. This module only describes runs, and does not start anything.
 //!
 //! - `parse`, `defaults`, `validate`: read a scenario file.
-//! - `tables`, `faults`, `checks`: the tables of the file.
+//! - `tables`, `requests`, `faults`, `checks`: the tables of the file.
 //! - `placement`, `clients`: assign the processes and clients to nodes, which gives a [`Layout`].
 //! - `ignored_options`: the run options that have no effect on a scenario.
 //! - `template`, `environment`: the variables of commands, files and processes.
@@ -21,6 +21,7 @@ mod ignored_options;
 mod layout;
 mod parse;
 mod placement;
+mod requests;
 mod tables;
 mod template;
 #[cfg(test)]
@@ -51,6 +52,8 @@ pub use layout::{
     ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Victim, ipv4_address, ipv6_address,
 };
 pub(crate) use parse::parse;
+pub(crate) use requests::RawRequest;
+pub use requests::ScriptedRequest;
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process};
 pub(crate) use tables::{Client, Redirect};
 pub use template::Variables;
@@ -98,6 +101,7 @@ pub struct Scenario {
     /// The names of the nodes. `None` if they are `n0`, `n1`, ..., and their number is an option.
     node_names: Option<Vec<String>>,
     clients: Vec<Client>,
+    requests: Vec<requests::RequestTable>,
     redirects: Vec<Redirect>,
     each: BTreeMap<String, tables::JoinedText>,
 }
@@ -146,6 +150,7 @@ impl Scenario {
             explanations: Vec::new(),
             node_names: None,
             clients: Vec::new(),
+            requests: Vec::new(),
             redirects: Vec::new(),
             each: BTreeMap::new(),
         }

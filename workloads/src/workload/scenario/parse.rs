@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::checks::RawCheck;
 use super::faults::RawFault;
+use super::requests::RawRequest;
 use super::tables::{
     Adapter, Client, JoinedText, NAME_PATTERN, NodeFile, PrepareStep, Process, Redirect,
 };
@@ -54,6 +55,9 @@ pub(super) struct ScenarioFile {
     client: Vec<Client>,
     #[serde(default)]
     call: Vec<Redirect>,
+    /// The requests to send instead of the random operations of the workload.
+    #[serde(default)]
+    request: Vec<RawRequest>,
     #[serde(default)]
     fault: Vec<RawFault>,
     #[serde(default)]
@@ -151,6 +155,10 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
         }
         scenario.apply_defaults(file, raw.options.run, raw.options.nodes);
         validate_tables(file, &mut scenario);
+        for (i, request) in raw.request.into_iter().enumerate() {
+            let at = &mut file.cursor(&format!("request.{i}"));
+            scenario.requests.push(request.resolve(at));
+        }
         for (i, fault) in raw.fault.into_iter().enumerate() {
             scenario
                 .faults
@@ -227,8 +235,10 @@ fn resolve_workload(
 }
 
 fn validate_without_workload(file: &mut TomlFile<'_>, raw: &ScenarioFile) {
-    file.cursor("")
-        .reject_keys(&["adapter", "client"], "a scenario without a `workload`");
+    file.cursor("").reject_keys(
+        &["adapter", "client", "request"],
+        "a scenario without a `workload`",
+    );
     let at = &mut file.cursor("scenario");
     at.reject_keys(
         &["transport", "available"],
@@ -268,8 +278,14 @@ fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
             Some(dir) => at.validate_relative_path("dir", dir),
             None => at.reject_keys(&["copy"], "a process without `dir`"),
         }
+        if at.contains_key("on") {
+            at.reject_keys(&["randomize"], "a process that shares the host of a node");
+        }
         match process.is_background {
-            true => at.reject_keys(&["timeout_s", "may_time_out"], "a background process"),
+            true => at.reject_keys(
+                &["timeout_s", "may_time_out", "randomize"],
+                "a background process",
+            ),
             false => at.reject_keys(&["on_exit"], "a foreground process"),
         }
     }
@@ -295,6 +311,10 @@ fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
         if client.name.as_deref().is_some_and(is_numbered) {
             let message = "names such as c1 are reserved: choose another, or remove `name`";
             file.cursor(&format!("client.{i}")).error("name", message);
+        }
+        if file.cursor("").contains_key("request") {
+            file.cursor(&format!("client.{i}"))
+                .reject_keys(&["reads"], "a scenario with [[request]] tables");
         }
         if client.reads.is_some() && !scenario.workload.has_adjustable_reads() && !file.has_errors()
         {

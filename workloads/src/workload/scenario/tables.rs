@@ -81,6 +81,11 @@ pub struct Process {
     /// Whether a foreground process may be stopped after `timeout_s` without failing the run.
     #[serde(default)]
     pub(super) may_time_out: bool,
+    /// Words that a foreground process sends, and for which the servers get random words instead.
+    /// The replacement is undone in their responses.
+    #[serde(default)]
+    #[schemars(inner(regex(pattern = "^[A-Za-z0-9_-]{4,}$")))]
+    pub randomize: Vec<String>,
 }
 
 impl Process {

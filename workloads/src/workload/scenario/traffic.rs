@@ -7,6 +7,7 @@ use regex::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::Scenario;
 use super::expected::ExpectedText;
 use super::layout::Layout;
 use crate::syntax::toml_file::TableCursor;
@@ -26,6 +27,21 @@ impl TrafficCondition {
     #[must_use]
     pub fn includes(&self, (from, to): (&str, &str)) -> bool {
         self.from.iter().any(|name| name == from) && self.to.iter().any(|name| name == to)
+    }
+
+    /// States that there was no such traffic. A redirected link has the name that its sender uses.
+    pub(crate) fn describe_absence(&self, scenario: &Scenario) -> String {
+        let ([from], [to], None) = (&self.from[..], &self.to[..], &self.request) else {
+            return format!("No {self} crossed a link.");
+        };
+        let redirect = scenario
+            .redirects
+            .iter()
+            .find(|it| (&it.from, &it.to) == (from, to));
+        format!(
+            "{from} never sent data to {}.",
+            redirect.map_or(to, |it| &it.name)
+        )
     }
 
     /// Checks that a link of `layout` can carry such traffic.

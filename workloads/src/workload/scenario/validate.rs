@@ -17,6 +17,9 @@ impl Scenario {
     pub fn find_conflicts(&self, layout: &Layout, options: &RunOptions) -> Vec<ScenarioError> {
         let mut errors = self.find_unknown_variables(layout);
         errors.extend(self.validate_files(layout).err());
+        if self.is_scripted() {
+            errors.extend(self.validate_script(layout, options).err());
+        }
         for (index, fault) in self.faults.iter().enumerate() {
             let error = |(key, it)| ScenarioError::new(format!("fault.{index}"), key, it);
             errors.extend(fault.validate(layout, options).err().map(error));
@@ -141,6 +144,10 @@ impl ScheduledFault {
                     options.time_limit
                 ),
             )),
+            FaultStart::Task(name) => layout
+                .find_task(name)
+                .map(drop)
+                .map_err(|it| ("during", it)),
             FaultStart::Boot | FaultStart::Seconds(_) => Ok(()),
         }
     }

@@ -76,18 +76,28 @@ impl Behavior for RefuseRequests {
     }
 }
 
-/// A variant that drops every third update, and acknowledges it with a copy of the last response to
-/// that request type.
+/// A variant that withholds updates from the program, and acknowledges them with a copy of the last
+/// response to that request type.
 pub(super) struct DropUpdates {
     counter: RequestCounter,
     cache: ResponseCache,
+    /// Whether every update is withheld until the next one, instead of every third for good.
+    drops_only_last: bool,
+    withheld: Option<Message>,
+    /// The client and the `msg_id` of the updates whose responses have already been sent.
+    acknowledged: Vec<(String, Value)>,
 }
 
 impl DropUpdates {
     /// Creates the variant for the selected request types.
-    pub(super) fn new(counter: RequestCounter) -> Self {
-        let cache = ResponseCache::default();
-        Self { counter, cache }
+    pub(super) fn new(counter: RequestCounter, drops_only_last: bool) -> Self {
+        Self {
+            counter,
+            cache: ResponseCache::default(),
+            drops_only_last,
+            withheld: None,
+            acknowledged: Vec::new(),
+        }
     }
 }
 
@@ -97,7 +107,12 @@ impl Behavior for DropUpdates {
             return node.deliver(&message);
         };
         let last = self.cache.bodies.get(message.kind());
-        let Some(mut body) = last.filter(|_| number % 3 == 1).cloned() else {
+        let is_withheld = if self.drops_only_last {
+            number > 0
+        } else {
+            number % 3 == 1
+        };
+        let Some(mut body) = last.filter(|_| is_withheld).cloned() else {
             self.cache.on_request(&message, message.kind().to_owned());
             return node.deliver(&message);
         };
@@ -108,9 +123,28 @@ impl Behavior for DropUpdates {
             }
         }
         node.send(&message.to_response(body));
+        if self.drops_only_last
+            && let Some(previous) = self.withheld.replace(message)
+        {
+            self.acknowledged
+                .push((previous.src().to_owned(), previous.body()["msg_id"].clone()));
+            node.deliver(&previous);
+        }
     }
 
     fn on_output(&mut self, node: &mut Node, message: Message) {
+        let request = (
+            message.dest().to_owned(),
+            message.body()["in_reply_to"].clone(),
+        );
+        if self
+            .acknowledged
+            .extract_if(.., |it| *it == request)
+            .next()
+            .is_some()
+        {
+            return;
+        }
         self.cache.on_response(&message);
         node.send(&message);
     }

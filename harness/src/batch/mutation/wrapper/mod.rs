@@ -68,7 +68,11 @@ impl WrapperConfig {
         let counter = RequestCounter::new(&self.requests);
         Some(match self.variant {
             Variant::RefuseRequests => Box::new(RefuseRequests(counter)),
-            Variant::DropUpdates => Box::new(DropUpdates::new(counter)),
+            Variant::DropUpdates | Variant::DropLastUpdate => Box::new(DropUpdates::new(
+                counter,
+                self.variant == Variant::DropLastUpdate,
+            )),
+            Variant::NoResend => Box::new(traffic::NoResend::default()),
             Variant::StaleReads => Box::new(StaleReads::new(counter)),
             Variant::DropPeerMessages => Box::new(traffic::DropPeerMessages),
             Variant::SingleNode => Box::new(primary::SingleNode::default()),

@@ -1,6 +1,6 @@
 //! Variants that drop, delay, duplicate or extend the messages that the program sends.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use protocol::Service;
 use workloads::Variant;
@@ -18,6 +18,19 @@ pub(super) struct DropPeerMessages;
 impl Behavior for DropPeerMessages {
     fn on_output(&mut self, node: &mut Node, message: Message) {
         if !(node.is_peer(message.dest()) && node.ids.last() == Some(&node.id)) {
+            node.send(&message);
+        }
+    }
+}
+
+/// A variant that drops a message to a peer if it differs from an earlier one only in its `msg_id`.
+#[derive(Default)]
+pub(super) struct NoResend(BTreeSet<[u8; 32]>);
+
+impl Behavior for NoResend {
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        let contents = message.clone().map_body(|body| _ = body.remove("msg_id"));
+        if !node.is_peer(message.dest()) || self.0.insert(blake3::hash(contents.line()).into()) {
             node.send(&message);
         }
     }

@@ -1,0 +1,180 @@
+//! The `bandwidth` check: digests stay small as the set grows, and nodes that are in sync do not
+//! exchange their sets.
+
+use std::collections::BTreeSet;
+
+use checker::history::Operation;
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
+
+use super::elements::BitSet;
+use super::tracker::SetTracker;
+use crate::event::{Event, MessageEvent, MessageEventKind};
+use crate::monitor::Monitor;
+
+/// The size up to which any digest is small. SHA-512 takes 128 hexadecimal digits.
+const SMALL_DIGEST_BYTES: u64 = 256;
+/// The number of elements below which a set is too small to be told from a digest.
+const MIN_ELEMENTS: u64 = 100;
+/// The time in which nodes that are in sync may finish the exchanges that they began earlier.
+const SETTLE_NS: u64 = 6_000_000_000;
+
+/// Measures the digests, and the messages between nodes that all have every element.
+#[derive(Debug, Default)]
+pub(super) struct BandwidthCheck {
+    node_count: usize,
+    tracker: SetTracker,
+    /// The nodes whose `count` has shown that they have every element.
+    complete_nodes: BTreeSet<String>,
+    active_faults: BTreeSet<usize>,
+    /// The first digest which showed that all nodes are complete, with no fault since.
+    in_sync_since: Option<Operation>,
+    first_digest_bytes: Option<u64>,
+    /// The number of elements of the largest set that had its digest taken, and that operation.
+    largest_set: Option<(u64, Operation)>,
+    /// The number and the total size of the messages between settled nodes.
+    idle_messages: u64,
+    idle_bytes: u64,
+    needless_transfer: Option<Anomaly>,
+}
+
+impl BandwidthCheck {
+    pub(super) fn new(node_count: usize) -> Self {
+        Self {
+            node_count,
+            ..Self::default()
+        }
+    }
+
+    fn on_digest(&mut self, op: &Operation) {
+        let count = op.completion.value["count"].as_u64().unwrap_or_default();
+        self.first_digest_bytes.get_or_insert(digest_bytes(op));
+        if self
+            .largest_set
+            .as_ref()
+            .is_none_or(|(most, _)| count > *most)
+        {
+            self.largest_set = Some((count, op.clone()));
+        }
+        if count == self.tracker.attempted.len() && self.active_faults.is_empty() {
+            self.complete_nodes.insert(op.invocation.node.clone());
+        }
+        if self.complete_nodes.len() == self.node_count && count >= MIN_ELEMENTS {
+            self.in_sync_since.get_or_insert_with(|| op.clone());
+        }
+    }
+
+    fn on_peer_message(&mut self, message: &MessageEvent) {
+        let is_settled = |op: &&Operation| message.time_ns >= op.completion.time_ns + SETTLE_NS;
+        let Some(since) = self.in_sync_since.as_ref().filter(is_settled) else {
+            return;
+        };
+        let (body, total) = (message.body.get(), self.tracker.attempted.len());
+        self.idle_messages += 1;
+        self.idle_bytes += body.len() as u64;
+        let numbers = body.split(|c: char| !c.is_ascii_digit());
+        let elements = numbers.filter_map(|it| self.tracker.interner.get(it.parse().ok()?));
+        let carried = elements.collect::<BitSet>().len();
+        if 2 * carried >= total && self.needless_transfer.is_none() {
+            let summary = format!(
+                "Unnecessary transfer: {} sent {carried} elements ({} bytes) to {} at {:.1} s, \
+                 although every node has had all {total} since {:.1} s. Send only the digest, and \
+                 send elements after a mismatch.",
+                message.src,
+                body.len(),
+                message.dest,
+                message.time_ns as f64 / 1e9,
+                since.completion.time_ns as f64 / 1e9,
+            );
+            let mut anomaly = Anomaly::new(AnomalyKind::WastedBandwidth, summary).with_op(since);
+            anomaly.nodes = vec![message.src.to_string()];
+            anomaly.messages.push(message.id);
+            self.needless_transfer = Some(anomaly);
+        }
+    }
+
+    /// Estimates the size of a JSON list of `count` elements.
+    fn list_bytes(&self, count: u64) -> u64 {
+        let all = &self.tracker.attempted;
+        self.tracker.interner.json_bytes(all) * count.min(all.len()) / all.len().max(1)
+    }
+
+    /// Reports a digest that has grown to half the size of its set. A digest of a fixed size, such
+    /// as a Bloom filter, may be larger.
+    fn find_large_digest(&self, count: u64, op: &Operation) -> Option<Anomaly> {
+        let (bytes, list_bytes) = (digest_bytes(op), self.list_bytes(count));
+        let limit = SMALL_DIGEST_BYTES
+            .max(2 * self.first_digest_bytes?)
+            .max(list_bytes / 2);
+        (count >= MIN_ELEMENTS && bytes > limit).then(|| {
+            let summary = format!(
+                "Large digest: {} returned a digest of {bytes} bytes for {count} elements, which \
+                 take about {list_bytes} bytes as a list. Return a hash of a fixed size.",
+                op.invocation.node
+            );
+            Anomaly::new(AnomalyKind::WastedBandwidth, summary).with_op(op)
+        })
+    }
+
+    fn describe_savings(&self, count: u64, bytes: u64) -> String {
+        let list_bytes = self.list_bytes(count);
+        let saved = |bytes| 100 * list_bytes.saturating_sub(bytes) / list_bytes.max(1);
+        let traffic = match self.idle_bytes.checked_div(self.idle_messages) {
+            Some(mean) => format!(
+                " Messages between nodes in sync save {}% ({mean} bytes each).",
+                saved(mean)
+            ),
+            None if self.tracker.nodes_communicate => {
+                " No message between idle nodes was measured.".to_owned()
+            }
+            None => String::new(),
+        };
+        format!(
+            "A digest saves {}% ({bytes} bytes instead of {list_bytes}).{traffic}",
+            saved(bytes)
+        )
+    }
+}
+
+fn digest_bytes(op: &Operation) -> u64 {
+    op.completion.value["digest"].to_string().len() as u64
+}
+
+impl Monitor for BandwidthCheck {
+    fn name(&self) -> &'static str {
+        "bandwidth"
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        let elements = self.tracker.attempted.len();
+        self.tracker.on_event(event);
+        match event {
+            Event::Complete(op) if op.invocation.f == "digest" && op.is_ok() => self.on_digest(op),
+            Event::Message(it) if it.is_internal && it.kind == MessageEventKind::Send => {
+                self.on_peer_message(it);
+            }
+            Event::Fault(fault) if fault.is_start => _ = self.active_faults.insert(fault.id),
+            Event::Fault(fault) => _ = self.active_faults.remove(&fault.id),
+            _ => {}
+        }
+        if self.tracker.attempted.len() > elements || !self.active_faults.is_empty() {
+            self.complete_nodes.clear();
+            self.in_sync_since = None;
+        }
+    }
+
+    fn finish(&mut self) -> CheckResult {
+        let Some((count, op)) = self.largest_set.take() else {
+            return CheckResult::valid(self.name(), "")
+                .require_coverage(0, "no digest was returned");
+        };
+        let anomalies = self
+            .find_large_digest(count, &op)
+            .or(self.needless_transfer.take());
+        let summary = self.describe_savings(count, digest_bytes(&op));
+        CheckResult::from_anomalies(self.name(), Vec::from_iter(anomalies), &summary)
+            .with_stat("digest_bytes", digest_bytes(&op))
+            .with_stat("set_bytes", self.list_bytes(count))
+            .with_stat("idle_messages", self.idle_messages)
+            .with_stat("idle_bytes", self.idle_bytes)
+    }
+}
