@@ -20,6 +20,7 @@ impl Plan {
             let message = "the processes and clients do not match the scenario and the options";
             return Err(PlanError::Invalid(message.to_owned()));
         }
+        scenario.script(&self.layout, &self.options, self.seed)?;
         for (n, fault) in self.faults.iter().enumerate() {
             let targets = match fault.action.is_on_links() {
                 true => self.layout.endpoint_names().len(),

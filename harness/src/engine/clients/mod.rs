@@ -173,7 +173,8 @@ impl Clients {
             all,
             workload,
             generator,
-            scripts: scripts.ok().filter(|_| scenario.is_scripted()),
+            scripts: (scenario.is_scripted())
+                .then(|| scripts.expect("the plan has been validated")),
             op_count: 0,
             unanswered_final_ops: 0,
             omitted_fields: field_encoding::OmittedFields::default(),
