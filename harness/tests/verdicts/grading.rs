@@ -77,6 +77,31 @@ fn advice_fits_the_evidence() {
             "{report}"
         );
     }
+    assert!(
+        env.stdout("cat runs/grade-vector-kv/*/report.html")
+            .contains("kv_resolve {")
+    );
+}
+
+#[test]
+fn graded_submission_keeps_at_most_5_mb() {
+    let Some(env) = TestEnv::new() else { return };
+    let program = include_str!("programs/grading/counter_no_retry.py");
+    env.write(
+        "class/ada/main.py",
+        &format!("import os; os.write(2, (b'x' * 999 + b'\\n') * 2000)\n{program}"),
+    );
+    let class = env.run_json("grade counter --item partition --item cluster --all class");
+    assert_eq!(failed_items(&class["submissions"][0]["grade"]), "partition");
+    let kilobytes = env.stdout("du -sk runs | cut -f1");
+    assert!(
+        kilobytes.trim().parse::<u32>().unwrap() < 5000,
+        "{kilobytes}"
+    );
+    assert!(
+        env.stdout("find runs -name removed.txt | xargs cat")
+            .contains(".log")
+    );
 }
 
 #[test]

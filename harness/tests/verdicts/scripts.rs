@@ -63,6 +63,18 @@ fn calibration_stretches_the_script() {
 }
 
 #[test]
+fn check_that_a_script_leaves_out_is_untested() {
+    let script = "request = [
+        { to = 'n0', body = { type = 'kv_put', key = 'x', value = 'a', clock = [1, 0] } },
+        { at_s = 1, body = { type = 'kv_get', key = 'x' } },
+    ]";
+    let options = options("vector-kv", script).unwrap();
+    let report = simulate("vector-kv", None, Seed(1), options, &mut |_| {}).expect("a run");
+    let untested = report.checks.iter().filter(|it| it.is_untested);
+    assert_eq!(Vec::from_iter(untested.map(|it| &it.name)), ["resolve"]);
+}
+
+#[test]
 fn script_that_cannot_be_followed_is_refused() {
     let put = "body = { type = 'kv_put', key = 'x', value = 'a', clock = [1, 0] }";
     for (workload, request, expected) in [

@@ -155,6 +155,9 @@ pub struct ItemResult {
     /// The expected transcript lines that did not match, in machine-readable form.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mismatches: Vec<Mismatch>,
+    /// The last requests before the first mismatch.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<String>,
     /// The mismatches formatted for display, as lines of at most 80 columns.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
@@ -193,6 +196,7 @@ impl ItemResult {
             cause: String::new(),
             kind: String::new(),
             mismatches: Vec::new(),
+            requests: Vec::new(),
             details: Vec::new(),
             stderr_tail: Vec::new(),
             items: Vec::new(),

@@ -19,6 +19,7 @@ use crate::workload::scenario::Scenario;
 #[derive(Debug)]
 pub(super) struct ProgressCheck {
     required: Vec<RequiredOp>,
+    is_scripted: bool,
     problems: ProblemLog,
     /// Returns whether the program under test responded to an operation.
     is_answered: fn(&Operation) -> bool,
@@ -72,6 +73,7 @@ impl ProgressCheck {
     pub(super) fn new(scenario: &Scenario, options: &RunOptions) -> Self {
         Self {
             required: scenario.required_functions(),
+            is_scripted: scenario.is_scripted(),
             problems: ProblemLog::new(ProblemCategory::Progress),
             is_answered: match scenario.adapter {
                 Some(_) => super::adapter::has_server_response,
@@ -174,6 +176,7 @@ impl ProgressCheck {
                 "The request needs a value for {{{name}}}, but no response \
                 provided one."
             ),
+            None if self.is_scripted => "Add a [[request]] for it.".to_owned(),
             None => "Increase the rate or the time limit.".to_owned(),
         };
         Some(format!(

@@ -52,6 +52,7 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
             false => render_side_by_side(&result, DIFF_COLUMNS),
         },
         stderr_tail: if failed { run.stderr_tail } else { Vec::new() },
+        requests: result.requests,
         note: result.note,
         ..base_result(item, result.verdict)
     }
@@ -233,6 +234,7 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
             points: u32::try_from(share).unwrap_or(item.points),
             note,
             mismatches: failed.mismatches.clone(),
+            requests: failed.requests.clone(),
             details: failed.details.clone(),
             stderr_tail: failed.stderr_tail.clone(),
             runs: failed.runs.clone(),

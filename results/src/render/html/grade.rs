@@ -130,6 +130,7 @@ fn cause_section(
             h2 { (pluralize(points, "point")) (outcome) (item.failure_kind()) }
             p.soft { "Items: " (ids.join(", ")) }
             p { (render_code_spans(&item.note)) }
+            (log_block("Last requests", &item.requests))
             @for mismatch in mismatches {
                 dl.diff {
                     dt { "Expected" } dd { code { (escape_control(&mismatch.expected)) } }

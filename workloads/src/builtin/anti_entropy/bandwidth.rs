@@ -7,7 +7,7 @@ use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
 
 use super::elements::BitSet;
-use super::tracker::SetTracker;
+use super::tracker::{SetBounds, SetTracker};
 use crate::event::{Event, MessageEvent, MessageEventKind};
 use crate::monitor::Monitor;
 
@@ -45,8 +45,9 @@ impl BandwidthCheck {
         }
     }
 
-    fn on_digest(&mut self, op: &Operation) {
-        let count = op.completion.value["count"].as_u64().unwrap_or_default();
+    fn on_digest(&mut self, op: &Operation, bounds: &SetBounds) {
+        let claimed = op.completion.value["count"].as_u64().unwrap_or_default();
+        let count = claimed.min(bounds.possible.len()).max(bounds.certain.len());
         self.first_digest_bytes.get_or_insert(digest_bytes(op));
         if self
             .largest_set
@@ -123,6 +124,9 @@ impl BandwidthCheck {
                 " Messages between nodes in sync save {}% ({mean} bytes each).",
                 saved(mean)
             ),
+            None if count < MIN_ELEMENTS => format!(
+                " No limit was checked, because that takes {MIN_ELEMENTS} elements (got {count})."
+            ),
             None if self.tracker.nodes_communicate => {
                 " No message between idle nodes was measured.".to_owned()
             }
@@ -146,9 +150,11 @@ impl Monitor for BandwidthCheck {
 
     fn on_event(&mut self, event: &Event) {
         let elements = self.tracker.attempted.len();
-        self.tracker.on_event(event);
+        let bounds = self.tracker.on_event(event).unwrap_or_default();
         match event {
-            Event::Complete(op) if op.invocation.f == "digest" && op.is_ok() => self.on_digest(op),
+            Event::Complete(op) if op.invocation.f == "digest" && op.is_ok() => {
+                self.on_digest(op, &bounds);
+            }
             Event::Message(it) if it.is_internal && it.kind == MessageEventKind::Send => {
                 self.on_peer_message(it);
             }

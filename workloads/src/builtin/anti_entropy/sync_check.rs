@@ -310,6 +310,10 @@ impl Monitor for SyncCheck {
                 self.match_count + self.mismatch_count,
                 "no digest_sync succeeded",
             )
+            .require_coverage(
+                self.mismatch_count + u64::from(!self.checks_counts),
+                "no sync had different digests",
+            )
             .with_stat("syncs_with_match", self.match_count)
             .with_stat("syncs_with_difference", self.mismatch_count)
     }

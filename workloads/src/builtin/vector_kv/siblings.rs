@@ -37,6 +37,9 @@ pub(super) struct SiblingsCheck {
     relations: RelationCounts,
     max_siblings: usize,
     gets: u64,
+    resolves: u64,
+    /// The number of resolves that did not dominate every value which their node was known to have.
+    partial_resolves: u64,
 }
 
 /// The checker's state for one key.
@@ -120,6 +123,12 @@ impl SiblingsCheck {
                 }
                 key.confirm(op, index, &sibling.clock);
                 key.record_resolve(op, &sibling.clock);
+                let is_total = before
+                    .stored
+                    .iter()
+                    .all(|(_, it)| sibling.clock.dominates(it));
+                self.resolves += 1;
+                self.partial_resolves += u64::from(!is_total);
             } else {
                 key.on_write_error(op, sibling);
             }
@@ -388,7 +397,12 @@ impl Monitor for SiblingsCheck {
         let undecided = undecided.count();
         let anomalies = std::mem::take(&mut self.anomalies);
         if self.is_resolve_check {
-            return anomalies.into_result(self.name(), "No kv_resolve removed a concurrent value.");
+            let pass_summary = format!(
+                "No kv_resolve removed a concurrent value ({} of {} met one).",
+                self.partial_resolves, self.resolves
+            );
+            let result = anomalies.into_result(self.name(), &pass_summary);
+            return result.require_coverage(self.resolves, "no kv_resolve succeeded");
         }
         let puts = self.relations.total();
         let result = if anomalies.is_empty() && undecided > 0 {

@@ -12,6 +12,9 @@ use super::variables::{greedy_bindings, is_response_to, search_bindings};
 use super::{Case, CountedLine, duplicates};
 use crate::syntax::pattern::{FieldComparison, OwnedBindings};
 
+/// Maximum number of requests that are shown before a wrong response.
+const MAX_REQUESTS: usize = 6;
+
 /// Maximum number of characters of a line that a message quotes.
 const MAX_QUOTED_CHARS: usize = 120;
 
@@ -31,9 +34,9 @@ pub struct TranscriptResult {
     pub missing: Vec<MissingLine>,
     /// Whether all required output has appeared, so that more output cannot improve the verdict.
     pub is_complete: bool,
-    /// The requests after `init`, up to the one whose response is missing first.
+    /// The last requests after `init`, up to the one whose response is missing first.
     #[serde(skip)]
-    pub(super) requests: Vec<String>,
+    pub requests: Vec<String>,
 }
 
 /// An expected line that did not appear in the output.
@@ -142,7 +145,12 @@ impl Case {
                 Value::from(body)
             ))
         };
-        Some(input[..=last].iter().filter_map(describe).collect())
+        Some(
+            input[(last + 1).saturating_sub(MAX_REQUESTS)..=last]
+                .iter()
+                .filter_map(describe)
+                .collect(),
+        )
     }
 
     /// Returns, for each expected line, the index of the actual line assigned to it.

@@ -8,8 +8,6 @@ use super::check::{MissingLine, TranscriptResult};
 use crate::syntax::pattern::FieldComparison;
 
 const COLUMN_GAP: usize = 2;
-/// Maximum number of requests that are shown before a wrong response.
-const MAX_REQUESTS: usize = 6;
 
 /// Renders each missing line next to the nearest actual line, field by field. Fields that differ
 /// are marked with `!`. The returned lines are at most `width` columns wide, where a `width` below
@@ -17,8 +15,7 @@ const MAX_REQUESTS: usize = 6;
 #[must_use]
 pub fn render_side_by_side(result: &TranscriptResult, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
-    let skipped = result.requests.len().saturating_sub(MAX_REQUESTS);
-    for request in &result.requests[skipped..] {
+    for request in &result.requests {
         lines.extend(lines.is_empty().then(|| "last requests:".to_owned()));
         lines.extend(wrap_indented(request, width.max(40)));
     }
