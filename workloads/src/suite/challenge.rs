@@ -119,10 +119,14 @@ impl Challenges {
             self.stages(own, &words, paths.len() > 1)
         };
         // Next to `kafka-5b`, a plain `kafka` is the first version, so `kafka-5b` also serves 5c.
+        // A program inside the directory of the plain one is an earlier snapshot instead.
         let all = self.stages(own, &[], false);
-        let (plain, staged): (Vec<_>, Vec<_>) =
-            paths.iter().map(|it| stages(it)).partition(|it| *it == all);
-        let staged = BTreeSet::from_iter(staged.into_iter().flatten());
+        let (plain, staged): (Vec<&Path>, Vec<_>) = paths.iter().partition(|it| stages(it) == all);
+        let is_beside = |path: &&Path| {
+            let mut above = path.ancestors().skip(2);
+            !above.any(|dir| plain.iter().any(|it| it.parent() == Some(dir)))
+        };
+        let staged = BTreeSet::from_iter(staged.into_iter().filter(is_beside).flat_map(stages));
         let latest = staged
             .last()
             .filter(|_| !plain.is_empty() && staged.first() > all.first());
@@ -319,6 +323,7 @@ mod tests {
                 "0,1,1,1,2",
             ),
             ("broadcast.c broadcast2.c broadcast3.c", "0,1,2,2,2"),
+            ("3/main.c 3/fault-tolerant/main.c", "0,0,1,0,0"),
             ("3a.c broadcast.c", "0,1,1,1,1"),
             ("go/3b.go rust/3b.rs", "01,01,,,"),
         ] {
