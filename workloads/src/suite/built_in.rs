@@ -44,6 +44,7 @@ built_in! {
     "counter" ["g-counter"],
     "g-set" [],
     "pn-counter" [],
+    "or-set" [],
     "lin-kv" [],
     "raft" [],
     "kafka" [],
