@@ -1,8 +1,9 @@
 //! Variants with a single copy of the state, on the first node (the primary).
 //!
 //! Every program is initialized as a single-node cluster. The other nodes forward client requests
-//! to the primary, over the network or through the `lin-kv` service. Each request is executed at
-//! most once, so the only defect of these variants is that they are not distributed.
+//! to the primary, over the network or through the `lin-kv` service. The primary detects
+//! duplicate requests in memory, so it may execute one again after a restart. Without restarts,
+//! the only defect of these variants is that they are not distributed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
