@@ -32,7 +32,8 @@ fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, Str
     let scenario = workloads::load_scenario("scenario.toml", &text).expect("valid");
     let layout = scenario.layout(&scenario.options).expect("a layout");
     for dir in layout.processes.iter().flat_map(|process| &process.dir) {
-        let dir = dir.trim_start_matches("second/");
+        // A process with `copy` runs in `COPY/DIR`, which the harness creates.
+        let dir = dir.rsplit('/').next().expect("a name");
         let source = match (suite.name.starts_with("quorum"), dir) {
             (true, "client") => format!("{PROGRAMS_DIR}/quorum_store/client.py"),
             (true, _) => format!("{PROGRAMS_DIR}/quorum_store/replica.py"),
