@@ -79,7 +79,7 @@ fn every_flag_has_an_entry() {
 /// the commands that merely repeat the flag.
 fn observe(env: &TestEnv, cell: &Cell, flag: &str) -> (Option<i32>, String) {
     static VOLATILE: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
-        Regex::new(r"splitbrain [a-z].*|[0-9]{8}T[0-9]{6}|((?:computing for|until) [0-9.]+)|[0-9.]+ m?s|\.tmp[[:alnum:]]+|[ ─]")
+        Regex::new(r"splitbrain [a-z].*|Started: .*|[0-9]{8}T[0-9]{6}|((?:computing for|until) [0-9.]+)|[0-9.]+ m?s|\.tmp[[:alnum:]]+|[ ─]")
             .expect("valid")
     });
     let line = format!(
