@@ -1,7 +1,9 @@
 """Adapter for etcd. Usage: etcd_adapter.py ADDRESS [serializable]"""
-import json, sys
+import json, os, sys
 import etcd3, grpc
 
+# By default, an idle channel takes one step of a reconnection every 5 s.
+os.environ["GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS"] = "100"
 db = etcd3.client(sys.argv[1], timeout=1, grpc_options=[("grpc.max_reconnect_backoff_ms", 200)])
 lock = db.lock("lock", ttl=2)
 
