@@ -25,6 +25,11 @@ runs:
         gh release download "$RELEASE" --repo "$REPOSITORY" --output - \
           --pattern "splitbrain-$(uname -m)-linux.tar.gz" | tar -xzC "$RUNNER_TEMP" splitbrain
         echo "$RUNNER_TEMP" >> "$GITHUB_PATH"
+    # Ubuntu 24.04 restricts user namespaces. Runs work anyway, but in a partial sandbox.
+    - name: Allow the full sandbox
+      if: runner.environment == 'github-hosted'
+      shell: bash
+      run: sudo -n sysctl -qw kernel.apparmor_restrict_unprivileged_userns=0 || true
     - name: Run
       shell: bash
       env:
