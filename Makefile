@@ -128,7 +128,7 @@ servers: ## Install etcd, Redis, PostgreSQL and ZooKeeper, and run their scenari
 	@.ci/setup servers
 	@rm -f target/skipped.txt
 	@SEEDS=$(or $(SEEDS),20) SPLITBRAIN_SKIPPED=$(CURDIR)/target/skipped.txt $(CARGO) test --locked \
-		--release -p splitbrain --test slow cluster::servers:: -- --include-ignored
+		--release -p splitbrain --test slow -- --include-ignored cluster::servers:: other_servers
 	@! grep -s . target/skipped.txt
 
 exact: setup ## Check determinism in seven languages (1,000 runs) and update the results table

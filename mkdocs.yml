@@ -35,9 +35,7 @@ nav:
       - tutorials/exercise.md
   - How-to guides:
       - how-to/write-a-node.md
-      - how-to/read-a-failure-report.md
-      - how-to/replay-and-shrink.md
-      - how-to/find-the-turning-point.md
+      - how-to/debug-a-failure.md
       - how-to/grade-a-class.md
       - how-to/run-campaigns.md
       - how-to/check-a-history.md

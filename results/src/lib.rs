@@ -11,6 +11,7 @@
 //! - [`schema`]: the JSON Schemas of the published formats.
 //! - [`outcome`]: the result of any command, such as a run, a grade or a campaign.
 //! - [`store`]: the indexed directory of all results.
+//! - [`timeline`]: a run's events and logs, in order of time.
 //! - [`trace`]: a run's messages and operations, for HTML reports and other viewers.
 //! - [`render`]: terminal tables, HTML reports and export formats.
 //!
@@ -26,6 +27,7 @@ pub mod run_dir;
 pub mod schema;
 pub mod seed;
 pub mod store;
+pub mod timeline;
 pub mod trace;
 
 pub use document::{EnvironmentDocument, GradeDocument, VerdictDocument};

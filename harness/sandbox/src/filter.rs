@@ -37,10 +37,8 @@ const DENIED_SYSCALLS: [i64; 14] = [
     libc::SYS_userfaultfd,
 ];
 
-/// System calls that are denied when there is no IPC namespace to isolate them.
-const IPC_SYSCALLS: [i64; 13] = [
-    libc::SYS_mq_open,
-    libc::SYS_mq_unlink,
+/// System calls that are denied when neither an IPC namespace nor a tracer isolates them.
+const IPC_SYSCALLS: [i64; 11] = [
     libc::SYS_msgctl,
     libc::SYS_msgget,
     libc::SYS_msgrcv,
@@ -91,7 +89,11 @@ fn enosys_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
     ];
     rules.extend(DENIED_SYSCALLS.map(|call| (call, Vec::new())));
     if !layers.namespaces {
-        rules.extend(IPC_SYSCALLS.map(|call| (call, Vec::new())));
+        let ipc = IPC_SYSCALLS.into_iter().filter(|_| !policy.is_traced);
+        rules.extend(
+            ipc.chain([libc::SYS_mq_open, libc::SYS_mq_unlink])
+                .map(|call| (call, Vec::new())),
+        );
         rules.push((libc::SYS_prlimit64, vec![(0, Ne, 0)]));
     }
     rules
@@ -111,7 +113,7 @@ fn socket_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
         ));
     }
     if !layers.isolates_named_sockets(policy.has_network) {
-        // A tracer builds TCP sockets from Unix sockets, and denies the program's own.
+        // A tracer builds TCP sockets from Unix sockets, and checks the program's own.
         if !policy.is_traced {
             rules.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
         }

@@ -63,7 +63,8 @@ pub struct Policy {
     pub working_dir: PathBuf,
     /// Whether the program shares the host's network.
     pub has_network: bool,
-    /// Whether the parent traces the program and handles its `socket` calls.
+    /// Whether the parent traces the program and handles its sockets, its System V IPC and its
+    /// user ID.
     pub is_traced: bool,
     /// Whether the program runs as `nobody` if this process is root. The program stays root if user
     /// namespaces are unavailable.

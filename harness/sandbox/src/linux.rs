@@ -1,11 +1,11 @@
 //! The Linux sandbox. Combines the layers and probes which of them work.
 
-use std::ffi::{CStr, CString, OsStr};
+use std::ffi::{CStr, CString};
 use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -26,6 +26,7 @@ pub struct Sandbox {
     ruleset: Option<ruleset::Ruleset>,
     filters: Vec<seccompiler::BpfProgram>,
     allows_unix_sockets: bool,
+    tmp_entries: Option<Vec<PathBuf>>,
 }
 
 impl Sandbox {
@@ -44,25 +45,30 @@ impl Sandbox {
             namespaces: layers.namespaces.then(namespaces),
             working_dir: path_to_cstring(&policy.working_dir),
             limits: Some(limits::ResourceLimits::new(policy, layers)),
-            user: (policy.is_unprivileged && (crate::is_root() || !layers.namespaces))
+            user: (policy.is_unprivileged
+                && !policy.is_traced
+                && (crate::is_root() || !layers.namespaces))
                 .then(UserNamespace::new),
             ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
+            tmp_entries: (!layers.namespaces && layers.landlock_abi > 0)
+                .then(|| policy.view.entries_of("/tmp".as_ref())),
             allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
         })
     }
 
-    /// Prepares a sandbox that only applies [`Policy::is_unprivileged`].
+    /// Prepares a sandbox that only drops capabilities and applies [`Policy::is_unprivileged`].
     #[must_use]
-    pub fn unprivileged_only(working_dir: &Path) -> Self {
+    pub fn unprivileged_only(working_dir: &Path, is_traced: bool) -> Self {
         Self {
             namespaces: None,
             working_dir: path_to_cstring(working_dir),
             limits: None,
-            user: Some(UserNamespace::new()),
+            user: (!is_traced).then(UserNamespace::new),
             ruleset: None,
             filters: Vec::new(),
             allows_unix_sockets: true,
+            tmp_entries: None,
         }
     }
 
@@ -72,27 +78,18 @@ impl Sandbox {
         self.namespaces.is_some() || self.ruleset.is_some()
     }
 
-    /// Returns whether the program may create Unix sockets. If not, a tracer must deny its `socket`
-    /// calls, because they could reach the host's services.
+    /// Returns whether the program may use Unix sockets freely. If not, a tracer must check their
+    /// addresses, because they could reach the host's services.
     #[must_use]
     pub fn allows_unix_sockets(&self) -> bool {
         self.allows_unix_sockets
     }
 
-    /// Returns the user and group ID under which the confined process `pid` sees every file, or
-    /// `None` if it sees the real owners.
+    /// If the sandbox denies `/tmp` instead of mounting a private one, returns the entries of it
+    /// that the program needs. A tracer can redirect all others.
     #[must_use]
-    pub fn file_owner(&self, pid: libc::pid_t) -> Option<u32> {
-        self.user
-            .as_ref()
-            .and_then(|_| UserNamespace::file_owner(pid))
-    }
-
-    /// Returns the path of the working directory inside the sandbox, if it has its own mounts.
-    #[must_use]
-    pub fn mount_point(&self) -> Option<&Path> {
-        let directory = Path::new(OsStr::from_bytes(self.working_dir.as_bytes()));
-        self.namespaces.as_ref().map(|_| directory)
+    pub fn tmp_entries(&self) -> Option<&[PathBuf]> {
+        self.tmp_entries.as_deref()
     }
 
     /// Configures `command` to run in the sandbox. With namespaces, the spawned process stays

@@ -52,7 +52,7 @@ fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
     let mount_points = view.mount_points().map(|(at, _)| {
         (
             at,
-            if view.host_path(at).is_dir() {
+            if at.is_dir() {
                 MountStep::CreateDir
             } else {
                 MountStep::CreateFile
@@ -88,8 +88,8 @@ impl MountPlan {
                 ]
             };
             steps.entry(path).or_default().extend(match access {
-                Access::Read | Access::Device => read_only(path_to_cstring(view.host_path(path))),
-                Access::Write => vec![MountStep::Bind(path_to_cstring(view.host_path(path)))],
+                Access::Read | Access::Device => read_only(path_to_cstring(path)),
+                Access::Write => vec![MountStep::Bind(path_to_cstring(path))],
                 Access::Private => vec![MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)],
                 Access::Hidden if path.is_dir() => {
                     read_only_mounts.push(path);

@@ -38,7 +38,7 @@ impl Ruleset {
                 .view
                 .mount_points()
                 .filter(move |(_, access)| *access == wanted)
-                .map(|(path, _)| policy.view.host_path(path))
+                .map(|(path, _)| path)
         };
         let handled = match layers.namespaces {
             true => AccessFs::from_write(abi),

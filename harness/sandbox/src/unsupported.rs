@@ -24,7 +24,7 @@ impl Sandbox {
 
     /// Creates a no-op sandbox, because this platform cannot change a program's user.
     #[must_use]
-    pub fn unprivileged_only(_working_dir: &Path) -> Self {
+    pub fn unprivileged_only(_working_dir: &Path, _is_traced: bool) -> Self {
         Self(())
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The namespace maps root to `nobody`, and any other user to itself. The program sees itself and
 //! the user's files under that ID, and has no capabilities. Outside the namespace nothing changes,
-//! so no file needs a new owner and the tracer keeps its access to the program.
+//! so no file needs a new owner.
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
@@ -28,14 +28,6 @@ impl UserNamespace {
             uid_map: map(uid),
             gid_map: map(gid),
         }
-    }
-
-    /// Returns the ID of `nobody` if the process `pid` runs as that user in its namespace. IDs
-    /// without a mapping also appear as `nobody`, so it owns every file that the process sees.
-    pub(crate) fn file_owner(pid: libc::pid_t) -> Option<u32> {
-        let map = std::fs::read_to_string(format!("/proc/{pid}/uid_map")).ok()?;
-        let first_id = map.split_whitespace().next().map(str::parse);
-        first_id.is_none_or(|id| id == Ok(NOBODY)).then_some(NOBODY)
     }
 
     /// Opens `/proc/self` for [`Self::enter`]. Call this before the sandbox mounts its own `/proc`,

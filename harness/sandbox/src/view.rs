@@ -46,8 +46,6 @@ pub struct View {
     pub(crate) symlinks: BTreeMap<PathBuf, PathBuf>,
     /// Directories traversed to reach the paths in `access_by_path`.
     pub(crate) traversed_dirs: BTreeSet<PathBuf>,
-    /// Host paths of directories that are mounted at a different path, by mount point.
-    sources: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl View {
@@ -105,25 +103,6 @@ impl View {
         }
     }
 
-    /// Mounts the directory `source` at `at`, which need not exist and must be below a hidden,
-    /// private or mounted path. Requires namespaces.
-    ///
-    /// # Errors
-    /// Fails if `source` does not exist or `at` contains a symbolic link loop.
-    pub fn mount(&mut self, source: &Path, at: &Path, access: Access) -> std::io::Result<()> {
-        let at = self
-            .resolve(at, MAX_SYMLINKS)
-            .ok_or(std::io::ErrorKind::InvalidInput)?;
-        self.sources.insert(at.clone(), source.canonicalize()?);
-        self.access_by_path.insert(at, access);
-        Ok(())
-    }
-
-    /// Returns the host path that is mounted at `path`.
-    pub(crate) fn host_path<'a>(&'a self, path: &'a Path) -> &'a Path {
-        self.sources.get(path).map_or(path, PathBuf::as_path)
-    }
-
     /// Canonicalizes `path`. Records the directories and symbolic links that it traverses, so that
     /// the original path also resolves inside the sandbox.
     fn resolve(&mut self, path: &Path, links_left: u32) -> Option<PathBuf> {
@@ -150,6 +129,16 @@ impl View {
             .ancestors()
             .find_map(|ancestor| self.access_by_path.get(ancestor));
         nearest.copied().unwrap_or(Access::Hidden)
+    }
+
+    /// Returns the entries of `dir` that are listed, or lead to a listed path.
+    pub(crate) fn entries_of(&self, dir: &Path) -> Vec<PathBuf> {
+        let all = self
+            .traversed_dirs
+            .iter()
+            .chain(self.symlinks.keys())
+            .chain(self.access_by_path.keys());
+        all.filter(|it| it.parent() == Some(dir)).cloned().collect()
     }
 
     /// Returns the paths whose access level differs from their parent's, ancestors first.

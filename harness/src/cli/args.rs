@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 
 use super::commands::{
-    blame, campaign, check, check_suite, generate, grade, list, replay, report, serve, shrink,
-    test, worker,
+    blame, campaign, check, check_suite, debug, generate, grade, list, log, replay, report, serve,
+    shrink, test, worker,
 };
 use super::flags::color_when::ColorWhen;
 use super::store;
@@ -56,6 +56,10 @@ pub(crate) enum Command {
     Check(check::CheckArgs),
     /// Re-run a recorded test and verify that it reproduces exactly.
     Replay(replay::ReplayArgs),
+    /// Print the operations, messages, faults and logs of a run as one timeline.
+    Log(log::LogArgs),
+    /// Replay a run up to a point, and open gdb or pdb there.
+    Debug(debug::DebugArgs),
     /// Reduce a failed run to a smaller one that fails the same way.
     Shrink(shrink::ShrinkArgs),
     /// Find the point at which the failure of a run became likely.

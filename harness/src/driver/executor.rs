@@ -15,6 +15,8 @@ pub(super) trait NodeBackend {
     /// The time by which the run's clock advances for each line written to a node.
     const LINE_COST_NS: TimeNs;
 
+    /// Observes an event of the run.
+    fn on_event(&mut self, _event: &Event) {}
     /// Starts a node's process.
     fn start(&mut self, node: usize);
 
@@ -25,7 +27,7 @@ pub(super) trait NodeBackend {
     /// Closes a node's stdin after the lines that have been sent.
     fn close_stdin(&mut self, node: usize);
     /// Acts on a TCP socket.
-    fn socket(&mut self, command: SocketCommand);
+    fn socket(&mut self, command: SocketCommand, now_ns: TimeNs);
     /// Kills a node's process.
     fn kill(&mut self, node: usize);
 
@@ -92,6 +94,11 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.has_pending_request(node)
     }
 
+    /// Returns whether a node is starting.
+    pub(super) fn is_starting(&self) -> bool {
+        self.engine.is_starting()
+    }
+
     /// Returns whether the nodes should get time to exit on EOF.
     pub(super) fn ends_gracefully(&self) -> bool {
         self.engine.ends_gracefully()
@@ -99,9 +106,13 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Appends to the stdout log of a server or a task. Returns false for a node or an adapter,
     /// whose output is meant for the engine.
-    pub(super) fn log_stdout(&mut self, node: usize, bytes: &[u8]) -> bool {
+    pub(super) fn log_stdout(&mut self, node: usize, bytes: &[u8], time_ns: TimeNs) -> bool {
         let log = self.files.stdout.get_mut(node).and_then(Option::as_mut);
-        log.map(|log| log.append(bytes)).is_some()
+        log.map(|log| {
+            log.record_timestamp(time_ns);
+            log.append(bytes);
+        })
+        .is_some()
     }
 
     /// Passes an input to the engine and executes the resulting outputs.
@@ -133,7 +144,10 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         let mut losses = Vec::new();
         for output in self.out.drain(..) {
             match output {
-                Output::Event(event) => (self.sink)(&event),
+                Output::Event(event) => {
+                    self.backend.on_event(&event);
+                    (self.sink)(&event);
+                }
                 Output::Start(node) => self.backend.start(node),
                 Output::Send(node, line) => {
                     self.now_ns += H::LINE_COST_NS;
@@ -143,7 +157,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                     }
                 }
                 Output::CloseStdin(node) => self.backend.close_stdin(node),
-                Output::Socket(command) => self.backend.socket(command),
+                Output::Socket(command) => self.backend.socket(command, self.now_ns),
                 Output::ReadFile(host, name) => file = Some(self.files.read(host, &name)),
                 Output::Kill(node) => self.backend.kill(node),
                 Output::LosePower(node) => {

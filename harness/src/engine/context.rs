@@ -53,7 +53,7 @@ impl<'a> Context<'a> {
             plan,
             now_ns: 0,
             phase: Phase::Boot,
-            timers: TimerQueue::default(),
+            timers: TimerQueue::new(plan.options.explore.is_some()),
             outputs: Vec::new(),
             checks: RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher),
             milestones: Milestones::default(),

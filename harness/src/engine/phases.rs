@@ -22,6 +22,12 @@ pub(super) enum Phase {
     Boot,
     /// Nodes respond to the workload's setup requests.
     Setup,
+    /// The nodes are ready. The workload waits for a round time, which does not depend on how often
+    /// a runtime has read the clock during its start.
+    Ready {
+        /// The start time of the main phase.
+        at_ns: TimeNs,
+    },
     /// Clients issue operations and the nemesis injects faults.
     Main {
         /// The time at which the phase ends.
@@ -62,6 +68,8 @@ pub(super) struct FinalPass {
     has_converged_once: bool,
 }
 
+/// The main phase starts at a multiple of this time.
+const START_GRID_NS: TimeNs = 10 * NS_PER_MS;
 /// The delay after the first final pass. It doubles with every pass, up to the maximum.
 const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
 const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
@@ -71,7 +79,7 @@ impl Phase {
     pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::Boot => "starting",
-            Self::Setup => "setting up",
+            Self::Setup | Self::Ready { .. } => "setting up",
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
             Self::Final(_) | Self::Wait { .. } => "final reads",
@@ -85,7 +93,8 @@ impl Phase {
         match next {
             Self::Boot => false,
             Self::Setup => self == Self::Boot,
-            Self::Main { .. } => self == Self::Setup,
+            Self::Ready { .. } => self == Self::Setup,
+            Self::Main { .. } => matches!(self, Self::Ready { .. }),
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) => matches!(self, Self::Recovery | Self::Final(_) | Self::Wait { .. }),
             Self::Wait { .. } => matches!(self, Self::Recovery | Self::Final(_)),
@@ -102,6 +111,11 @@ impl Engine<'_> {
             self.set_phase(next);
             self.enter_phase();
         }
+    }
+
+    /// Returns whether the run has yet to reach its workload, or a node is restarting.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.cx.milestones.main_phase_ns.is_none() || !self.is_startup_complete()
     }
 
     fn set_phase(&mut self, next: Phase) {
@@ -125,7 +139,10 @@ impl Engine<'_> {
                 .all_nodes_initialized_or_failed()
                 .then_some(Phase::Setup),
             Phase::Setup if !self.adapters.leader.is_settled() || !self.adapters.are_idle() => None,
-            Phase::Setup => self.is_startup_complete().then(|| Phase::Main {
+            Phase::Setup => self.is_startup_complete().then(|| Phase::Ready {
+                at_ns: self.cx.now_ns.next_multiple_of(START_GRID_NS) + self.plan.start_delay_ns(),
+            }),
+            Phase::Ready { at_ns } => (self.cx.now_ns >= at_ns).then(|| Phase::Main {
                 end_ns: self.cx.now_ns + self.main_phase_ns(),
             }),
             // With no working node left, there is nothing more to test.
@@ -201,7 +218,9 @@ impl Engine<'_> {
                 self.clients.on_main_phase(&mut self.cx);
             }
             Phase::Recovery => self.apply_faults(self.nemesis.on_recovery()),
-            Phase::Wait { at_ns, .. } => self.cx.timers.schedule(at_ns, Timer::Phase),
+            Phase::Ready { at_ns } | Phase::Wait { at_ns, .. } => {
+                self.cx.timers.schedule(at_ns, Timer::Phase);
+            }
             // The timer lets a response that is being delivered finish before a probe is sent.
             Phase::Checks { .. } if !self.final_checks.is_empty() => {
                 self.cx.timers.schedule(self.cx.now_ns, Timer::CheckRound);

@@ -94,8 +94,11 @@ impl Engine<'_> {
                 .cx
                 .record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
         }
-        let is_forming =
-            self.plan.layout.has_adapters() && matches!(self.cx.phase, Phase::Boot | Phase::Setup);
+        let is_forming = self.plan.layout.has_adapters()
+            && matches!(
+                self.cx.phase,
+                Phase::Boot | Phase::Setup | Phase::Ready { .. }
+            );
         let policy = self.exit_policy(node);
         if policy != ExitPolicy::Fail && !is_forming {
             if policy == ExitPolicy::Restart {

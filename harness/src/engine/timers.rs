@@ -6,6 +6,9 @@ use std::collections::BinaryHeap;
 use super::TimeNs;
 use super::ids::{ClientId, FaultId};
 
+/// The interval at which batched requests and messages arrive.
+const BATCH_INTERVAL_NS: TimeNs = 100_000;
+
 /// A scheduled event. Timers are never cancelled, so each handler checks whether its timer is
 /// still relevant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,11 +61,28 @@ pub(super) struct TimerQueue {
     /// The timers, as (deadline, insertion sequence number, timer).
     heap: BinaryHeap<Reverse<(TimeNs, u64, Timer)>>,
     sequence: u64,
+    is_batching: bool,
 }
 
 impl TimerQueue {
-    /// Schedules `timer` to fire at `time_ns`.
-    pub(super) fn schedule(&mut self, time_ns: TimeNs, timer: Timer) {
+    /// Creates an empty queue. With `is_batching`, inputs that are due at nearly the same time
+    /// arrive together. Handlers take no virtual time, so they would otherwise never overlap.
+    pub(super) fn new(is_batching: bool) -> Self {
+        Self {
+            is_batching,
+            ..Self::default()
+        }
+    }
+
+    /// Schedules `timer` to fire at `time_ns`, or with the next batch.
+    pub(super) fn schedule(&mut self, mut time_ns: TimeNs, timer: Timer) {
+        if self.is_batching
+            && matches!(timer, Timer::Client(_) | Timer::Link(..) | Timer::Stream(_))
+        {
+            time_ns = time_ns
+                .checked_next_multiple_of(BATCH_INTERVAL_NS)
+                .unwrap_or(time_ns);
+        }
         self.sequence += 1;
         self.heap.push(Reverse((time_ns, self.sequence, timer)));
     }

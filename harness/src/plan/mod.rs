@@ -12,6 +12,7 @@ mod scenario;
 mod skew;
 mod targets;
 mod validate;
+mod variation;
 
 use std::path::PathBuf;
 
@@ -57,6 +58,11 @@ pub struct Plan {
     /// The point at which the run switches to another seed, in a continuation of `blame`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fork: Option<Fork>,
+    /// The number of a nearby schedule, which has the same faults and clients, or 0.
+    pub variation: u32,
+    /// A keyed hash of the plan's commands, by which `replay` recognizes the user's own plans.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub auth_tag: Option<String>,
 }
 
 /// An error from generating or validating a plan.
@@ -151,6 +157,8 @@ impl Plan {
             faults: Vec::new(),
             omitted_ops: OmittedOps::default(),
             fork: None,
+            variation: 0,
+            auth_tag: None,
         };
         plan.faults = plan.scheduled_faults(scenario)?;
         let targets = plan.target_ids();
@@ -172,22 +180,15 @@ impl Plan {
         Ok(plan)
     }
 
+    /// Returns whether the scenario names programs of its own.
+    pub(crate) fn has_commands(&self) -> bool {
+        resolve_scenario(&self.options).is_ok_and(|it| it.commands(false).next().is_some())
+    }
+
     /// Returns the IDs of the hosts that random faults apply to. These are the nodes, or else the
     /// first foreground process.
     fn target_ids(&self) -> &[String] {
         &self.layout.ids[..self.options.node_count]
-    }
-
-    /// Returns the thread scheduling policy for virtual time.
-    #[must_use]
-    pub fn thread_schedule(&self) -> vtime::SchedulingPolicy {
-        match self.options.explore {
-            None => vtime::SchedulingPolicy::Fair,
-            Some(yield_one_in) => vtime::SchedulingPolicy::Explore {
-                seed: self.seed.stream("schedule").next_u64(),
-                yield_one_in,
-            },
-        }
     }
 }
 

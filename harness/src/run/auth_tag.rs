@@ -1,35 +1,43 @@
 //! A message authentication code (MAC) that shows that the current user has run a recorded program
 //! before.
 
-use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
-use crate::supervisor::sandbox_policy::state_dir;
-use crate::supervisor::{Program, program_argv};
+use results::document::EnvironmentDocument;
 
-/// Computes the keyed BLAKE3 hash of a program, its arguments and its environment variables, using
-/// the user's secret key. For a cluster, it also covers the directory of the programs and the text
-/// of the scenario, which contains commands.
-///
-/// Paths are resolved against the current directory. Returns `None` if the user has no state
+use crate::plan::Plan;
+use crate::supervisor::sandbox_policy::state_dir;
+
+/// Returns the tag of a plan. It covers the program, its arguments, and the directory and the text
+/// of a scenario. A relative path stays relative, so the tag survives moving the checkout.
+pub(crate) fn plan_tag(plan: &Plan) -> Option<String> {
+    let text = plan
+        .options
+        .workload_text
+        .as_ref()
+        .filter(|_| plan.has_commands());
+    keyed_hash(&(&plan.bin, &plan.dir, text))
+}
+
+/// Returns the tag of the environment of `plan`, which covers everything that selects files to run.
+pub(crate) fn environment_tag(plan: &Plan, environment: &EnvironmentDocument) -> Option<String> {
+    let paths = Vec::from_iter(environment.program.iter().map(|it| (it.role, &it.path)));
+    keyed_hash(&(
+        plan_tag(plan)?,
+        &environment.directory,
+        &environment.variables,
+        paths,
+    ))
+}
+
+/// Computes a BLAKE3 hash with the user's secret key. Returns `None` if the user has no state
 /// directory or the key cannot be loaded.
-pub(crate) fn program_mac(
-    program: &Program,
-    variables: &BTreeMap<String, String>,
-    scenario: Option<&str>,
-) -> Option<String> {
-    let program = program
-        .as_given()
-        .to_absolute(&std::env::current_dir().ok()?);
-    let mut message = serde_json::to_vec(&(program_argv(&program), variables)).ok()?;
-    if let Some(text) = scenario {
-        message.extend(serde_json::to_vec(&(&program.cluster_dir, text)).ok()?);
-    }
+fn keyed_hash(message: &impl serde::Serialize) -> Option<String> {
     let key = load_or_create_key(&state_dir()?).ok()?.try_into().ok()?;
-    Some(blake3::keyed_hash(&key, &message).to_string())
+    Some(blake3::keyed_hash(&key, &serde_json::to_vec(message).ok()?).to_string())
 }
 
 /// Reads the user's secret key from `dir`, generating it on first use.

@@ -69,7 +69,7 @@ pub(super) fn select_clock(
         return select_real_time("requested with --time real".to_owned(), plan, scenario);
     }
     let settings = Settings {
-        seed: plan.seed.stream("entropy").next_u64(),
+        seed: plan.environment_seed().stream("entropy").next_u64(),
         schedule: plan.thread_schedule(),
         stagger_nodes: true,
         simulates_disks: plan.can_lose_power(),
@@ -119,6 +119,15 @@ impl Reproducibility {
             blind_spots: describe(Impact::BlindSpot),
             virtual_s: Some(world.now_ns() as f64 / 1e9),
         }
+    }
+
+    /// Adds sources of nondeterminism from before the run.
+    pub(super) fn with_reasons(mut self, reasons: impl IntoIterator<Item = String>) -> Self {
+        self.level_reasons.extend(reasons);
+        if self.level == DeterminismLevel::Exact && !self.level_reasons.is_empty() {
+            self.level = DeterminismLevel::Virtual;
+        }
+        self
     }
 
     /// Returns a check that keeps the run from passing, if the simulation had a blind spot.

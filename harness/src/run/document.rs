@@ -2,7 +2,9 @@
 
 use checker::Verdict;
 use checker::report::CheckResult;
-use results::document::{DeterminismLevel, Evidence, NodeExit, NodeReport, Stats, TimeMode};
+use results::document::{
+    DeterminismLevel, Evidence, NodeExit, NodeReport, NodeStacks, Stats, TimeMode,
+};
 use results::run_dir::EvidenceQuery;
 use results::run_dir::RecordingSummary;
 use results::{RunDir, VerdictDocument};
@@ -21,6 +23,7 @@ pub(super) struct FinishedRun {
     pub(super) outcome: EngineOutcome,
     pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
+    pub(super) stacks: Option<NodeStacks>,
     /// The reason why the run stopped early, if it did.
     pub(super) stop_reason: Option<StopReason>,
     pub(super) reproducibility: Reproducibility,
@@ -87,6 +90,14 @@ pub(super) fn write_verdict(
         nodes: node_reports(plan, run.nodes),
         ..base
     };
+    document.evidence.stacks = run.stacks.filter(|_| document.verdict != Verdict::Valid);
+    if document.time_mode == TimeMode::Real
+        && driver::virtual_time::find_hang(&document.checks).is_some()
+    {
+        document
+            .warnings
+            .push("only a run in virtual time shows the stacks of a node that hangs".to_owned());
+    }
     save_verdict(&mut document, directory);
     document
 }

@@ -74,10 +74,11 @@ impl Host {
         spec: &RunSpec<'_>,
         sink: &mut dyn FnMut(&Event),
         mut stop: StopHandle<'_>,
+        probes: &mut virtual_time::Probes,
     ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
         match self {
             Self::Virtual(world, work_dirs) => {
-                virtual_time::run(spec, world, work_dirs, sink, &mut stop).await
+                virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
             }
             Self::Real(_, proxy) => {
                 let proxy = proxy.take().expect("a host executes one run");
@@ -91,6 +92,13 @@ impl Host {
         match self {
             Self::Virtual(world, _) => Reproducibility::for_virtual_time(world, plan),
             Self::Real(reason, _) => Reproducibility::for_real_time(reason.clone(), plan),
+        }
+    }
+
+    /// Deletes the nodes' large files if a replay can recreate them.
+    pub(super) fn trim_files(&self, run_dir: &Path) {
+        if let Self::Virtual(_, work_dirs) = self {
+            work_dirs.trim(run_dir);
         }
     }
 

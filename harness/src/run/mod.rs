@@ -2,9 +2,9 @@
 //! and writes the verdict.
 //!
 //! - `clock`: selects virtual or real time.
-//! - `recorder`, `document`, [`environment`], [`report`]: write the files of a run.
+//! - `files`, `document`, [`environment`], [`report`]: write the files of a run.
 //! - `command`: the shell commands that reproduce a run.
-//! - `recorded_run`, `event_reader`, `recheck`: open and recheck a stored run.
+//! - `recorded_run`, `plan_file`, `recheck`: open and recheck a stored run.
 //! - `auth_tag`: a keyed hash that shows that the current user has run a program
 //!   before.
 //! - `verify`: checks determinism with a second run.
@@ -23,26 +23,28 @@ pub(crate) mod describe;
 pub(crate) mod diff_summary;
 mod document;
 pub mod environment;
+mod files;
 mod host;
 mod journal_diff;
+pub(crate) mod plan_file;
 mod recheck;
 pub mod recorded_run;
 pub mod report;
 pub mod transcript;
 mod verify;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Instant;
 
 use checker::Verdict;
-use results::document::EnvironmentDocument;
-use results::run_dir::{EventWriter, NODES_DIR, RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
-use results::{RunDir, VerdictDocument};
+use results::VerdictDocument;
+use results::run_dir::{EventWriter, NODES_DIR, RunDirError};
 use workloads::checks::RunReport;
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, Scenario, resolve_scenario, resolve_workload};
+use workloads::{Event, RunOptions, resolve_scenario, resolve_workload};
 
 use crate::driver::cancellation::Cancellation;
+use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
 use crate::engine::{Milestones, Setup};
 use crate::plan::{Plan, PlanError};
@@ -50,7 +52,7 @@ use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
 
 pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;
-use clock::{SelectedClock, select_clock};
+use clock::select_clock;
 use cluster::Preparation;
 pub use cluster::{MissingPackages, check_packages};
 pub use command::{grade_command, replay_command, rerun_command, test_command};
@@ -97,6 +99,8 @@ pub enum RunLocation {
     UnderRoot(PathBuf),
     /// Exactly this path.
     Exact(PathBuf),
+    /// Exactly this path, with all of the nodes' files. Other runs keep only the small ones.
+    Unabridged(PathBuf),
 }
 
 /// A callback that receives every event during a run.
@@ -171,7 +175,8 @@ pub async fn run_plan(
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
-    let run = run_with_milestones(plan, program, location, clock, watcher, stop);
+    let probes = &mut Probes::default();
+    let run = run_with_probes(plan, program, location, clock, watcher, stop, probes);
     Ok(run.await?.0)
 }
 
@@ -180,13 +185,14 @@ pub async fn run_plan(
     clippy::disallowed_methods,
     reason = "the verdict contains the wall time"
 )]
-pub(crate) async fn run_with_milestones(
+pub(crate) async fn run_with_probes(
     plan: &Plan,
     program: &Program,
     location: &RunLocation,
     clock: ClockMode,
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
+    probes: &mut Probes,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
     let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
     let length_s = match plan.layout.has_network {
@@ -197,18 +203,18 @@ pub(crate) async fn run_with_milestones(
     stop.start_run(length_s);
     // Builds come first, because selecting virtual time ties this process to one CPU.
     let build = match scenario.text.is_some() || plan.layout.has_network {
-        true => Some(Preparation::run(scenario, &plan.layout, program, stop).await?),
+        true => Some(Preparation::run(scenario, &plan.layout, program, clock, stop).await?),
         false => None,
     };
     let mut cause = build.as_ref().and_then(Preparation::stop_reason);
     let selected_clock = select_clock(clock, plan, scenario)?;
-    let directory = create_run_dir(plan, scenario, location)?;
+    let level_reasons = build
+        .as_ref()
+        .map(Preparation::level_reasons)
+        .unwrap_or_default();
+    let (directory, environment) =
+        files::create_run_dir(plan, scenario, location, program, &selected_clock)?;
     let nodes_dir = directory.path().join(NODES_DIR);
-    // A continuation is never replayed, and hashing the programs can take longer than running it.
-    if plan.fork.is_none() {
-        let environment = capture_environment(&selected_clock, scenario, program, &nodes_dir);
-        directory.write_environment(&environment)?;
-    }
     let mut recorder = EventWriter::create(&directory)?;
     let mut host = Host::open(selected_clock, plan, &nodes_dir).await?;
     let mut spec = RunSpec {
@@ -233,7 +239,7 @@ pub(crate) async fn run_with_milestones(
         cancellation: stop,
         reason: &mut cause,
     };
-    let (nodes, outcome) = host.drive(&spec, &mut sink, stop).await?;
+    let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
     let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
         cause = StopReason::detect_full_disk(host.work_dir(0).unwrap_or(&nodes_dir));
@@ -245,66 +251,16 @@ pub(crate) async fn run_with_milestones(
         recording: recorder.finish(),
         wall_s: started.elapsed().as_secs_f64(),
         stop_reason: cause,
-        reproducibility: host.reproducibility(plan),
+        stacks: probes.stacks.take(),
+        reproducibility: host.reproducibility(plan).with_reasons(level_reasons),
     };
     let mut verdict = document::write_verdict(plan, scenario, &directory, program, result);
-    inputs.unwrap_or_default().remove_unchanged();
-    // The verdict is already written, so failing to move the nodes' files is only a warning.
-    if let Err(error) = host.close() {
-        let warning = format!("some node files could not be moved to the run directory: {error}");
-        verdict.warnings.push(warning);
-        document::save_verdict(&mut verdict, &directory);
+    if !matches!(location, RunLocation::Unabridged(_)) {
+        inputs.unwrap_or_default().remove_unchanged();
+        host.trim_files(directory.path());
     }
+    files::complete_run_dir(&directory, &mut verdict, environment, host, &spec, program);
     Ok((verdict, milestones))
-}
-
-fn capture_environment(
-    clock: &SelectedClock,
-    scenario: &Scenario,
-    program: &Program,
-    nodes_dir: &Path,
-) -> EnvironmentDocument {
-    let mut document = match clock {
-        SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
-        SelectedClock::Real(_) => environment::capture_real_time(program, nodes_dir),
-    };
-    if scenario.adapter.is_some() && !program.has_bin() {
-        let files = cluster::program_files(scenario, program.cluster_dir.as_deref());
-        document.program = environment::describe_programs(&files);
-    }
-    if let Some(text) = &scenario.text {
-        document.auth_tag = auth_tag::program_mac(program, &document.variables, Some(text));
-    }
-    document
-}
-
-/// Creates the run directory, and stores the plan and its workload or scenario file.
-#[expect(clippy::disallowed_methods, reason = "the name contains the date")]
-fn create_run_dir(
-    plan: &Plan,
-    scenario: &Scenario,
-    location: &RunLocation,
-) -> Result<RunDir, RunDirError> {
-    let directory = match location {
-        RunLocation::Exact(path) => RunDir::create_at(path)?,
-        RunLocation::UnderRoot(root) => {
-            let seed = results::seed::display(&plan.seed);
-            RunDir::create(root, &scenario.name, &jiff::Zoned::now(), &seed)?
-        }
-    };
-    // The workload has its own file, which people read and rerun commands name.
-    let mut plan = plan.clone();
-    let text = plan.options.workload_text.take();
-    directory.write_plan(&plan)?;
-    if let Some(text) = &text {
-        let name = if scenario.text.is_some() {
-            SCENARIO_FILE
-        } else {
-            WORKLOAD_FILE
-        };
-        directory.write_file(name, text)?;
-    }
-    Ok(directory)
 }
 
 /// Runs a reference node in this process under a simulated clock, and checks the history. If `bug`

@@ -3,12 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
-use results::run_dir::{PLAN_FILE, RunDirError, SCENARIO_FILE};
-use results::{Exit, RunDir, VerdictDocument};
-use workloads::syntax::FileErrors;
+use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, SCENARIO_FILE};
+use results::{RunDir, VerdictDocument};
 
-use crate::plan::{Plan, PlanError};
-use crate::supervisor::Program;
+use super::plan_file;
+pub use super::plan_file::OpenRunError;
+use crate::plan::Plan;
+use crate::supervisor::sandbox_policy::{RecordedVariables, SandboxFactory};
+use crate::supervisor::{Program, split_entry};
 
 /// A run that was loaded from its run directory.
 #[derive(Debug, Clone)]
@@ -21,53 +23,6 @@ pub struct RecordedRun {
     pub verdict: Option<VerdictDocument>,
     /// The contents of `environment.json`.
     pub environment: EnvironmentDocument,
-}
-
-/// An error from opening a recorded run.
-#[derive(Debug, thiserror::Error)]
-pub enum OpenRunError {
-    /// There is no run at this path.
-    #[error("{}: no such run. Use `splitbrain list runs` to see the recorded runs", path.display())]
-    NotFound {
-        /// The requested path.
-        path: PathBuf,
-    },
-    /// The run directory cannot be read.
-    #[error(transparent)]
-    Directory(#[from] RunDirError),
-    /// The workload file is invalid, for example because it was edited.
-    #[error("invalid workload file:\n\n{0}")]
-    Workload(#[from] FileErrors),
-    /// The plan is inconsistent, for example because it was edited.
-    #[error("invalid plan {}: {source}", path.display())]
-    InvalidPlan {
-        /// The plan file.
-        path: PathBuf,
-        /// The validation error.
-        source: PlanError,
-    },
-    /// The plan file cannot be parsed.
-    #[error("cannot parse the plan {}: {source}", path.display())]
-    MalformedPlan {
-        /// The plan file.
-        path: PathBuf,
-        /// The parse error.
-        source: serde_json::Error,
-    },
-}
-
-impl OpenRunError {
-    /// Returns the exit code for this error.
-    #[must_use]
-    pub fn exit_code(&self) -> Exit {
-        match self {
-            Self::NotFound { .. } => Exit::NoInput,
-            Self::Directory(error) => error.exit_code(),
-            Self::MalformedPlan { .. } | Self::InvalidPlan { .. } | Self::Workload(_) => {
-                Exit::BadData
-            }
-        }
-    }
 }
 
 impl RecordedRun {
@@ -92,7 +47,10 @@ impl RecordedRun {
         };
         let scenario = std::fs::read_to_string(directory.path().join(SCENARIO_FILE)).ok();
         Ok(Self {
-            plan: load_plan(&directory, scenario.as_deref())?,
+            plan: plan_file::load(
+                &directory.path().join(PLAN_FILE),
+                scenario.or(directory.read_workload()?),
+            )?,
             verdict,
             environment: directory.read_environment()?,
             directory,
@@ -112,53 +70,117 @@ impl RecordedRun {
         }
     }
 
-    /// Returns the recorded program and its arguments.
-    ///
-    /// Relative paths are resolved against the run's original working directory if the program
-    /// still exists there, and against the current directory otherwise.
+    /// Returns the directory to which the plan's paths are relative: the original one, unless it
+    /// lacks the program or the run has moved with its checkout. Then it is the current one.
+    fn project_dir(&self) -> PathBuf {
+        let (original, cwd) = (
+            Path::new(&self.environment.directory),
+            std::env::current_dir().unwrap_or_default(),
+        );
+        let paths = || {
+            self.plan
+                .bin
+                .iter()
+                .map(Path::new)
+                .chain(self.plan.dir.as_deref())
+        };
+        let count = |dir: &Path| {
+            paths()
+                .filter(|it| split_entry(&dir.join(it)).0.exists())
+                .count()
+        };
+        let was_here = |it: &VerdictDocument| {
+            original.join(&it.run_dir).canonicalize().ok()
+                == self.directory.path().canonicalize().ok()
+        };
+        let has_moved = self.directory.path().is_relative() && !self.verdict.iter().all(was_here);
+        match (count(&cwd), has_moved) > (count(original), false) {
+            true => cwd,
+            false => original.to_owned(),
+        }
+    }
+
+    /// Returns the recorded program and its arguments, with absolute paths.
     #[must_use]
     pub fn program(&self) -> Program {
-        let mut words = self.plan.bin.iter().cloned();
-        let mut program = Program {
-            bin: words.next().unwrap_or_default().into(),
-            args: words.collect(),
-            cluster_dir: self.plan.dir.clone(),
-            ..Default::default()
-        };
+        let (mut program, dir) = (plan_file::program(&self.plan), self.project_dir());
         // For a bare program name, use the path that it resolved to in the run, because `PATH` may
         // have changed since.
         let mut files = self.environment.program.iter();
         if let Some(found) = files.find(|file| file.role == FileRole::Program)
+            && let found = Path::new(&found.path)
+            && let found = dir.join(
+                found
+                    .strip_prefix(&self.environment.directory)
+                    .unwrap_or(found),
+            )
             && program.is_bare_name()
-            && Path::new(&found.path).is_file()
+            && found.ends_with(&program.bin)
+            && found.is_file()
         {
-            program.bin = found.path.clone().into();
+            program.bin = found;
         }
-        let is_present = |program: &Program| {
-            (!program.has_bin() || crate::supervisor::split_entry(&program.bin).0.exists())
-                && program.cluster_dir.iter().all(|dir| dir.exists())
+        program.to_absolute(&dir)
+    }
+
+    /// Returns the environment variables for a replay. Those of another user apply only if programs
+    /// here can read the runtimes that they selected.
+    pub(crate) fn variables(&self) -> Option<RecordedVariables> {
+        let EnvironmentDocument {
+            directory,
+            variables,
+            libraries,
+            program,
+            ..
+        } = &self.environment;
+        let is_own = self.is_recorded_by_current_user();
+        if !is_own {
+            let sandbox =
+                SandboxFactory::new(&self.program(), &self.directory.path().join(NODES_DIR));
+            let interpreters = program
+                .iter()
+                .filter(|it| it.role == FileRole::Interpreter)
+                .map(|it| &it.path);
+            let mut installed = libraries
+                .keys()
+                .chain(interpreters)
+                .map(Path::new)
+                .filter(|it| {
+                    it.is_absolute() && !it.starts_with(directory) && !it.starts_with("/etc")
+                });
+            installed
+                .all(|it| it.canonicalize().is_ok_and(|it| sandbox.can_read(&it)))
+                .then_some(())?;
+        }
+        let project = self.project_dir();
+        let rebase = |path: &str| match Path::new(path)
+            .strip_prefix(directory)
+            .map(|it| project.join(it))
+        {
+            Ok(moved) if project != *directory && moved.exists() => {
+                moved.components().as_path().display().to_string()
+            }
+            _ => path.to_owned(),
         };
-        let anchored = program.to_absolute(Path::new(&self.environment.directory));
-        if is_present(&anchored) {
-            anchored
-        } else {
-            program
-        }
+        let values = variables.iter().map(|(name, list)| {
+            (
+                name.clone(),
+                Vec::from_iter(list.split(':').map(rebase)).join(":"),
+            )
+        });
+        Some(RecordedVariables {
+            values: values.collect(),
+            is_own,
+            project_dir: project,
+        })
     }
 
     /// Returns true if the run's MAC shows that the current user recorded it with this program and
     /// these environment variables.
     #[must_use]
     pub fn is_recorded_by_current_user(&self) -> bool {
-        let scenario = self.plan.options.workload_text.as_deref();
-        let scenario = scenario.filter(|text| workloads::loader::is_scenario_file(text));
-        let EnvironmentDocument {
-            auth_tag,
-            variables,
-            ..
-        } = &self.environment;
-        auth_tag.is_some()
-            && *auth_tag == super::auth_tag::program_mac(&self.program(), variables, scenario)
+        let tag = &self.environment.auth_tag;
+        tag.is_some() && *tag == super::auth_tag::environment_tag(&self.plan, &self.environment)
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.
@@ -168,48 +190,6 @@ impl RecordedRun {
             Some(verdict) => verdict.time_mode == TimeMode::Real,
             None => self.environment.time == "real",
         }
-    }
-
-    /// Creates an empty directory next to this run's, named after the time `now` and the seed. If
-    /// that fails, the run that writes to the returned path reports the error.
-    #[must_use]
-    pub fn create_sibling_dir(&self, now: &jiff::Zoned) -> PathBuf {
-        let parent = self.directory.path().parent().unwrap_or(Path::new("."));
-        let name = format!(
-            "{}-{}",
-            now.strftime("%Y%m%dT%H%M%S"),
-            results::seed::display(&self.plan.seed)
-        );
-        let names = std::iter::once(name.clone()).chain((2..).map(|n| format!("{name}-{n}")));
-        // Creating the directory reserves it against a concurrent replay.
-        let is_taken = |path: &Path| {
-            std::fs::create_dir(path)
-                .is_err_and(|error| error.kind() == std::io::ErrorKind::AlreadyExists)
-        };
-        let mut free = names.map(|n| parent.join(n)).filter(|path| !is_taken(path));
-        free.next().unwrap_or_else(|| parent.join(name))
-    }
-}
-
-/// Reads the plan of a run with its workload or scenario, and validates it, because the files may
-/// have been edited.
-fn load_plan(directory: &RunDir, scenario: Option<&str>) -> Result<Plan, OpenRunError> {
-    let path = || directory.path().join(PLAN_FILE);
-    let plan = serde_json::from_str::<Plan>(&directory.read_plan()?);
-    let mut plan = plan.map_err(|source| OpenRunError::MalformedPlan {
-        path: path(),
-        source,
-    })?;
-    plan.options.workload_text = scenario.map(str::to_owned).or(directory.read_workload()?);
-    if let Some(text) = &plan.options.workload_text {
-        workloads::load_scenario(&plan.options.workload, text)?;
-    }
-    match plan.validate() {
-        Ok(()) => Ok(plan),
-        Err(source) => Err(OpenRunError::InvalidPlan {
-            path: path(),
-            source,
-        }),
     }
 }
 

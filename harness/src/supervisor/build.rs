@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use workloads::event::BuildFailure;
 
 use super::{ExitStatus, NodeEventKind, NodeLimits, Program, ResourceLimit, StderrLog, Supervisor};
-use crate::supervisor::StopReason;
+use crate::supervisor::{StartError, StopReason};
 use CommandFailure::{Failed, Limit, Stalled};
 
 /// Names of directories that are not copied.
@@ -38,11 +38,25 @@ fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
 /// Symbolic links are copied, not followed. New directories keep their permissions, which servers
 /// such as PostgreSQL check, but their owner always has full access.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    copy_tree_with_quota(from, to, MAX_COPY_BYTES).map(drop)
+    copy_tree_with_links(from, to, &mut |_| false)
+}
+
+/// Like [`copy_tree`], but creates a symbolic link to each directory for which `is_linked` is true.
+pub(crate) fn copy_tree_with_links(
+    from: &Path,
+    to: &Path,
+    is_linked: &mut dyn FnMut(&Path) -> bool,
+) -> io::Result<()> {
+    copy_tree_with_quota(from, to, is_linked, MAX_COPY_BYTES).map(drop)
 }
 
 /// Copies a directory within a byte quota, and returns the remaining quota.
-fn copy_tree_with_quota(from: &Path, to: &Path, mut remaining_bytes: u64) -> io::Result<u64> {
+fn copy_tree_with_quota(
+    from: &Path,
+    to: &Path,
+    is_linked: &mut dyn FnMut(&Path) -> bool,
+    mut remaining_bytes: u64,
+) -> io::Result<u64> {
     to.parent().map_or(Ok(()), fs::create_dir_all)?;
     let mode = from.metadata()?.mode() & 0o777 | 0o700;
     fs::DirBuilder::new()
@@ -57,8 +71,10 @@ fn copy_tree_with_quota(from: &Path, to: &Path, mut remaining_bytes: u64) -> io:
         }
         let (source, target) = (entry.path(), to.join(&name));
         let kind = entry.file_type()?;
-        if kind.is_dir() {
-            remaining_bytes = copy_tree_with_quota(&source, &target, remaining_bytes)?;
+        if kind.is_dir() && is_linked(&source) {
+            std::os::unix::fs::symlink(&source, &target)?;
+        } else if kind.is_dir() {
+            remaining_bytes = copy_tree_with_quota(&source, &target, is_linked, remaining_bytes)?;
         } else if kind.is_symlink() {
             std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
         } else if kind.is_file() {
@@ -74,6 +90,15 @@ pub(crate) struct CommandError {
     pub(crate) failure: CommandFailure,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
+}
+
+impl From<io::Error> for CommandError {
+    fn from(error: io::Error) -> Self {
+        Self {
+            failure: CommandFailure::Host(StopReason::HostFailure(error.to_string())),
+            output: Vec::new(),
+        }
+    }
 }
 
 /// The cause of a [`CommandError`].
@@ -103,10 +128,6 @@ pub(crate) async fn run_to_completion(
     cpu: Duration,
 ) -> Result<(), CommandError> {
     let (sender, mut events) = mpsc::channel(64);
-    let failed = |error: io::Error| CommandError {
-        failure: CommandFailure::Host(StopReason::HostFailure(error.to_string())),
-        output: Vec::new(),
-    };
     let limits = NodeLimits {
         max_cpu_time: cpu,
         ..NodeLimits::default()
@@ -116,22 +137,15 @@ pub(crate) async fn run_to_completion(
         limits.max_stderr_bytes,
         limits.stderr_tail_lines,
     );
-    let mut stdout = log.map_err(failed)?;
+    let mut stdout = log?;
     let names = [name.to_owned()];
     let supervisor = Supervisor::new(std::slice::from_ref(program), logs, &names, limits, sender);
-    let mut supervisor = supervisor.map_err(failed)?;
+    let mut supervisor = supervisor?;
     supervisor.start(0);
-    let mut host_failure = None;
     let end = async {
         while let Some(event) = events.recv().await {
             match event.kind {
                 NodeEventKind::StartFailed(error) => {
-                    host_failure = match &error {
-                        super::StartError::NotInPath { name } => Some(StopReason::HostFailure(
-                            format!("`{name}` is not installed on this machine"),
-                        )),
-                        _ => StopReason::from_start_error(&error),
-                    };
                     return Err(error);
                 }
                 NodeEventKind::Exited(exit) => return Ok(exit.status),
@@ -151,17 +165,39 @@ pub(crate) async fn run_to_completion(
         () = wait_for_stall(&supervisor, cpu) => None,
     };
     supervisor.shutdown().await;
+    classify_end(
+        ended,
+        cpu,
+        logs,
+        [stdout.tail(), supervisor.stderr_tail(0)].concat(),
+    )
+}
+
+/// Returns the result of a command. `ended` is `None` if it stalled for `period`.
+pub(crate) fn classify_end(
+    ended: Option<Result<ExitStatus, StartError>>,
+    period: Duration,
+    logs: &Path,
+    output: Vec<String>,
+) -> Result<(), CommandError> {
+    let host_failure = match &ended {
+        Some(Err(StartError::NotInPath { name })) => Some(StopReason::HostFailure(format!(
+            "`{name}` is not installed on this machine"
+        ))),
+        Some(Err(error)) => StopReason::from_start_error(error),
+        _ => None,
+    };
     let failure = match ended {
         Some(Ok(ExitStatus::Code(0))) => return Ok(()),
         Some(Ok(ExitStatus::LimitExceeded(limit))) => Limit(limit),
         Some(Ok(status)) => Failed(BuildFailure::Exited(status)),
         Some(Err(error)) => Failed(BuildFailure::NotStarted(error)),
-        None => Stalled(cpu),
+        None => Stalled(period),
     };
     let host_failure = host_failure.or_else(|| StopReason::detect_full_disk(logs));
     Err(CommandError {
         failure: host_failure.map_or(failure, CommandFailure::Host),
-        output: [stdout.tail(), supervisor.stderr_tail(0)].concat(),
+        output,
     })
 }
 

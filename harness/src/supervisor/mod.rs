@@ -41,7 +41,10 @@ mod task;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub(crate) use build::{CommandError, CommandFailure, copy_tree, run_to_completion};
+pub(crate) use build::{
+    CommandError, CommandFailure, classify_end, copy_tree, copy_tree_with_links, run_to_completion,
+};
+pub(crate) use diagnose::stack_dump::parse_stack_dump;
 pub use diagnose::stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use disk::{discard_large_dir, exceeds_disk_limit};
 pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};

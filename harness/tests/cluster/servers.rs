@@ -103,6 +103,28 @@ fn postgres_pairs() {
     assert_passes("postgres-sync-commit");
 }
 
+/// The restrictions are those of Ubuntu 24.04, of Docker, and of a container without `ptrace`.
+#[test]
+#[ignore = "needs PostgreSQL: run `make servers`"]
+fn postgres_on_restricted_runners() {
+    let Some(env) = TestEnv::new().map(TestEnv::with_container) else {
+        return;
+    };
+    if run(&env, "postgres-repeatable-read", "--time-limit 0.1").is_none() {
+        return;
+    }
+    for (features, expected) in [
+        ("mount", "G2-item"),
+        ("namespaces,aslr-control", "G2-item"),
+        ("namespaces,ptrace", "allow ptrace"),
+    ] {
+        let line = format!(
+            "XDG_CACHE_HOME=$PWD/{features} without {features} splitbrain test postgres-repeatable-read --seed 1"
+        );
+        env.assert_prints(&line, expected);
+    }
+}
+
 #[test]
 #[ignore = "needs ZooKeeper: run `make servers`"]
 fn zookeeper_pair() {

@@ -6,6 +6,7 @@
 //! thousand times in total.
 
 mod bundled;
+mod elsewhere;
 mod labrpc;
 mod programs;
 mod repeat;

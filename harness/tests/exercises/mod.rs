@@ -113,7 +113,7 @@ fn readme_and_guides_hold_true() {
     for page in [
         "../README.md",
         "how-to/check-a-history.md",
-        "how-to/replay-and-shrink.md",
+        "how-to/debug-a-failure.md",
     ] {
         env.check_doc_page(page);
     }

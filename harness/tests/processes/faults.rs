@@ -173,7 +173,7 @@ fn paused_node_is_stopped_and_resumed() {
     else {
         return;
     };
-    let marker = format!("--mark={}", node.dir().display());
+    let marker = format!("--mark={}", node.dir().file_name().unwrap().display());
     node.args.push(marker.clone());
     // Use real time to observe the stopped process. In virtual time, a paused node is simply not
     // scheduled.

@@ -32,9 +32,6 @@ fn world_executable_node() -> Program {
 }
 
 fn run_wrapped(program: &Program, wrapper: &[&str], seed: &str) -> RunOutput {
-    // Cargo's `LD_LIBRARY_PATH` lists directories that only their owner can read. Each lookup costs
-    // virtual time, so the journal would depend on the user.
-    let wrapper = [&["env", "-u", "LD_LIBRARY_PATH"], wrapper].concat();
     let run = RunBuilder::new("broadcast", program)
         .flag("--node-count", "3")
         .flag("--time-limit", "5")
@@ -42,7 +39,7 @@ fn run_wrapped(program: &Program, wrapper: &[&str], seed: &str) -> RunOutput {
         .flag("--nemesis-interval", "1")
         .flag("--time", "virtual")
         .flag("--seed", seed)
-        .wrapper(&wrapper, &program.path);
+        .wrapper(wrapper, &program.path);
     let outcome = run.output();
     fs::remove_dir_all(&outcome.dir).unwrap_or_default();
     outcome

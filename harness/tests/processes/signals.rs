@@ -17,7 +17,7 @@ use super::run::{RunBuilder, RunHandle, RunOutput, messages, read_events};
 /// the node and the marker.
 fn node_with_marker(functions: &str) -> Option<(Program, String)> {
     let mut node = python_node(functions).filter(|_| proc::require_procfs())?;
-    let marker = format!("--mark={}", node.dir().display());
+    let marker = format!("--mark={}", node.dir().file_name()?.display());
     node.args.push(marker.clone());
     Some((node, marker))
 }

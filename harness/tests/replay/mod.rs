@@ -1,8 +1,11 @@
-//! End-to-end tests of `replay`, `shrink`, `blame` and `--verify`.
+//! End-to-end tests of `replay`, `shrink`, `blame`, `log`, `debug` and `--verify`.
 //!
 //! Tests that need deterministic virtual time are skipped on machines that lack it.
 
 mod blame;
+mod changes;
+mod debug;
+mod log;
 mod stop;
 
 use std::fs;
@@ -242,7 +245,7 @@ fn shrink_and_replay_reject_invalid_input() {
     let output = splitbrain(dir.path(), &["replay", "nothing"]);
     assert_eq!(output.exit_code, Some(66));
     let output = splitbrain(dir.path(), &["replay", "node.sh"]);
-    assert_eq!(output.exit_code, Some(66));
+    assert_eq!(output.exit_code, Some(65));
     let assert_corruption_rejected = |file: &str, content: &[u8], expected_error: &str| {
         fs::write(dir.path().join("run").join(file), content).expect("written");
         let output = splitbrain(dir.path(), &["replay", "run"]);

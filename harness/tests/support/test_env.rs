@@ -67,6 +67,19 @@ impl TestEnv {
         self
     }
 
+    /// Adds the command `without FEATURES COMMAND`, which hides features of the host.
+    pub(crate) fn with_container(self) -> Self {
+        self.write(
+            "tools/without",
+            "#!/bin/sh\nexec container --without \"$@\"",
+        );
+        self.assert_prints(
+            "cc -o tools/container $ROOT/harness/tests/processes/restricted/container.c",
+            "",
+        );
+        self.with_path_dir("tools")
+    }
+
     /// Returns the commands that `splitbrain --help` lists, except `help`.
     pub(crate) fn subcommands(&self) -> Vec<String> {
         let help = self.stdout("splitbrain --help");

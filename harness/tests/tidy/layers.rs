@@ -31,12 +31,12 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "results",
-        "quote seed exit document run_dir campaign schema outcome store trace render",
+        "quote seed exit document run_dir campaign schema outcome store timeline trace render",
     ),
     (
         "harness/vtime",
-        "capabilities socket command host_time stubs sys memory arch model image time_slice \
-         tracer probe unsupported",
+        "aliases capabilities debuggee socket command host_time stubs sys memory arch model image \
+         time_slice tracer probe unsupported",
     ),
 ];
 

@@ -47,13 +47,9 @@ fn replay_uses_recorded_environment_without_storing_secrets() {
 #[test]
 fn node_directory_is_stable_across_concurrent_runs() {
     let Some(env) = TestEnv::new() else { return };
-    let run = env.run_json(&format!(
+    env.run_json(&format!(
         "{ECHO_ARGS} --out first --bin {PROGRAMS_DIR}/tells-its-directory.py"
     ));
-    if run["sandbox"] != "full" {
-        return crate::support::skip::report("without namespaces, nodes see their slot");
-    }
-    // Both replays have the same plan, so they compete for the same working directory on the host.
     let both = "splitbrain replay first --out a & splitbrain replay first --out b && wait $!";
     let (code, first) = status_and_first_line(&env, both);
     assert_eq!(code, Some(0), "{first}");

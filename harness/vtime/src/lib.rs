@@ -7,6 +7,7 @@
 //!
 //! Each of the main modules imports only from those listed above it:
 //!
+//! - `aliases`: the fixed names under which programs see their directories.
 //! - `socket`: the events and commands through which the caller simulates a network.
 //! - `sys`: wrappers for ptrace, seccomp, fork and file descriptors.
 //! - `memory`: typed access to a tracee's memory.
@@ -21,8 +22,10 @@
 //! the `unsupported` module reports that it is unavailable. See `docs/concepts/virtual-time.md` for
 //! the design.
 
+mod aliases;
 mod capabilities;
 mod command;
+mod debuggee;
 mod socket;
 
 cfg_if::cfg_if! {
@@ -51,11 +54,13 @@ cfg_if::cfg_if! {
     }
 }
 
+pub use aliases::{NODES_ROOT, PathAliases, relative_to_program};
 pub use capabilities::HostCapabilities;
 pub use command::{
     ClockSkew, Command, Error, Event, EventKind, ExitStatus, LostChange, Progress,
     SchedulingPolicy, Settings, TimeNs,
 };
+pub use debuggee::{Activity, Debuggee, Runtime};
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
 pub use socket::{ConnectError, ConnectionId, End, Host, Side, SocketCommand, SocketEvent};
 

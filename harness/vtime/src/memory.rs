@@ -21,6 +21,16 @@ impl TraceeMemory {
         read_memory(self.0, address, &mut bytes).then_some(bytes)
     }
 
+    /// Reads up to the first page that is not mapped.
+    pub(crate) fn read_to_unmapped(self, mut address: u64) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        while let Some(chunk) = self.read_vec(address, (4096 - address % 4096) as usize) {
+            address += chunk.len() as u64;
+            bytes.extend(chunk);
+        }
+        bytes
+    }
+
     /// Reads a little-endian `u32`. Returns `None` if it is unreadable.
     pub(crate) fn read_u32(self, address: u64) -> Option<u32> {
         self.read_array(address).map(u32::from_le_bytes)

@@ -24,6 +24,13 @@ impl StubDir {
         self.directory.clone()
     }
 
+    /// Returns whether `path` names a stub.
+    pub(crate) fn contains(&self, path: &str) -> bool {
+        self.directory
+            .as_ref()
+            .is_some_and(|it| std::path::Path::new(path).starts_with(it))
+    }
+
     /// Creates a stub file with this content and returns its path, or `None` on failure.
     pub(crate) fn create_file(&mut self, content: &[u8]) -> Option<Vec<u8>> {
         let path = self.ensure_directory()?.join(self.file_count.to_string());

@@ -2,13 +2,16 @@
 //! `ptrace` is forbidden, so callers need no conditional compilation.
 #![expect(missing_docs, reason = "uncallable stubs, documented in `tracer`")]
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::aliases::PathAliases;
 use crate::capabilities::HostCapabilities;
 use crate::command::{ClockSkew, Command, Error, Event, LostChange, Progress, Settings, TimeNs};
+use crate::debuggee::{Debuggee, Runtime};
 use crate::model::determinism::{Determinism, Diagnostics};
 use crate::socket::{Host, SocketCommand};
 
@@ -59,6 +62,11 @@ impl World {
 
     unreachable_methods! {
         fn stats() -> Stats;
+        fn crashed_node() -> Option<usize>;
+        fn has_user_quit() -> bool;
+        fn pdb_prompt_count() -> u64;
+        fn aliases() -> &PathAliases;
+        fn opened_files() -> &BTreeSet<PathBuf>;
         fn is_self_contained(usize) -> bool;
         fn diagnostics() -> &Diagnostics;
         fn determinism() -> Determinism;
@@ -73,9 +81,17 @@ impl World {
     unreachable_methods! {
         mut
         fn advance_to(TimeNs);
+        fn focus(usize) -> Option<Debuggee>;
+        fn attach_gdb(std::os::unix::net::UnixStream);
+        fn break_into_gdb();
+        fn dump_stacks(Runtime) -> String;
+        fn enable_pdb() -> std::io::Result<()>;
+        fn start_pdb(&str);
         fn close_stdin(usize);
         fn execute(SocketCommand);
         fn set_hosts(Vec<Host>);
+        fn set_aliases(PathAliases);
+        fn set_compute_allowance(Duration);
         fn kill(usize);
         fn lose_power(usize) -> Vec<LostChange>;
         fn sync_disks();

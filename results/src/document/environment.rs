@@ -2,9 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use checker::formatting::{format_truncated_list, pluralize};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
+
+use crate::quote::escape_control;
+
+/// The maximum number of files that one line of a diff names.
+const MAX_NAMED_FILES: usize = 5;
 
 /// The environment of a run (machine, versions and program files), stored in `environment.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -28,6 +34,11 @@ pub struct EnvironmentDocument {
     /// The files used to start the nodes: the program, its interpreters, and any arguments that are
     /// files.
     pub program: Vec<ProgramFile>,
+    /// The fingerprint of each of the program's own files that it read or was compiled from. Paths
+    /// are relative to its directory.
+    pub sources: BTreeMap<String, String>,
+    /// The fingerprint of each installed or compiled file that the programs read or executed.
+    pub libraries: BTreeMap<String, String>,
     /// The environment variables that were passed to every node.
     pub variables: BTreeMap<String, String>,
     /// The location of the nodes' working directories. Absent in virtual time, where it is fixed.
@@ -93,8 +104,8 @@ impl EnvironmentDocument {
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/environment/1";
 
-    /// Returns whether the contents of the program, or of a file argument, differ in `current`.
-    /// Interpreters are ignored.
+    /// Returns whether the contents of the program, its sources or a file argument differ in
+    /// `current`. Interpreters and libraries are ignored.
     #[must_use]
     pub fn has_program_changed(&self, current: &Self) -> bool {
         let [old, new] = [self, current].map(|environment| {
@@ -103,7 +114,9 @@ impl EnvironmentDocument {
                 .filter(|file| file.role != FileRole::Interpreter)
                 .map(|file| &file.hash)
         });
-        old.ne(new)
+        // A run that diverges by itself may open more files or fewer.
+        let [changed, added, removed] = compare_files(&self.sources, &current.sources);
+        old.ne(new) || !changed.is_empty() || !added.is_empty() && !removed.is_empty()
     }
 
     /// Describes each difference from the environment `current`, as a sentence without a final
@@ -111,6 +124,23 @@ impl EnvironmentDocument {
     #[must_use]
     pub fn diff(&self, current: &Self) -> Vec<String> {
         let mut changes = file_changes(&self.program, &current.program);
+        for (noun, old, new) in [
+            ("source file", &self.sources, &current.sources),
+            ("installed file", &self.libraries, &current.libraries),
+        ] {
+            let groups = compare_files(old, new).into_iter().zip([
+                "changed",
+                "used only now",
+                "no longer used",
+            ]);
+            changes.extend(groups.filter(|it| !it.0.is_empty()).map(|(paths, fate)| {
+                format!(
+                    "{} {fate}: {}",
+                    pluralize(paths.len(), noun),
+                    format_truncated_list(paths.into_iter(), MAX_NAMED_FILES)
+                )
+            }));
+        }
         changes.extend(variable_changes(&self.variables, &current.variables));
         if self.harness != current.harness {
             changes.push(describe_change(
@@ -204,6 +234,27 @@ fn file_changes(old: &[ProgramFile], new: &[ProgramFile]) -> Vec<String> {
     changes
 }
 
+/// Returns the paths that have changed, those only in `new`, and those only in `old`.
+fn compare_files(
+    old: &BTreeMap<String, String>,
+    new: &BTreeMap<String, String>,
+) -> [Vec<String>; 3] {
+    let mut groups = [const { Vec::new() }; 3];
+    for path in old
+        .keys()
+        .chain(new.keys().filter(|it| !old.contains_key(*it)))
+    {
+        let group = match (old.get(path), new.get(path)) {
+            (before, after) if before == after => continue,
+            (Some(_), Some(_)) => 0,
+            (None, _) => 1,
+            (_, None) => 2,
+        };
+        groups[group].push(escape_control(path).to_string());
+    }
+    groups
+}
+
 fn variable_changes(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> Vec<String> {
     let mut names: Vec<&String> = old.keys().chain(new.keys()).collect();
     names.sort();
@@ -263,6 +314,8 @@ mod tests {
         now.program[1].path = "/usr/local/bin/python3".to_owned();
         now.program[1].hash = String::new();
         now.program.pop();
+        now.sources.insert("logic.py".to_owned(), "cd".to_owned());
+        now.libraries.clear();
         now.variables = [("LANG".to_owned(), "de_DE.UTF-8".to_owned())].into();
         insta::assert_snapshot!(then.diff(&now).join("\n"));
     }

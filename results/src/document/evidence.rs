@@ -1,5 +1,7 @@
 //! Excerpts from the history and the journal that make a report self-contained.
 
+use std::collections::BTreeMap;
+
 use checker::EventKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,6 +16,51 @@ pub struct Evidence {
     /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stderr: Option<StderrExcerpt>,
+    /// The stacks of the first node that crashed or did not respond.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stacks: Option<NodeStacks>,
+    /// The messages of the first node that stopped making progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traffic: Option<TrafficSummary>,
+}
+
+/// The stack traces of one process.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct NodeStacks {
+    /// The id of the process.
+    pub node: String,
+    /// The time in nanoseconds since the start of the run.
+    pub time: u64,
+    /// The distinct stacks, starting with the most suspicious one.
+    pub threads: Vec<ThreadStack>,
+    /// The reason why stacks or their lines are missing.
+    pub note: Option<String>,
+}
+
+/// The stack of one or more threads, goroutines or tasks.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ThreadStack {
+    /// A description such as `Running`.
+    pub state: String,
+    /// The number of threads that have this stack.
+    pub count: usize,
+    /// The program's own frames, innermost first, such as `node.py:10 in handle`.
+    pub frames: Vec<String>,
+    /// The frames of the runtime and of libraries, innermost first.
+    pub library_frames: Vec<String>,
+}
+
+/// The messages between nodes that were sent after a node last completed an operation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TrafficSummary {
+    /// The stuck node.
+    pub node: String,
+    /// The time of its last successful operation in nanoseconds, if it had one.
+    pub since: Option<u64>,
+    /// A node that completed an operation after that.
+    pub peer: Option<String>,
+    /// For each message type, the numbers received and sent by the node, and then by the peer.
+    pub counts: BTreeMap<String, [[u64; 2]; 2]>,
 }
 
 /// Lines that a node wrote to stderr at a given time.
@@ -28,10 +75,10 @@ pub struct StderrExcerpt {
 }
 
 impl Evidence {
-    /// Returns whether there are no operations and no messages.
+    /// Returns whether there is no evidence.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.ops.is_empty() && self.messages.is_empty()
+        *self == Self::default()
     }
 
     /// Returns the operation whose invocation has the given history index.

@@ -233,6 +233,8 @@ fn evidence() -> Evidence {
         ..add.clone()
     };
     Evidence {
+        stacks: None,
+        traffic: None,
         stderr: None,
         ops: vec![add, read],
         messages: vec![
@@ -332,6 +334,8 @@ pub(crate) fn environment() -> EnvironmentDocument {
             model: "AMD EPYC".to_owned(),
             features: owned(&["avx2", "sha_ni"]),
         },
+        sources: [("logic.py".to_owned(), "ab".to_owned())].into(),
+        libraries: [("/lib/libc.so.6".to_owned(), "ab".to_owned())].into(),
         visible_cpus: 1,
         rights: owned(&["root"]),
         directory: "/home/ada".to_owned(),

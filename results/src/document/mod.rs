@@ -20,7 +20,8 @@ pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, FailureGroup, Submission};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{
-    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, StderrExcerpt,
+    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks,
+    StderrExcerpt, ThreadStack, TrafficSummary,
 };
 pub use grade::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch};
 pub use multi_run::MultiRunDocument;

@@ -114,6 +114,22 @@ impl VerdictDocument {
         by_kind
     }
 
+    /// Returns the ids in `nodes`, without adapters and further processes such as `n0.sentinel`.
+    pub fn hosts(&self) -> impl Iterator<Item = &str> {
+        let is_adapter = |id: &str| {
+            id.strip_prefix('c')
+                .is_some_and(|it| it.parse::<u32>().is_ok())
+        };
+        let has_host = |id: &str| {
+            id.split_once('.')
+                .is_some_and(|(host, _)| self.nodes.iter().any(|it| it.id == host))
+        };
+        self.nodes
+            .iter()
+            .map(|it| &*it.id)
+            .filter(move |id| !is_adapter(id) && !has_host(id))
+    }
+
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/verdict/1";
 

@@ -27,5 +27,5 @@ pub use terminal::style::Style;
 pub use terminal::text::wrap_to_terminal;
 pub use terminal::{
     campaign_report, class_report, full_grade_report, full_run_report, grade_report,
-    history_report, render_list, run_report, suite_check_report,
+    history_report, render_list, render_stacks, run_report, suite_check_report,
 };

@@ -46,7 +46,12 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, RunDirError> {
     })
 }
 
-pub(super) fn read_text(path: &Path) -> Result<String, RunDirError> {
+/// Reads a UTF-8 file of a run.
+///
+/// # Errors
+///
+/// Fails if it is not a readable, regular file.
+pub fn read_text(path: &Path) -> Result<String, RunDirError> {
     open_regular_file(path, MAX_DOCUMENT_BYTES)
         .and_then(io::read_to_string)
         .map_err(RunDirError::read(path))

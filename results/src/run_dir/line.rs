@@ -65,6 +65,7 @@ struct CommonFields<'a> {
     #[serde(borrow)]
     body: Option<&'a RawValue>,
     sender: Option<String>,
+    processes: Option<[String; 2]>,
     current: Option<Excerpt>,
     reason: Option<DropReason>,
     bytes: Option<[u64; 2]>,
@@ -108,6 +109,13 @@ impl JournalLine {
         Ok(Self { seq, event })
     }
 
+    /// Returns whether `line` is the one that the event with the number `seq` would be written as.
+    #[must_use]
+    pub fn is_line_of(line: &[u8], seq: u64, event: &Event) -> bool {
+        let mut bytes = Vec::with_capacity(line.len() + 1);
+        write_line(seq, event, &mut bytes).is_ok() && bytes.trim_ascii_end() == line
+    }
+
     /// Extracts the message ID from a line without parsing all of it. Only a message line has `id`
     /// as its third field.
     pub(crate) fn peek_message_id(line: &[u8]) -> Option<u64> {
@@ -136,7 +144,9 @@ impl CommonFields<'_> {
             dest: self.dest.into(),
             is_internal: self.internal,
             body: body.unwrap_or_else(|| Arc::clone(&NO_BODY)),
-            note: note.or(sender),
+            note: note.or(sender).or(self
+                .processes
+                .map(|it| MessageNote::Between(it.map(Arc::from)))),
         }))
     }
 }
@@ -201,6 +211,9 @@ fn write_message(out: &mut Vec<u8>, message: &MessageEvent) -> serde_json::Resul
     match &message.note {
         None => Ok(()),
         Some(MessageNote::WrittenBy(node)) => write_field(out, ",\"sender\":", &&**node),
+        Some(MessageNote::Between([src, dest])) => {
+            write_field(out, ",\"processes\":", &[&**src, &**dest])
+        }
         Some(MessageNote::Stale(current)) => write_field(out, ",\"current\":", current),
         Some(MessageNote::Dropped(reason)) => write_field(out, ",\"reason\":", reason),
         Some(MessageNote::Closed { reason, bytes }) => {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::{HistoryLine, OpError};
-use checker::report::{Anomaly, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{EventKind, Verdict};
 use serde::Deserialize;
 use serde_json::Value;
@@ -37,6 +37,8 @@ pub struct EvidenceQuery {
     pub messages: BTreeSet<u64>,
     /// The anomaly for which a stderr excerpt is extracted.
     pub primary_anomaly: Option<Anomaly>,
+    /// The nodes that stopped making progress.
+    pub stuck_nodes: Vec<String>,
 }
 
 impl EvidenceQuery {
@@ -49,10 +51,24 @@ impl EvidenceQuery {
             primary_anomaly: primary.and_then(|check| check.anomalies.first().cloned()),
             ..Self::default()
         };
+        let has_exited = |node| {
+            checks
+                .iter()
+                .flat_map(|it| &it.anomalies)
+                .any(|it| it.kind == AnomalyKind::Exited && it.nodes.contains(node))
+        };
         let failed = checks
             .iter()
             .filter(|check| check.verdict != Verdict::Valid);
         for anomaly in failed.flat_map(|check| check.anomalies.iter().take(MAX_ANOMALIES)) {
+            if matches!(
+                anomaly.kind,
+                AnomalyKind::NoAnswer | AnomalyKind::Stuck | AnomalyKind::Unavailable
+            ) {
+                query
+                    .stuck_nodes
+                    .extend(anomaly.nodes.iter().filter(|it| !has_exited(it)).cloned());
+            }
             query.ops.extend(anomaly.ops.iter().take(MAX_OPS));
             query
                 .messages
@@ -83,7 +99,8 @@ pub(super) fn collect_evidence(
     let mut evidence = Evidence {
         ops,
         messages,
-        stderr: None,
+        traffic: super::traffic::summarize(dir, &query.stuck_nodes)?,
+        ..Evidence::default()
     };
     if let Some(anomaly) = &query.primary_anomaly {
         evidence.stderr = stderr_excerpt(dir, anomaly, &evidence);
@@ -93,11 +110,14 @@ pub(super) fn collect_evidence(
 
 /// The fields of a history line that are needed to decide whether to parse all of it.
 #[derive(Deserialize)]
-struct LineHeader {
+pub(super) struct LineHeader {
+    pub(super) time: u64,
+    #[serde(default)]
+    pub(super) node: String,
     index: u64,
     process: u64,
     #[serde(rename = "type")]
-    kind: EventKind,
+    pub(super) kind: EventKind,
 }
 
 fn collect_ops(dir: &RunDir, query: &EvidenceQuery) -> Result<Vec<EvidenceOp>, RunDirError> {

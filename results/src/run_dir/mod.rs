@@ -20,6 +20,7 @@ mod lookup;
 mod node_log;
 mod remove;
 mod tail;
+mod traffic;
 mod usage;
 
 use std::path::{Path, PathBuf};
@@ -30,7 +31,7 @@ pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
 pub(crate) use files::MAX_LOG_FILE_BYTES;
-use files::read_text;
+pub use files::read_text;
 pub use files::{open_regular_file, read_json, write_atomically, write_json};
 pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};
@@ -38,7 +39,8 @@ pub(crate) use line::JournalEvent;
 pub use line::JournalLine;
 pub use lock::DirLock;
 pub use lookup::EvidenceQuery;
-pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_timestamped_log};
+pub use node_log::OutputLine;
+pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
 pub use tail::read_tail;
 pub use usage::{disk_usage, exceeds_size, tree_entries, trim_to_size};
@@ -52,6 +54,8 @@ pub const FORMAT: &str = "splitbrain/run/1";
 pub const PLAN_FILE: &str = "plan.json";
 /// File name of the document that describes the machine and the software versions.
 pub const ENVIRONMENT_FILE: &str = "environment.json";
+/// The list of the files that were deleted to save space.
+pub const REMOVED_FILE: &str = "removed.txt";
 /// File name of the history: every invocation and completion.
 pub const HISTORY_FILE: &str = "history.jsonl";
 /// File name of the journal: every message and fault.
@@ -79,6 +83,19 @@ pub struct RunDir {
     path: PathBuf,
     /// Keeps other runs from writing to the directory. `None` if it was opened for reading.
     _lock: Option<DirLock>,
+}
+
+/// Returns the `schema` field of a JSON document.
+///
+/// # Errors
+///
+/// Fails if the file cannot be read, or is not a JSON object.
+pub fn read_schema(path: &Path) -> Result<Option<String>, RunDirError> {
+    #[derive(Deserialize)]
+    struct Header {
+        schema: Option<String>,
+    }
+    Ok(read_json::<Header>(path)?.schema)
 }
 
 impl RunDir {
@@ -128,15 +145,11 @@ impl RunDir {
     ///
     /// Fails if the directory has no readable `plan.json`, or is not in the current [`FORMAT`].
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
-        #[derive(Deserialize)]
-        struct PlanHeader {
-            schema: Option<String>,
-        }
         let path = path.to_owned();
         if !path.join(PLAN_FILE).is_file() {
             return Err(RunDirError::NotARunDir { path });
         }
-        match read_json::<PlanHeader>(&path.join(PLAN_FILE))?.schema {
+        match read_schema(&path.join(PLAN_FILE))? {
             Some(format) if format == FORMAT => Ok(Self { path, _lock: None }),
             format => Err(RunDirError::UnsupportedFormat { path, format }),
         }
@@ -185,11 +198,6 @@ impl RunDir {
     pub fn write_file(&self, name: &str, text: &str) -> Result<(), RunDirError> {
         let path = self.path.join(name);
         std::fs::write(&path, text).map_err(RunDirError::write(&path))
-    }
-
-    /// Reads the plan as unparsed JSON.
-    pub fn read_plan(&self) -> Result<String, RunDirError> {
-        read_text(&self.path.join(PLAN_FILE))
     }
 
     /// Writes the environment of the run.

@@ -2,13 +2,43 @@
 
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
-use super::{MAX_LOG_FILE_BYTES, open_regular_file};
+use super::{MAX_LOG_FILE_BYTES, NODES_DIR, RunDir, open_regular_file};
 use crate::quote::{escape_and_truncate_bytes, strip_ansi};
 
-/// Maximum number of bytes of stderr that a report reads, summed over all nodes. Also limits the
-/// bytes read from each `.times` file.
+/// Maximum number of bytes of logs that a report reads, summed over all nodes.
 pub(crate) const MAX_TOTAL_LOG_BYTES: u64 = 4 << 20;
+
+/// A line that a process has written to a log.
+#[derive(Debug, Clone)]
+pub struct OutputLine {
+    pub(crate) time_us: u64,
+    pub(crate) process: Arc<str>,
+    /// `stdout` or `stderr`.
+    pub(crate) stream: &'static str,
+    pub(crate) text: String,
+}
+
+/// Merges the logs of the processes `ids` in order of time. They share `max_bytes` for each stream.
+pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<OutputLine> {
+    let mut all = Vec::new();
+    for (id, stream) in ids.iter().flat_map(|id| [(id, "stdout"), (id, "stderr")]) {
+        let process = Arc::from(id.replace('/', ""));
+        let path = dir
+            .path()
+            .join(format!("{NODES_DIR}/{process}.{stream}.log"));
+        let lines = read_timestamped_log(&path, max_bytes / ids.len() as u64);
+        all.extend(lines.into_iter().map(|(time_us, text)| OutputLine {
+            time_us,
+            process: Arc::clone(&process),
+            stream,
+            text,
+        }));
+    }
+    all.sort_by_key(|it| it.time_us);
+    all
+}
 
 /// Reads the first `max_bytes` of a log as `(time_us, line)` pairs. The times come from the
 /// `.times` file next to the log, which maps byte offsets to timestamps.
@@ -26,7 +56,10 @@ pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, Str
     }
     let (log, times) = (
         read(path, max_bytes),
-        read(&path.with_extension("times"), MAX_TOTAL_LOG_BYTES),
+        read(
+            &path.with_extension("times"),
+            max_bytes.max(MAX_TOTAL_LOG_BYTES),
+        ),
     );
     let times = String::from_utf8_lossy(&times);
     let mut times = times

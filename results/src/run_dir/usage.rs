@@ -64,7 +64,8 @@ pub fn trim_to_size(dir: &Path, keep: Option<&Path>, max_bytes: u64) {
             let list = fs::File::options()
                 .create(true)
                 .append(true)
-                .open(dir.join("removed.txt"));
+                .open(dir.join(super::REMOVED_FILE));
+            let path = path.strip_prefix(dir).unwrap_or(&path);
             // Best effort, because the disk may be full.
             let _ = list.and_then(|mut it| writeln!(it, "{} ({bytes} bytes)", path.display()));
         }

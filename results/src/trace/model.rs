@@ -7,7 +7,7 @@ use checker::report::{Anomaly, AnomalyKind};
 use serde::Serialize;
 
 use crate::document::BlameDocument;
-use crate::run_dir::JournalEvent;
+use crate::run_dir::{JournalEvent, OutputLine};
 
 /// The events of a run, loaded for display. A trace built from a standalone history has operations
 /// but no messages.
@@ -26,8 +26,8 @@ pub struct Trace {
     /// The index in `events` of the first problem of each kind, by node index.
     pub(crate) first_problems: BTreeMap<(usize, AnomalyKind), usize>,
     pub(crate) faults: Vec<Fault>,
-    /// The stderr lines of each node, with their timestamps in microseconds.
-    pub(crate) logs: Vec<Vec<(u64, String)>>,
+    /// The output of all processes.
+    pub(crate) logs: Vec<OutputLine>,
     /// Number of messages that were not loaded because the run is too long.
     pub(crate) omitted_messages: u64,
     /// The result of `splitbrain blame`, if it has analyzed the run.

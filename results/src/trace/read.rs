@@ -7,15 +7,16 @@ use checker::report::Anomaly;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use workloads::Event;
-use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEventKind};
 
 use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
     BLAME_FILE, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError, read_json,
-    read_timestamped_log,
+    read_output,
 };
+use crate::timeline::is_part_of;
 
 /// Size budget shared by the bodies of all messages.
 const MAX_TOTAL_BODY_BYTES: u64 = 16 << 20;
@@ -89,16 +90,12 @@ impl Trace {
     /// Fails if the journal cannot be opened, or if reading the journal or the history fails.
     pub fn read(dir: &RunDir, run: &VerdictDocument) -> Result<Self, RunDirError> {
         let windows = MessageWindows::new(run);
-        let names: Vec<String> = run.nodes.iter().map(|node| node.id.clone()).collect();
-        let log = |id: &String| {
-            read_timestamped_log(
-                &dir.stderr_path(&id.replace('/', "")),
-                MAX_TOTAL_LOG_BYTES / names.len() as u64,
-            )
-        };
+        let ids = Vec::from_iter(run.nodes.iter().map(|node| node.id.clone()));
+        let processes = |host| ids.iter().filter(move |it| is_part_of(it, host)).cloned();
+        let names = Vec::from_iter(run.hosts().flat_map(processes));
         let mut trace = Self {
             blame: read_json(&dir.path().join(BLAME_FILE)).ok(),
-            logs: names.iter().map(log).collect(),
+            logs: read_output(dir, &ids, MAX_TOTAL_LOG_BYTES),
             node_count: names.len(),
             names,
             ..Self::default()
@@ -201,7 +198,11 @@ impl Trace {
         let body = event.body.get();
         let mut kept = body[..body.floor_char_boundary(max_body_bytes)].to_owned();
         kept.extend((kept.len() < body.len()).then_some('…'));
-        let (src, dest) = (self.intern_name(&event.src), self.intern_name(&event.dest));
+        let ends = match &event.note {
+            Some(MessageNote::Between(ends)) => ends.each_ref(),
+            _ => [&event.src, &event.dest],
+        };
+        let [src, dest] = ends.map(|it| self.intern_name(it));
         self.messages.push(Message {
             id: event.id,
             src,
@@ -224,12 +225,27 @@ impl Trace {
             id: event.id,
             kind: event.spec.kind.to_string(),
             text: abbreviate_description(&event.spec.to_string()),
-            nodes: event.spec.nodes.clone(),
-            minority: event.spec.minority().to_vec(),
+            nodes: self.processes_on(&event.spec.nodes, event.spec.process.as_deref()),
+            minority: self.processes_on(event.spec.minority(), None),
             begin_us: time_us,
             end_us: None,
         });
         Some(self.faults.len() - 1)
+    }
+
+    /// Returns all processes of `nodes`, or those from the `[[process]]` with this name.
+    fn processes_on(&self, nodes: &[String], name: Option<&str>) -> Vec<String> {
+        let select = |node: &String| match name.map(|it| format!("{node}.{it}")) {
+            Some(id) if self.names.contains(&id) => vec![id],
+            Some(_) => vec![node.clone()],
+            None => self
+                .names
+                .iter()
+                .filter(|it| is_part_of(it, node))
+                .cloned()
+                .collect(),
+        };
+        nodes.iter().flat_map(select).collect()
     }
 
     fn push_history_line(

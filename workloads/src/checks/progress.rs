@@ -240,6 +240,9 @@ impl FunctionTally {
                 error.message(),
                 http_hint(error)
             ),
+            None if self.errors.keys().eq(["timeout"]) => {
+                format!("The program hangs, or does not respond to {kind}.")
+            }
             None => format!("Check that the program handles {kind} and responds to every request."),
         };
         let text = format!(

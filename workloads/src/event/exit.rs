@@ -77,6 +77,9 @@ pub enum SandboxRestriction {
     /// There is no network.
     #[strum(serialize = "network access requires --sandbox off --time real")]
     Network,
+    /// System V IPC needs a namespace or the tracer.
+    #[strum(serialize = "on this machine, System V IPC requires virtual time or --sandbox off")]
+    Ipc,
 }
 
 /// The way in which a build command failed.

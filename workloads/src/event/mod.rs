@@ -77,10 +77,17 @@ impl Event {
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Invoke(op) => write!(f, "op {} starts: {} {}", op.index + 1, op.f, op.value),
+            Self::Invoke(op) => {
+                write!(f, "op {} starts: {}", op.index + 1, op.f)?;
+                let mut words = op.key.iter().chain([&op.value]).filter(|it| !it.is_null());
+                words.try_for_each(|it| write!(f, " {it}"))
+            }
             Self::Complete(op) => {
                 let (number, end) = (op.invocation.index + 1, &op.completion);
-                write!(f, "op {number} ends: {} {}", end.kind, end.value)
+                match &end.error {
+                    Some(error) => write!(f, "op {number} ends: {} ({})", end.kind, error.name),
+                    None => write!(f, "op {number} ends: {} {}", end.kind, end.value),
+                }
             }
             Self::Message(message) => message.fmt(f),
             Self::Fault(fault) if fault.is_start => write!(f, "{} (begins)", fault.spec),
@@ -138,11 +145,26 @@ impl MessageEvent {
         canonical_json(&parsed.key)
     }
 
+    /// Returns the `type` of the body, followed by those of the messages that it wraps, as in
+    /// `paxos/Prepare`. An HTTP request has its method and the start of its path instead.
+    #[must_use]
+    pub fn type_path(&self) -> String {
+        let body: Value = serde_json::from_str(self.body.get()).unwrap_or_default();
+        if let (Some(method), Some(path)) = (body["method"].as_str(), body["path"].as_str()) {
+            return format!(
+                "request/{method}/{}",
+                path.split(['/', '?']).nth(1).unwrap_or_default()
+            );
+        }
+        type_names(&body).join("/")
+    }
+
     /// Describes the note, such as the reason for a drop.
     #[must_use]
     pub fn describe_note(&self) -> Option<String> {
         Some(match self.note.as_ref()? {
             MessageNote::WrittenBy(node) => format!("written by {node}"),
+            MessageNote::Between(_) => return None,
             MessageNote::Stale(current) => format!("stale: the key holds {current}"),
             MessageNote::Dropped(DropReason::LinkCut) => {
                 format!("the link {} > {} is cut", self.src, self.dest)
@@ -154,6 +176,35 @@ impl MessageEvent {
             }
         })
     }
+}
+
+/// Returns the type field or the name of the enum variant at each level of `value`.
+fn type_names(value: &Value) -> Vec<String> {
+    let Some(fields) = value.as_object() else {
+        return Vec::new();
+    };
+    let name = |(key, value): (&String, &Value)| {
+        let is_tag = ["type", "kind", "msg_type"]
+            .iter()
+            .any(|it| key.eq_ignore_ascii_case(it));
+        match is_tag && (value.is_string() || value.is_number()) {
+            true => Some(
+                value
+                    .as_str()
+                    .map_or_else(|| value.to_string(), str::to_owned),
+            ),
+            false => {
+                (fields.len() == 1 && key.starts_with(char::is_uppercase)).then(|| key.clone())
+            }
+        }
+    };
+    let inner = fields.values().map(type_names).find(|it| !it.is_empty());
+    fields
+        .iter()
+        .rev()
+        .filter_map(name)
+        .chain(inner.into_iter().flatten())
+        .collect()
 }
 
 impl fmt::Display for MessageEvent {
@@ -174,7 +225,7 @@ impl fmt::Display for MessageEvent {
 }
 
 /// The kind of a message event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum MessageEventKind {
     /// The message was sent.

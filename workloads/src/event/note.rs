@@ -12,6 +12,8 @@ use super::Excerpt;
 pub enum MessageNote {
     /// This node sent the message under another participant's name.
     WrittenBy(Arc<str>),
+    /// The sending and the receiving process, if one is not the first on its node.
+    Between([Arc<str>; 2]),
     /// A service responded with a stale value. Holds the key's current value, as JSON.
     Stale(Excerpt),
     /// The message was dropped.

@@ -11,7 +11,8 @@ const MAX_LINES: usize = 5;
 const KNOWN_ERRORS: &[(&str, &str)] = &[
     (
         "go.mod file not found",
-        "its directory has no go.mod. Create one with `go mod init NAME`",
+        "its directory has no go.mod. Create one with `go mod init NAME`, or set `dir` in the \
+         scenario if it is elsewhere",
     ),
     (
         "imported and not used",

@@ -12,7 +12,7 @@ use crate::supervisor::sandbox_policy::SandboxFlags;
 pub(crate) struct LimitFlags {
     /// Stop a run after S seconds of real time [default: 300 plus twice the run's time limit]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
-    wall_limit: Option<u64>,
+    pub(crate) wall_limit: Option<u64>,
 
     /// Stop a run when a node has used S seconds of CPU time [default: 60 plus twice the run's time
     /// limit]. If a node computes for S/2 seconds without making a system call while a request is

@@ -84,7 +84,7 @@ struct Job<T> {
     /// The original text of `--seed`, so that reports print seeds in the same notation.
     given_seed: Option<String>,
     /// The environment variables of a recorded run, if the parent has restored them.
-    variables: Option<BTreeMap<String, String>>,
+    variables: Option<sandbox_policy::RecordedVariables>,
 }
 
 /// Runs work in this process or in workers, and stops it when a signal arrives.

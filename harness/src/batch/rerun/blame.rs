@@ -37,8 +37,7 @@ pub(crate) fn blame(
         "Searching for the point at which it becomes likely that {}.",
         baseline.failure
     ));
-    let can_narrow = horizon.is_none() && baseline.violation_ns().is_some();
-    let samples = sample(&baseline, program, can_narrow, limits, executor)?;
+    let samples = sample(&baseline, program, horizon.is_none(), limits, executor)?;
     // Do not replace an earlier result with an empty one.
     if samples.narrowing.search.tallies().is_empty() {
         executor.check_signal()?;
@@ -123,17 +122,21 @@ fn replay(
 fn sample(
     baseline: &Baseline,
     program: &Program,
-    can_narrow: bool,
+    may_stop_early: bool,
     limits: SearchLimits,
     executor: &mut Executor,
 ) -> Result<Samples, FatalError> {
     let search = TurningPointSearch::new(baseline.violation_point(), baseline.end());
     let mut samples = Samples {
-        narrowing: NarrowingSearch::new(search, can_narrow.then_some(baseline.horizon_ns)),
+        narrowing: NarrowingSearch::new(
+            search,
+            baseline.violation_ns().and(Some(baseline.horizon_ns)),
+        ),
         other_failures: 0,
         discarded: 0,
         is_complete: false,
     };
+    samples.narrowing.start_tally = may_stop_early.then(Default::default);
     let (progress, mut runs) = (executor.reporter.progress("continuations"), 0);
     while progress.elapsed() < limits.timeout {
         let batch = samples.narrowing.next_batch();

@@ -5,6 +5,7 @@
 
 pub(crate) mod blame;
 pub(crate) mod crash_points;
+pub(crate) mod debug;
 pub(crate) mod replay;
 pub(crate) mod shrink;
 
@@ -18,9 +19,10 @@ use workloads::Event;
 
 use super::error::FatalError;
 use super::executor::{Executor, Task};
+use crate::driver::virtual_time::Probes;
 use crate::explore::blame::Trial;
 use crate::plan::Plan;
-use crate::run::{self, ClockMode, EventCallback, RunLocation};
+use crate::run::{self, ClockMode, EventCallback, RunLocation, plan_file};
 use crate::supervisor::{Program, program_argv};
 
 /// The limits of a search that reruns plans.
@@ -46,27 +48,22 @@ impl Rerun {
         Self { plan, program }
     }
 
-    /// Executes the plan in this process, and writes the run to `dir`. The progress line starts
+    /// Executes the plan in this process, and keeps the run. The progress line starts
     /// with `label`.
     fn record(
         mut self,
-        dir: &Path,
+        location: &RunLocation,
         clock: ClockMode,
         label: &str,
         on_event: EventCallback<'_>,
         executor: &mut Executor,
+        probes: &mut Probes,
     ) -> Result<VerdictDocument, FatalError> {
         let Self { plan, program } = &mut self;
         // Record the program that actually runs. If it is unchanged, keep the original command
         // line.
         let cwd = std::env::current_dir()?;
-        let recorded = plan
-            .bin
-            .split_first()
-            .map(|(bin, args)| Program::new(bin, args));
-        let recorded = recorded
-            .unwrap_or_default()
-            .with_cluster_dir(plan.dir.clone());
+        let recorded = plan_file::program(plan);
         if recorded.to_absolute(&cwd) != program.as_given().to_absolute(&cwd) {
             plan.dir.clone_from(&program.cluster_dir);
             plan.bin = program_argv(program.as_given());
@@ -76,10 +73,12 @@ impl Rerun {
             on_event(event);
             progress.on_event(event);
         };
-        let location = RunLocation::Exact(dir.to_owned());
-        Ok(executor.block_on(async |stop| {
-            run::run_plan(plan, program, &location, clock, &mut on_event, stop).await
-        })?)
+        Ok(executor
+            .block_on(async |stop| {
+                run::run_with_probes(plan, program, location, clock, &mut on_event, stop, probes)
+                    .await
+            })?
+            .0)
     }
 }
 
@@ -102,7 +101,11 @@ impl Task for Rerun {
         let (location, clock) = (RunLocation::Exact(dir.clone()), ClockMode::Virtual);
         let Self { plan, program } = &self;
         let result = executor.block_on(async |stop| {
-            run::run_with_milestones(plan, program, &location, clock, &mut on_event, stop).await
+            let probes = &mut Probes {
+                is_trial: true,
+                ..Probes::default()
+            };
+            run::run_with_probes(plan, program, &location, clock, &mut on_event, stop, probes).await
         });
         remove_tree(&dir)?;
         let (verdict, milestones) = result?;

@@ -5,58 +5,168 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::report::CheckResult;
-use results::document::{EnvironmentDocument, TimeMode};
+use nix::unistd::{AccessFlags, access};
+use results::document::TimeMode;
+use results::outcome::CommandOutcome;
 use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
 use super::Rerun;
 use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
-use crate::batch::store::now;
-use crate::explore::replay::{ReplayContext, RetestOutcome, is_reproduced};
+use crate::batch::store::{DEFAULT_STORE_DIR, now};
+use crate::driver::virtual_time::Probes;
+use crate::driver::virtual_time::capture::Capture;
+use crate::explore::replay::{NearbySchedules, ReplayContext, RetestOutcome, is_reproduced};
+use crate::plan::Plan;
 use crate::run::recorded_run::RecordedRun;
-use crate::run::{ClockMode, Comparison, is_independent_of_events};
-use crate::supervisor::Program;
+use crate::run::report::save_html;
+use crate::run::{ClockMode, Comparison, RunLocation, is_independent_of_events, replay_command};
+use crate::supervisor::{Program, program_argv};
 
 /// The result of a replay.
 pub(crate) struct Replay {
     /// The verdict of the new run.
     pub(crate) verdict: VerdictDocument,
+    /// Whether its directory still exists.
+    pub(crate) is_kept: bool,
     /// The comparison with the recorded run, or the reason why there is none.
     pub(crate) comparison: Result<(Comparison, ReplayContext), String>,
 }
 
-/// Replays a run with `program`. Without `out`, the replay is written next to the run, and deleted
-/// if the two are identical.
-pub(crate) fn replay(
-    recorded: &RecordedRun,
-    program: &Program,
-    clock: ClockMode,
-    out: Option<PathBuf>,
-    executor: &mut Executor,
-) -> Result<Replay, FatalError> {
-    recorded.verify_journal()?;
-    let is_temporary = out.is_none();
-    let dir = out.unwrap_or_else(|| recorded.create_sibling_dir(&now()));
-    let rerun = Rerun::new(recorded.plan.clone(), program);
-    let verdict = rerun.record(&dir, clock, "replay", &mut |_| {}, executor)?;
-    executor.check_signal()?;
-    let comparison = match incomparable_reason(recorded, &verdict) {
-        Some(reason) => Err(reason),
-        None => Ok((
-            compare_journals(recorded.directory.path(), &dir)?,
-            replay_context(recorded, &RunDir::open(&dir)?, &verdict),
-        )),
-    };
-    if is_temporary
-        && matches!(&comparison, Ok((journals, context)) if is_reproduced(journals, context))
-    {
-        remove_tree(&dir)?;
+/// The parameters of a replay.
+pub(crate) struct Replayer<'a> {
+    pub(crate) program: &'a Program,
+    pub(crate) clock: ClockMode,
+    /// The directory that keeps the replay in any case, with all files of the nodes.
+    pub(crate) out: Option<PathBuf>,
+    /// The maximum number of schedules, including that of the plan itself.
+    pub(crate) max_runs: u32,
+    /// The capture for the first of them.
+    pub(crate) capture: Option<Capture>,
+    pub(crate) executor: &'a mut Executor,
+}
+
+impl Replayer<'_> {
+    /// Replays a run. Without `out`, the replay is written next to the run, and deleted if the two
+    /// are identical.
+    pub(crate) fn replay_run(mut self, recorded: &RecordedRun) -> Result<Replay, FatalError> {
+        recorded.verify_journal()?;
+        let dir = self.out.clone().unwrap_or_else(|| {
+            create_replay_dir(recorded.directory.path().parent(), &recorded.plan)
+        });
+        let mut verdict = self.record(recorded.plan.clone(), &dir, "replay")?;
+        let mut comparison = match incomparable_reason(recorded, &verdict) {
+            Some(reason) => Err(reason),
+            None => Ok((
+                compare_journals(recorded.directory.path(), &dir)?,
+                replay_context(recorded, self.program, &RunDir::open(&dir)?, &verdict),
+            )),
+        };
+        let mut is_needed = true;
+        if let Ok((journals, context)) = &mut comparison {
+            is_needed = !is_reproduced(journals, context);
+            let has_failed = recorded
+                .verdict
+                .as_ref()
+                .is_some_and(|it| it.verdict == Verdict::Invalid);
+            if has_failed && is_needed {
+                context.nearby = self.try_nearby(&recorded.plan, &dir, &mut verdict)?;
+            }
+            context.retest = (context.is_program_changed || has_failed && is_needed)
+                .then(|| RetestOutcome::from_verdicts(recorded.verdict.as_ref(), &verdict));
+        }
+        let is_kept = self.finish(&verdict, is_needed)?;
+        Ok(Replay {
+            verdict,
+            is_kept,
+            comparison,
+        })
     }
-    Ok(Replay {
-        verdict,
-        comparison,
-    })
+
+    /// Runs a plan as a regression test. Without `out`, the run is deleted if it passes.
+    pub(crate) fn replay_plan(
+        mut self,
+        plan: &Plan,
+    ) -> Result<(VerdictDocument, NearbySchedules), FatalError> {
+        let dir = self
+            .out
+            .clone()
+            .unwrap_or_else(|| create_replay_dir(None, plan));
+        let mut verdict = self.record(plan.clone(), &dir, "replay")?;
+        let nearby = self.try_nearby(plan, &dir, &mut verdict)?;
+        self.finish(&verdict, verdict.verdict != Verdict::Valid)?;
+        Ok((verdict, nearby))
+    }
+
+    fn record(
+        &mut self,
+        plan: Plan,
+        dir: &Path,
+        label: &str,
+    ) -> Result<VerdictDocument, FatalError> {
+        let location = match self.out {
+            Some(_) => RunLocation::Unabridged(dir.to_owned()),
+            None => RunLocation::Exact(dir.to_owned()),
+        };
+        let mut probes = Probes {
+            capture: self.capture.take(),
+            ..Probes::default()
+        };
+        let verdict = Rerun::new(plan, self.program).record(
+            &location,
+            self.clock,
+            label,
+            &mut |_| {},
+            self.executor,
+            &mut probes,
+        )?;
+        probes.capture.map(Capture::finish).transpose()?;
+        self.executor.check_signal().map(|()| verdict)
+    }
+
+    /// If the run in `dir` has passed, tries nearby schedules. The first that fails replaces it.
+    fn try_nearby(
+        &mut self,
+        plan: &Plan,
+        dir: &Path,
+        verdict: &mut VerdictDocument,
+    ) -> Result<NearbySchedules, FatalError> {
+        let mut nearby = NearbySchedules::default();
+        while verdict.verdict == Verdict::Valid
+            && verdict.time_mode != TimeMode::Real
+            && nearby.tried + 1 < self.max_runs
+        {
+            nearby.tried += 1;
+            let scratch = tempfile::tempdir_in(dir.join(".."))?;
+            let (trial_dir, label) = (
+                scratch.path().join("run"),
+                format!("nearby schedule {}", nearby.tried),
+            );
+            match self
+                .record(plan.nearby(nearby.tried), &trial_dir, &label)?
+                .verdict
+            {
+                Verdict::Valid => {}
+                Verdict::Unknown => nearby.undecided += 1,
+                Verdict::Invalid => {
+                    (*verdict, nearby.has_failed) =
+                        (move_run(&trial_dir.canonicalize()?, dir)?, true);
+                }
+            }
+        }
+        Ok(nearby)
+    }
+
+    /// Writes the HTML report of a replay that is kept, or else deletes it. Returns which.
+    fn finish(&self, verdict: &VerdictDocument, is_needed: bool) -> Result<bool, FatalError> {
+        let is_kept = is_needed || self.out.is_some();
+        match is_kept {
+            true => save_html(&CommandOutcome::from_run(verdict))?,
+            false => remove_tree(verdict.run_dir.as_ref())?,
+        }
+        Ok(is_kept)
+    }
 }
 
 /// Returns a message if the runs cannot be compared because one of them used real time.
@@ -79,6 +189,40 @@ fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Op
     }
 }
 
+/// Creates an empty directory, named after the time and the seed, in `parent` if that is writable
+/// and otherwise in the store. It does not become the latest run. If creating it fails, the run
+/// that writes to the returned path reports that.
+fn create_replay_dir(parent: Option<&Path>, plan: &Plan) -> PathBuf {
+    let store = Path::new(DEFAULT_STORE_DIR).join("replay");
+    let parent = parent
+        .filter(|it| access(&it.join("."), AccessFlags::W_OK).is_ok())
+        .unwrap_or(&store);
+    let name = format!(
+        "{}-{}",
+        now().strftime("%Y%m%dT%H%M%S"),
+        results::seed::display(&plan.seed)
+    );
+    let names = std::iter::once(name.clone()).chain((2..).map(|n| format!("{name}-{n}")));
+    // Creating the directory reserves it against a concurrent replay.
+    let is_taken = |path: &Path| {
+        std::fs::create_dir(path)
+            .is_err_and(|error| error.kind() == std::io::ErrorKind::AlreadyExists)
+    };
+    let mut free = names.map(|n| parent.join(n)).filter(|path| !is_taken(path));
+    free.next().unwrap_or_else(|| parent.join(name))
+}
+
+/// Replaces the run at `to` with that at `from`, and returns its updated verdict.
+pub(super) fn move_run(from: &Path, to: &Path) -> Result<VerdictDocument, FatalError> {
+    remove_tree(to)?;
+    std::fs::rename(from, to)?;
+    let directory = RunDir::open(to)?;
+    let mut verdict = directory.read_verdict()?;
+    (verdict.run_dir, verdict.replay) = (to.to_string_lossy().into_owned(), replay_command(to));
+    directory.write_verdict(&verdict)?;
+    Ok(verdict)
+}
+
 /// Compares the journals of two run directories.
 pub(super) fn compare_journals(first: &Path, second: &Path) -> Result<Comparison, RunDirError> {
     let read = |dir| RunDir::open(dir)?.read_journal();
@@ -87,17 +231,35 @@ pub(super) fn compare_journals(first: &Path, second: &Path) -> Result<Comparison
 
 fn replay_context(
     recorded: &RecordedRun,
+    program: &Program,
     replayed: &RunDir,
     verdict: &VerdictDocument,
 ) -> ReplayContext {
     let now = replayed.read_environment().ok();
-    let changes = |(then, now): (&EnvironmentDocument, &EnvironmentDocument)| then.diff(now);
     let both = now.as_ref().map(|now| (&recorded.environment, now));
-    let is_changed = both.is_some_and(|(then, now)| then.has_program_changed(now));
+    // Paths differ between checkouts, and their files have been compared.
+    let words = |argv: &[String]| {
+        Vec::from_iter(
+            argv.iter()
+                .skip(1)
+                .filter(|it| !it.starts_with('/'))
+                .cloned(),
+        )
+    };
+    let [old_args, new_args] = [
+        &recorded.program(),
+        &program.as_given().to_absolute(".".as_ref()),
+    ]
+    .map(|it| words(&program_argv(it)));
+    let new_args = (old_args != new_args)
+        .then(|| format!("the arguments changed from {old_args:?} to {new_args:?}"));
+    let is_changed =
+        new_args.is_some() || both.is_some_and(|(then, now)| then.has_program_changed(now));
     ReplayContext {
-        retest: is_changed
-            .then(|| RetestOutcome::from_verdicts(recorded.verdict.as_ref(), verdict)),
-        changes: both.map(changes),
+        is_program_changed: is_changed,
+        retest: None,
+        nearby: NearbySchedules::default(),
+        changes: both.map(|(then, now)| new_args.into_iter().chain(then.diff(now)).collect()),
         warnings: collect_warnings(recorded.verdict.as_ref(), verdict),
         // An interrupted run was checked on a partial history, so its verdict is not comparable.
         verdicts: recorded

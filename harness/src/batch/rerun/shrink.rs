@@ -1,23 +1,24 @@
 //! Runs shrink candidates and keeps the smallest one that fails.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
-use std::{fs, io};
 
 use results::outcome::CommandOutcome;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
 
-use super::replay::compare_journals;
+use super::replay::{compare_journals, move_run};
 use super::{Rerun, SearchLimits};
 use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
+use crate::driver::virtual_time::Probes;
 use crate::explore::shrink::report::to_json;
 use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
 use crate::plan::Plan;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::{ClockMode, Comparison, EventCallback, replay_command};
+use crate::run::{ClockMode, Comparison, EventCallback, RunLocation};
 use crate::supervisor::Program;
 
 /// The result of shrinking a run.
@@ -50,7 +51,7 @@ pub(crate) fn shrink(
         target,
     };
     let TrialOutcome::Reproduced(operations) =
-        runner.try_candidate(&recorded.plan, "original run")?
+        runner.try_candidate(&recorded.plan, "original run", usize::MAX)?
     else {
         runner.executor.check_signal()?;
         return Err(not_reproduced_error(recorded, &runner.target));
@@ -122,18 +123,33 @@ impl CandidateRunner<'_> {
         on_event: EventCallback<'_>,
     ) -> Result<VerdictDocument, FatalError> {
         let (rerun, dir) = (Rerun::new(plan.clone(), self.program), &self.dirs.candidate);
-        rerun.record(dir, ClockMode::Auto, label, on_event, self.executor)
+        rerun.record(
+            &RunLocation::Exact(dir.clone()),
+            ClockMode::Auto,
+            label,
+            on_event,
+            self.executor,
+            &mut Probes::default(),
+        )
     }
 
-    /// Runs a candidate. If it reproduces the target failure, it replaces the best run.
-    fn try_candidate(&mut self, plan: &Plan, label: &str) -> Result<TrialOutcome, FatalError> {
+    /// Runs a candidate. If it reproduces the failure and is not too large, it becomes the best.
+    fn try_candidate(
+        &mut self,
+        plan: &Plan,
+        label: &str,
+        max_operations: usize,
+    ) -> Result<TrialOutcome, FatalError> {
         let mut issued = OperationCollector::new(plan);
         let verdict = self.run(plan, label, &mut |event| issued.on_event(event))?;
         if verdict.interrupted || !self.target.matches(&verdict.checks) {
             return Ok(TrialOutcome::NotReproduced);
         }
-        self.dirs.promote_candidate()?;
-        Ok(TrialOutcome::Reproduced(issued.into_operations()))
+        let operations = issued.into_operations();
+        if operations.len() <= max_operations {
+            move_run(&self.dirs.candidate, &self.dirs.best)?;
+        }
+        Ok(TrialOutcome::Reproduced(operations))
     }
 
     /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal
@@ -155,7 +171,7 @@ impl CandidateRunner<'_> {
                 "attempt {} (smallest so far: {size})",
                 state.run_count() + 1
             );
-            let trial = self.try_candidate(candidate, &label);
+            let trial = self.try_candidate(candidate, &label, state.max_operations());
             let trial = trial.map_err(|error| failure = Err(error)).ok()?;
             self.executor.signal_exit().is_none().then_some(trial)
         });
@@ -178,20 +194,10 @@ impl OutputDirs {
         Ok(Self { best, candidate })
     }
 
-    /// Replaces the best run with the candidate.
-    fn promote_candidate(&self) -> io::Result<()> {
-        remove_tree(&self.best)?;
-        fs::rename(&self.candidate, &self.best)
-    }
-
-    /// Points the verdict of the best run at its final directory, writes `shrink.json` there, and
-    /// returns the updated verdict.
+    /// Writes `shrink.json` to the best run, and returns its verdict.
     fn finalize(&self, shrinker: &Shrinker) -> Result<VerdictDocument, FatalError> {
         let directory = RunDir::open(&self.best)?;
-        let mut verdict = directory.read_verdict()?;
-        verdict.run_dir = self.best.to_string_lossy().into_owned();
-        verdict.replay = replay_command(&self.best);
-        directory.write_verdict(&verdict)?;
+        let verdict = directory.read_verdict()?;
         directory.write_shrink_log(&to_json(shrinker, &verdict))?;
         Ok(verdict)
     }

@@ -22,7 +22,7 @@ use crate::run::recorded_run::RecordedRun;
 pub(crate) struct BlameArgs {
     /// The failed run to analyze [default: runs/latest]
     ///
-    /// RUN can be a run directory or its verdict.json.
+    /// RUN can be a run directory, its verdict.json, or a bundle.
     run: Option<PathBuf>,
 
     #[command(flatten)]
@@ -32,9 +32,10 @@ pub(crate) struct BlameArgs {
     ///
     /// The default is the mean duration of the run's faults, but at least 1. It is shortened
     /// automatically for a bug that most seeds hit sooner or later. Use a longer horizon for a bug
-    /// whose effect takes long to show.
-    #[arg(long, value_name = "S", value_parser = parse_seconds)]
-    horizon: Option<Duration>,
+    /// whose effect takes long to show. With this flag, the search goes on even if the failure is
+    /// likely from the start.
+    #[arg(long, value_name = "S", value_parser = super::log::parse_time_ns)]
+    horizon: Option<u64>,
 
     /// Maximum number of runs to try.
     #[arg(long, value_name = "N", default_value_t = DEFAULT_MAX_RUNS)]
@@ -57,14 +58,10 @@ pub(crate) struct BlameArgs {
     pub(crate) limits: LimitFlags,
 }
 
-fn parse_seconds(text: &str) -> Result<Duration, Box<dyn std::error::Error + Send + Sync>> {
-    Ok(Duration::try_from_secs_f64(text.parse()?)?)
-}
-
 /// Runs `splitbrain blame`.
 pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "blame", output)?;
-    let recorded = RecordedRun::open(&run)?;
+    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
     let verdict = blame::failed_verdict(&recorded)?;
     recorded.verify_journal()?;
     let program = args.program.resolve(&recorded, "blame", &run)?;
@@ -73,7 +70,13 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError>
         timeout: Duration::from_secs(args.timeout),
     };
     let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
-    let document = blame::blame(&recorded, &program, args.horizon, limits, &mut executor)?;
+    let document = blame::blame(
+        &recorded,
+        &program,
+        args.horizon.map(Duration::from_nanos),
+        limits,
+        &mut executor,
+    )?;
     // The result is still printed if the run directory is read-only.
     let saved = blame::save(&recorded, verdict, &document);
     output.print(&match args.format {

@@ -1,35 +1,56 @@
 //! `splitbrain replay`: re-runs a recorded test and compares the result with the original.
 
-use std::path::PathBuf;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 
+use checker::Verdict;
+use checker::formatting::pluralize;
 use clap::Args;
 use results::Exit;
+use results::document::TimeMode;
+use results::quote::{escape_and_truncate_end, escape_control};
+use results::run_dir::{ENVIRONMENT_FILE, PLAN_FILE, REPORT_FILE, VERDICT_FILE};
+use results::store::is_bundle;
 
 use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::rerun::replay::{Replay, replay};
+use crate::batch::rerun::replay::{Replay, Replayer};
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
+use crate::driver::virtual_time::capture::Capture;
 use crate::explore::replay::{format_report, is_reproduced};
 use crate::run::ClockMode;
+use crate::run::plan_file::{self, OpenRunError};
 use crate::run::recorded_run::RecordedRun;
+use crate::supervisor::Program;
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
-    /// The run to replay [default: runs/latest]
+    /// The run or the plans to replay [default: runs/latest]
     ///
-    /// RUN can be a run directory, its verdict.json, or a bundle from `report --bundle`.
-    pub(crate) run: Option<PathBuf>,
+    /// One run directory, its verdict.json, or a bundle from `report --bundle` is compared with its
+    /// replay. Plan files, directories of them, and several runs are regression tests: the exit
+    /// code is 1 if any fails.
+    #[arg(value_name = "RUN")]
+    pub(crate) runs: Vec<PathBuf>,
 
     #[command(flatten)]
     pub(crate) program: RerunProgram,
 
-    /// Write the replay to DIR and keep it.
+    /// Write the replay to DIR and keep it, with all of the nodes' files.
     ///
     /// By default, the replay is written next to the original run and deleted if the two match.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+
+    /// Write the TCP traffic to FILE, in the pcapng format that Wireshark reads.
+    #[arg(long, value_name = "FILE", conflicts_with = "time")]
+    pcap: Option<PathBuf>,
+
+    /// Maximum number of schedules to try before a failure counts as gone.
+    #[arg(long, value_name = "N", default_value_t = 31, value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) max_runs: u32,
 
     /// Clock to use. An exact replay requires virtual time.
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockMode::Auto)]
@@ -42,31 +63,142 @@ pub(crate) struct ReplayArgs {
 
 /// Runs `splitbrain replay`.
 pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
-    let run = store::run_or_latest(args.run.as_deref(), "replay", output)?;
-    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
-    let program = args.program.resolve(&recorded, "replay", &run)?;
+    match &args.runs[..] {
+        [] => replay_run(&store::run_or_latest(None, "replay", output)?, args, output),
+        [run] if is_run(run) => replay_run(run, args, output),
+        _ if args.pcap.is_some() => Err(FatalError::usage("--pcap requires a single run")),
+        _ => replay_plans(args, output),
+    }
+}
+
+fn is_run(path: &Path) -> bool {
+    let dir = path
+        .parent()
+        .filter(|_| path.is_file() && !path.ends_with(PLAN_FILE))
+        .unwrap_or(path);
+    !path.exists()
+        || is_bundle(path)
+        || [ENVIRONMENT_FILE, VERDICT_FILE]
+            .iter()
+            .any(|it| dir.join(it).exists())
+}
+
+impl ReplayArgs {
+    fn replayer<'a>(&self, program: &'a Program, executor: &'a mut Executor) -> Replayer<'a> {
+        Replayer {
+            program,
+            clock: self.time,
+            out: self.out.clone(),
+            max_runs: self.max_runs,
+            capture: None,
+            executor,
+        }
+    }
+}
+
+fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
+    let recorded = RecordedRun::open(&store::unpack_if_bundle(run)?)?;
+    let program = args.program.resolve(&recorded, "replay", run)?;
     let mut executor = Executor::new(&args.limits, None, *output)?;
-    let (clock, out) = (args.time, args.out.clone());
+    let mut replayer = args.replayer(&program, &mut executor);
+    if let Some(path) = &args.pcap {
+        if !recorded.plan.layout.has_network {
+            return Err(FatalError::ignored_flag(
+                "--pcap",
+                "the run has no TCP. See `splitbrain log`",
+            ));
+        }
+        let file = File::create(path).map_err(|it| {
+            FatalError::new(Exit::CannotCreate, format!("{}: {it}", path.display()))
+        })?;
+        (replayer.capture, replayer.clock) = (
+            Some(Capture::new(file, &recorded.plan.layout)),
+            ClockMode::Virtual,
+        );
+    }
     let Replay {
         verdict,
+        is_kept,
         comparison,
-    } = replay(&recorded, &program, clock, out, &mut executor)?;
-    let (comparison, context) = match comparison {
-        Ok(compared) => compared,
+    } = replayer.replay_run(&recorded)?;
+    let exit = match comparison {
         Err(reason) => {
             output.info(&format!("{reason}\n"));
             output.print(&output.render_run_report(&verdict))?;
-            return Ok(Exit::from_verdict(verdict.verdict));
+            Exit::from_verdict(verdict.verdict)
+        }
+        Ok((journals, context)) => {
+            output.print(&format_report(&journals, &context))?;
+            match (
+                context.is_program_changed,
+                is_reproduced(&journals, &context),
+            ) {
+                (true, _) => Exit::from_verdict(verdict.verdict),
+                (false, true) => Exit::Valid,
+                (false, false) => Exit::Invalid,
+            }
         }
     };
-    output.print(&format_report(&comparison, &context))?;
-    let is_same = is_reproduced(&comparison, &context);
-    if !is_same {
-        output.info(&format!("\nThe replay was saved to {}", verdict.run_dir));
+    if is_kept {
+        let dir = &verdict.run_dir;
+        output.info(&format!(
+            "\nThe replay was saved to {dir}\nReport:   {dir}/{REPORT_FILE}"
+        ));
     }
-    Ok(match (context.retest, is_same) {
-        (Some(_), _) => Exit::from_verdict(verdict.verdict),
-        (None, true) => Exit::Valid,
-        (None, false) => Exit::Invalid,
-    })
+    Ok(exit)
+}
+
+/// Runs every plan as a regression test. All of them are read and built first.
+fn replay_plans(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
+    let mut tests = Vec::new();
+    for path in &args.runs {
+        if !path.exists() {
+            return Err(OpenRunError::NotFound { path: path.clone() }.into());
+        }
+        let files = plan_file::find(&store::unpack_if_bundle(path)?)?;
+        if files.is_empty() {
+            let error = FatalError::new(
+                Exit::NothingToRun,
+                format!("{} contains no plan", path.display()),
+            );
+            return Err(error.with_hint("Copy the plan.json of a failed run there."));
+        }
+        for file in files {
+            let plan = plan_file::load(&file, None)?;
+            tests.push((
+                args.program.resolve_plan(&plan, &file, &args.runs)?,
+                plan,
+                file,
+            ));
+        }
+    }
+    let (mut executor, mut verdicts) = (Executor::new(&args.limits, None, *output)?, Vec::new());
+    for (number, (program, plan, file)) in (1_u32..).zip(&tests) {
+        let mut replayer = args.replayer(program, &mut executor);
+        if tests.len() > 1 {
+            replayer.out = replayer.out.map(|it| it.join(number.to_string()));
+        }
+        let (run, nearby) = replayer.replay_plan(plan)?;
+        let mut lines = vec![format!(
+            "{:7}  {}",
+            run.verdict.label(),
+            escape_control(&file.to_string_lossy())
+        )];
+        lines.extend(nearby.describe());
+        lines.extend(
+            (run.time_mode == TimeMode::Real).then(|| "It ran once, in real time.".to_owned()),
+        );
+        if run.verdict != Verdict::Valid {
+            lines.push(escape_and_truncate_end(&run.summary, output.width - 9));
+            lines.push(format!("Report: {}/{REPORT_FILE}", run.run_dir));
+        }
+        output.print(&(lines.join("\n         ") + "\n"))?;
+        verdicts.push(run.verdict);
+    }
+    let passed = verdicts.iter().filter(|it| **it == Verdict::Valid).count();
+    output.print(&format!(
+        "\n{passed} of {} passed.\n",
+        pluralize(tests.len(), "plan")
+    ))?;
+    Ok(Exit::from_verdict(Verdict::merge(verdicts)))
 }

@@ -21,7 +21,7 @@ use crate::run::recorded_run::RecordedRun;
 pub(crate) struct ShrinkArgs {
     /// The failed run to shrink [default: runs/latest]
     ///
-    /// RUN can be a run directory or its verdict.json.
+    /// RUN can be a run directory, its verdict.json, or a bundle.
     pub(crate) run: Option<PathBuf>,
 
     #[command(flatten)]
@@ -51,7 +51,7 @@ pub(crate) struct ShrinkArgs {
 /// Runs `splitbrain shrink`.
 pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
-    let recorded = RecordedRun::open(&run)?;
+    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
     // Refuse a run without a failure before building its program.
     shrink_target(&recorded)?;
     let program = args.program.resolve(&recorded, "shrink", &run)?;

@@ -4,14 +4,17 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use results::Exit;
 use results::quote::{escape_control, shell_quote};
 use results::run_dir::SCENARIO_FILE;
 use workloads::resolve_scenario;
 
 use crate::cli::{FatalError, scenario};
+use crate::plan::Plan;
+use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
 use crate::supervisor::sandbox_policy::restore_environment;
-use crate::supervisor::{Program, program_argv};
+use crate::supervisor::{Program, program_argv, split_entry};
 
 /// Arguments that replace the recorded program.
 #[derive(Debug, Args, Default)]
@@ -30,7 +33,7 @@ pub(crate) struct RerunProgram {
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 
-    /// Run the commands of a run that someone else recorded, without asking.
+    /// Run the commands of a run or plan that someone else recorded, without asking.
     #[arg(long)]
     trust: bool,
 }
@@ -38,91 +41,138 @@ pub(crate) struct RerunProgram {
 impl RerunProgram {
     /// Returns the program to run, built if necessary. `command` and `run` are for messages.
     ///
-    /// If the current user recorded the run, also restores its environment variables. Commands
-    /// recorded by someone else run only with `--trust` or after interactive confirmation.
+    /// Commands recorded by someone else run only with `--trust` or after interactive confirmation.
+    /// The environment variables of a trusted run are restored.
     pub(crate) fn resolve(
         &self,
         recorded: &RecordedRun,
         command: &str,
         run: &Path,
     ) -> Result<Program, FatalError> {
+        let (plan, is_own) = (&recorded.plan, recorded.is_recorded_by_current_user());
+        let program = self.select(plan, recorded.program())?;
+        let file = recorded.directory.path().join(SCENARIO_FILE);
+        if is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])? {
+            recorded.variables().iter().for_each(restore_environment);
+        }
+        self.prepare(plan, program, run)
+    }
+
+    /// Like [`Self::resolve`], for the plan in `file`, which `replay` has found in `operands`.
+    pub(crate) fn resolve_plan(
+        &self,
+        plan: &Plan,
+        file: &Path,
+        operands: &[PathBuf],
+    ) -> Result<Program, FatalError> {
+        let program = self.select(plan, plan_file::program(plan))?;
+        if !plan_file::is_own(plan) {
+            self.confirm(plan, &program, file, "replay", operands)?;
+        }
+        self.prepare(plan, program, file)
+    }
+
+    /// Applies the flags to the `recorded` program.
+    fn select(&self, plan: &Plan, recorded: Program) -> Result<Program, FatalError> {
         self.dir
             .as_deref()
             .map(scenario::validate_dir)
             .transpose()?;
-        let scenario = resolve_scenario(&recorded.plan.options).map_err(FatalError::usage)?;
-        let has_commands = scenario.commands(false).next().is_some();
+        let scenario = resolve_scenario(&plan.options).map_err(FatalError::usage)?;
+        let has_commands = plan.has_commands();
         if self.dir.is_some() && !has_commands {
             return Err(FatalError::ignored_flag(
                 "--dir",
                 "the run has only the program of --bin",
             ));
         }
-        if self.bin.is_some() {
-            scenario::validate_bin(scenario)?;
+        let dir = self
+            .dir
+            .clone()
+            .or_else(|| recorded.cluster_dir.clone())
+            .filter(|_| has_commands);
+        let Some(bin) = &self.bin else {
+            return Ok(recorded.with_cluster_dir(dir));
+        };
+        scenario::validate_bin(scenario)?;
+        let given = Program::new(bin, &self.args).with_cluster_dir(dir);
+        // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
+        Ok(if given.is_bare_name() {
+            given.to_absolute(&std::env::current_dir()?)
+        } else {
+            given
+        })
+    }
+
+    /// Builds the program. A recorded path that is missing is not a failure of the program.
+    fn prepare(&self, plan: &Plan, program: Program, origin: &Path) -> Result<Program, FatalError> {
+        let absolute = program.to_absolute(&std::env::current_dir()?);
+        let bin = (self.bin.is_none() && program.has_bin())
+            .then(|| (split_entry(&absolute.bin).0, "--bin"));
+        let dir = absolute.cluster_dir.as_deref().map(|it| (it, "--dir"));
+        if let Some((path, flag)) = bin.into_iter().chain(dir).find(|it| !it.0.exists()) {
+            let error = format!(
+                "{} needs {}, which does not exist",
+                quote(origin),
+                quote(path)
+            );
+            let hint = format!("Run the command in the project's directory, or pass {flag} PATH.");
+            return Err(FatalError::new(Exit::NoInput, error).with_hint(&hint));
         }
-        let mut given = self.bin.as_ref().map(|bin| Program::new(bin, &self.args));
-        if recorded.is_recorded_by_current_user() {
-            // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
-            if let Some(program) = given.as_mut().filter(|it| it.is_bare_name()) {
-                *program = program.to_absolute(&std::env::current_dir()?);
-            }
-            restore_environment(&recorded.environment.variables);
-        } else if !self.trust && (given.is_none() || has_commands) {
-            confirm(recorded, has_commands, command, run)?;
-        }
-        let program = recorded.program();
-        let dir = self.dir.clone().or_else(|| program.cluster_dir.clone());
-        let dir = dir.filter(|_| has_commands);
         crate::cli::program::prepare(
-            given.unwrap_or(program).with_cluster_dir(dir),
-            &scenario.name,
+            program,
+            &resolve_scenario(&plan.options)
+                .map_err(FatalError::usage)?
+                .name,
         )
+    }
+
+    /// Asks whether to run the commands that someone else recorded, some of which may be in `file`.
+    /// Returns `false` if there is no need, because `--bin` replaces all of them.
+    fn confirm(
+        &self,
+        plan: &Plan,
+        program: &Program,
+        file: &Path,
+        command: &str,
+        operands: &[PathBuf],
+    ) -> Result<bool, FatalError> {
+        if self.trust || self.bin.is_some() && !plan.has_commands() {
+            return Ok(self.trust);
+        }
+        let words = Vec::from_iter(program_argv(program).iter().map(quote));
+        let mut lines = Vec::from_iter((!words.is_empty()).then(|| words.join(" ")));
+        if plan.has_commands() {
+            lines.push(format!("the commands in {}", quote(file)));
+            lines.extend(
+                program
+                    .cluster_dir
+                    .iter()
+                    .map(|dir| format!("on a copy of {}", quote(dir))),
+            );
+        }
+        let (run, lines) = (
+            Vec::from_iter(operands.iter().map(quote)).join(" "),
+            lines.join("\n  "),
+        );
+        let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {lines}");
+        if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+            anstream::eprint!("{warning}\nRun it? [y/N] ");
+            let answer = std::io::stdin().lines().next().transpose()?;
+            if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
+                return Ok(true);
+            }
+        }
+        let advice = match plan.has_commands() {
+            true => "read that file and add --trust",
+            false => "name the program with --bin PATH, or add --trust",
+        };
+        Err(FatalError::usage(format!(
+            "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} --trust"
+        )))
     }
 }
 
-/// Asks whether to run the commands of a run that someone else recorded.
-fn confirm(
-    recorded: &RecordedRun,
-    is_scenario: bool,
-    command: &str,
-    run: &Path,
-) -> Result<(), FatalError> {
-    let quote = |word: &str| shell_quote(&escape_control(word));
-    let words: Vec<String> = program_argv(&recorded.program())
-        .iter()
-        .map(|word| quote(word))
-        .collect();
-    let mut lines = Vec::from_iter((!words.is_empty()).then(|| words.join(" ")));
-    if is_scenario {
-        let file = recorded.directory.path().join(SCENARIO_FILE);
-        lines.push(format!(
-            "the commands in {}",
-            quote(&file.to_string_lossy())
-        ));
-        lines.extend(
-            recorded
-                .plan
-                .dir
-                .iter()
-                .map(|dir| format!("on a copy of {}", quote(&dir.to_string_lossy()))),
-        );
-    }
-    let (run, lines) = (shell_quote(&run.to_string_lossy()), lines.join("\n  "));
-    let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {lines}");
-    if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-        anstream::eprint!("{warning}\nRun it? [y/N] ");
-        let answer = std::io::stdin().lines().next().transpose()?;
-        if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
-            return Ok(());
-        }
-    }
-    let (advice, flags) = match words.len() {
-        _ if is_scenario => ("read that file and add --trust", "--trust"),
-        0 | 1 => ("specify the program explicitly", "--bin PATH"),
-        _ => ("specify the program explicitly", "--bin PATH -- ARGS"),
-    };
-    Err(FatalError::usage(format!(
-        "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} {flags}"
-    )))
+fn quote(word: impl AsRef<Path>) -> String {
+    shell_quote(&escape_control(&word.as_ref().to_string_lossy()))
 }

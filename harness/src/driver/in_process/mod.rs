@@ -208,7 +208,7 @@ impl NodeBackend for Simulation<'_> {
     fn close_stdin(&mut self, _node: usize) {}
 
     /// Does nothing, because reference nodes in this process have no sockets.
-    fn socket(&mut self, _command: vtime::SocketCommand) {}
+    fn socket(&mut self, _command: vtime::SocketCommand, _now_ns: TimeNs) {}
 
     fn kill(&mut self, node: usize) {
         self.hosts[node].instance = None;

@@ -137,13 +137,15 @@ impl Driver<'_, ProcessBackend<'_>> {
             NodeEventKind::StartFailed(error) => self.step(Input::StartFailed(node, error)),
             NodeEventKind::Lines(batch) => {
                 for line in batch.iter() {
-                    if !(self.log_stdout(node, line) && self.log_stdout(node, b"\n")) {
+                    if !(self.log_stdout(node, line, self.now_ns)
+                        && self.log_stdout(node, b"\n", self.now_ns))
+                    {
                         self.step(Input::Line(node, line));
                     }
                 }
             }
             NodeEventKind::LineTooLong { prefix: text, .. } | NodeEventKind::PartialLine(text)
-                if self.log_stdout(node, &text) => {}
+                if self.log_stdout(node, &text, self.now_ns) => {}
             NodeEventKind::LineTooLong {
                 prefix,
                 limit_bytes,
@@ -222,7 +224,7 @@ impl NodeBackend for ProcessBackend<'_> {
         self.supervisor.close_stdin(node);
     }
 
-    fn socket(&mut self, command: SocketCommand) {
+    fn socket(&mut self, command: SocketCommand, _now_ns: TimeNs) {
         self.proxy.execute(command);
     }
 

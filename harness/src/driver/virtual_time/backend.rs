@@ -1,28 +1,25 @@
 //! The node backend for virtual time: the traced processes and their stdout and stderr.
 
 use std::collections::VecDeque;
-use std::ffi::{CString, OsStr};
 use std::io;
-use std::os::unix::ffi::OsStrExt;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use nix::unistd::Pid;
-use vtime::{Command, EventKind, Host, LostChange, SocketCommand, World};
+use vtime::{EventKind, Host, LostChange, SocketCommand, World};
+use workloads::Event;
 use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
+use super::Probes;
+use super::process::{exceeded_limit, spawn};
 use super::work_dirs::WorkDirs;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
 use crate::plan::ClockSkew;
-use crate::supervisor::sandbox_policy::disk_limit_bytes;
-use crate::supervisor::sandbox_policy::{STABLE_CWD_PATH, SandboxFactory, program_environment};
+use crate::supervisor::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::supervisor::{
-    BUILD_DISK_FACTOR, ExitStatus, LineSplitter, NodeLimits, OutputSegment, Program, ResourceLimit,
-    StartError, StderrLog, StopReason, exceeds_disk_limit,
+    ExitStatus, LineSplitter, NodeLimits, OutputSegment, Program, StartError, StderrLog, StopReason,
 };
 
 /// The backend that runs nodes as traced processes in virtual time.
@@ -32,10 +29,11 @@ pub(super) struct VirtualBackend<'a> {
     /// Process starts that have not been reported to the engine yet, as (node index, result).
     pub(super) pending_starts: VecDeque<(usize, Result<(), StartError>)>,
     /// The program and the sandbox of each node.
-    sandboxes: Vec<Arc<SandboxFactory>>,
-    work_dirs: &'a WorkDirs,
+    pub(super) sandboxes: Vec<Arc<SandboxFactory>>,
+    pub(super) probes: &'a mut Probes,
+    pub(super) work_dirs: &'a WorkDirs,
     nodes: Vec<Node>,
-    ids: &'a [String],
+    pub(super) layout: &'a Layout,
     poll_count: u32,
 }
 
@@ -57,6 +55,7 @@ impl<'a> VirtualBackend<'a> {
         spec: &RunSpec<'a>,
         world: &'a mut World,
         work_dirs: &'a WorkDirs,
+        probes: &'a mut Probes,
     ) -> io::Result<Self> {
         let (ids, nodes_dir, limits) = (&spec.plan.layout.ids, spec.nodes_dir, spec.limits.clone());
         if spec.plan.layout.has_network {
@@ -71,6 +70,11 @@ impl<'a> VirtualBackend<'a> {
             SandboxFactory::new(&program.to_absolute(&cwd), nodes_dir)
                 .with_tracer(stubs_dir.as_deref(), hub.as_deref())
         };
+        let sandboxes = SandboxFactory::per_node(&spec.programs, create);
+        world.set_aliases(path_aliases(
+            work_dirs.root(),
+            sandboxes.iter().map(|it| &it.program),
+        ));
         std::fs::create_dir_all(nodes_dir)?;
         let node = |id: &String| -> io::Result<Node> {
             let log = nodes_dir.join(format!("{id}.stderr.log"));
@@ -85,50 +89,32 @@ impl<'a> VirtualBackend<'a> {
         };
         Ok(Self {
             nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
-            sandboxes: SandboxFactory::per_node(&spec.programs, create),
+            sandboxes,
             pending_starts: VecDeque::new(),
             poll_count: 0,
+            probes,
             work_dirs,
-            ids,
+            layout: &spec.plan.layout,
             world,
             limits,
         })
     }
 
-    fn directory(&self, node: usize) -> &Path {
-        let own = self.sandboxes[node].program.dir.as_deref();
-        own.unwrap_or_else(|| self.work_dirs.directory(node))
-    }
-
-    fn spawn(&mut self, node: usize) -> Result<(), StartError> {
-        let (program, directory) = (&self.sandboxes[node].program, self.directory(node));
-        program.validate()?;
-        let bin = to_c_string(stable_path(&program.bin, directory).as_os_str());
-        let args = program.args.iter().map(|arg| to_c_string(OsStr::new(arg)));
-        let environment = program_environment(program, STABLE_CWD_PATH.as_ref()).into_iter();
-        let sandbox = self.sandboxes[node].create(directory);
-        let command = Command {
-            args: std::iter::once(bin.clone()).chain(args).collect(),
-            program: bin,
-            env: environment
-                .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
-                .collect(),
-            directory: directory.to_owned(),
-            stderr: None,
-            sandbox: sandbox.map_err(|error| program.diagnose(&error))?,
-        };
-        self.world
-            .start(node, &command)
-            .map_err(|error| match error {
-                vtime::Error::Start { errno, .. } => {
-                    program.diagnose(&io::Error::from_raw_os_error(errno))
-                }
-                vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => {
-                    StartError::HostFailure {
-                        reason: error.to_string(),
-                    }
-                }
-            })
+    /// Lets the debugger stop before `next_ns`, or else takes the stacks of the first crash.
+    /// Returns whether the run should go on.
+    pub(super) fn inspect(&mut self, next_ns: TimeNs) -> bool {
+        if let Some((request, mut session)) = self.probes.debugger.take() {
+            session.poll(&request, self, next_ns);
+            return !self.probes.debugger.insert((request, session)).1.is_over;
+        }
+        if let Some(node) = self
+            .world
+            .crashed_node()
+            .filter(|_| self.probes.wants_stacks())
+        {
+            self.probes.stacks = self.take_stacks(node, false);
+        }
+        true
     }
 
     pub(super) fn node_count(&self) -> usize {
@@ -143,29 +129,19 @@ impl<'a> VirtualBackend<'a> {
             return None;
         }
         (0..self.nodes.len()).find_map(|node| {
-            let status = ExitStatus::LimitExceeded(self.exceeded_limit(node)?);
-            StopReason::from_exit_status(&self.ids[node], status)
+            let (program, dir) = (
+                &self.sandboxes[node].program,
+                self.work_dirs.directory(self.layout.processes[node].host),
+            );
+            let status = ExitStatus::LimitExceeded(exceeded_limit(
+                self.world,
+                node,
+                program,
+                dir,
+                self.limits.max_cpu_time,
+            )?);
+            StopReason::from_exit_status(&self.layout.ids[node], status)
         })
-    }
-
-    fn exceeded_limit(&self, node: usize) -> Option<ResourceLimit> {
-        let max_time = self.limits.max_cpu_time;
-        // The directory of a cluster's program also holds its sources and build output.
-        let max_bytes = match self.sandboxes[node].program.dir {
-            Some(_) => BUILD_DISK_FACTOR * disk_limit_bytes(),
-            None => disk_limit_bytes(),
-        };
-        if self.world.cpu_time(node) >= max_time {
-            return Some(ResourceLimit::Cpu(max_time));
-        }
-        let pids: Vec<Pid> = self
-            .world
-            .pids(node)
-            .into_iter()
-            .map(Pid::from_raw)
-            .collect();
-        exceeds_disk_limit(self.directory(node), &pids, max_bytes)
-            .then_some(ResourceLimit::Disk(max_bytes))
     }
 
     /// Returns whether the node was killed during the current batch of events.
@@ -204,13 +180,20 @@ impl<'a> VirtualBackend<'a> {
 
     pub(super) fn append_stderr(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
         self.nodes[node].stderr.record_timestamp(now_ns);
-        self.nodes[node].stderr.append(bytes);
+        self.nodes[node]
+            .stderr
+            .append(&self.world.aliases().real_text(bytes));
     }
 
-    /// Records that a node's process exited, and returns the last lines of its stderr.
+    /// Records that a node's process exited, and returns the last lines of its stderr. They have no
+    /// real paths, because the journal quotes them.
     pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> Vec<String> {
         self.nodes[node].exit = Some(status);
-        self.nodes[node].stderr.tail()
+        let convert = |line: &String| {
+            String::from_utf8_lossy(&self.world.aliases().visible_text(line.as_bytes()))
+                .into_owned()
+        };
+        self.nodes[node].stderr.tail().iter().map(convert).collect()
     }
 
     /// Kills all processes, after a grace period if `is_graceful`. The reports describe the nodes
@@ -224,12 +207,15 @@ impl<'a> VirtualBackend<'a> {
         };
         let reports = self.nodes.iter().map(report).collect();
         if is_graceful {
+            let aliases = self.world.aliases().clone();
             self.world.shut_down(EXIT_GRACE_PERIOD, |event| {
                 if let EventKind::Stderr(bytes) = event.kind {
                     self.nodes[event.node]
                         .stderr
                         .record_timestamp(event.time_ns);
-                    self.nodes[event.node].stderr.append(&bytes);
+                    self.nodes[event.node]
+                        .stderr
+                        .append(&aliases.real_text(&bytes));
                 }
             });
         }
@@ -243,12 +229,23 @@ impl<'a> VirtualBackend<'a> {
 impl NodeBackend for VirtualBackend<'_> {
     const LINE_COST_NS: TimeNs = 1_000;
 
+    fn on_event(&mut self, event: &Event) {
+        if let Some((request, session)) = &mut self.probes.debugger {
+            session.on_event(request, event);
+        }
+    }
+
     fn start(&mut self, node: usize) {
         let state = &mut self.nodes[node];
         state.starts += 1;
         state.exit = None;
         state.lines = LineSplitter::new(self.limits.max_line_bytes);
-        let started = self.spawn(node);
+        let started = spawn(
+            self.world,
+            node,
+            &self.sandboxes[node],
+            self.work_dirs.directory(self.layout.processes[node].host),
+        );
         self.pending_starts.push_back((node, started));
     }
 
@@ -262,7 +259,10 @@ impl NodeBackend for VirtualBackend<'_> {
         self.world.close_stdin(node);
     }
 
-    fn socket(&mut self, command: SocketCommand) {
+    fn socket(&mut self, command: SocketCommand, now_ns: TimeNs) {
+        if let Some(capture) = &mut self.probes.capture {
+            capture.on_command(now_ns, &command);
+        }
         self.world.execute(command);
     }
 
@@ -306,24 +306,4 @@ fn hosts(layout: &Layout) -> Vec<Host> {
         nodes: layout.processes_on(host).collect(),
     };
     layout.hosts().map(host).collect()
-}
-
-/// Makes `path` relative if it is inside the working directory, whose real path differs between
-/// runs.
-fn stable_path(path: &Path, directory: &Path) -> PathBuf {
-    let relative = path.strip_prefix(directory);
-    relative.map_or_else(
-        |_| path.to_owned(),
-        |relative| Path::new(".").join(relative),
-    )
-}
-
-/// Converts an argument for `execve`. Truncates it at the first NUL byte, as the kernel would.
-fn to_c_string(text: &OsStr) -> CString {
-    let bytes = text.as_bytes();
-    let end = bytes
-        .iter()
-        .position(|byte| *byte == 0)
-        .unwrap_or(bytes.len());
-    CString::new(&bytes[..end]).unwrap_or_default()
 }

@@ -5,20 +5,43 @@
 //! that time, so that no message arrives before it was sent.
 
 mod backend;
+pub(crate) mod capture;
+pub(crate) mod debugger;
+pub(crate) mod process;
+mod stacks;
 pub(crate) mod work_dirs;
 
 use std::io;
 
+use results::document::NodeStacks;
 use vtime::{Event as WorldEvent, EventKind, Progress, TimeSlice, World};
 use workloads::Event;
 
 use super::executor::Driver;
 use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
 use crate::engine::{
-    Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND,
+    Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
 };
-use crate::supervisor::{ExitStatus, OutputSegment, StopReason};
+use crate::supervisor::{OutputSegment, StopReason};
 use backend::VirtualBackend;
+pub(crate) use stacks::find_hang;
+
+/// The instruments that observe a run, and their results.
+#[derive(Default)]
+pub(crate) struct Probes {
+    pub(crate) capture: Option<capture::Capture>,
+    pub(crate) debugger: Option<(debugger::Request, debugger::Session)>,
+    /// Whether nobody will read a report of the run.
+    pub(crate) is_trial: bool,
+    /// The stacks of the first node that crashed or hung.
+    pub(crate) stacks: Option<NodeStacks>,
+}
+
+impl Probes {
+    fn wants_stacks(&self) -> bool {
+        !self.is_trial && self.debugger.is_none() && self.stacks.is_none()
+    }
+}
 
 /// Executes a run in virtual time, and passes each event to `sink` as it happens. A stop request
 /// ends the run early. Returns after all processes have exited. `world` then holds the diagnostics.
@@ -32,23 +55,52 @@ pub(crate) async fn run(
     work_dirs: &WorkDirs,
     sink: &mut dyn FnMut(&Event),
     stop: &mut StopHandle<'_>,
+    probes: &mut Probes,
 ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
     let cpu_limit = spec.limits.max_cpu_time;
     tracing::debug!(bin = ?spec.plan.bin, ?cpu_limit, "running in virtual time");
-    let nodes = VirtualBackend::new(spec, world, work_dirs)?;
+    if probes
+        .debugger
+        .as_ref()
+        .is_some_and(|it| matches!(it.0.tool, None | Some(debugger::Tool::Pdb)))
+    {
+        world.enable_pdb()?;
+    }
+    let nodes = VirtualBackend::new(spec, world, work_dirs, probes)?;
     // Startup takes no virtual time, and a host-specific limit on starts would break determinism.
     let engine = spec.engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND));
     let mut driver = Driver::start(engine, nodes, spec.open_files()?, sink);
     let compute_limits = stop.cancellation.limits.compute_limits(&spec.plan.options);
     driver.run(stop, compute_limits).await;
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
-    let (nodes, outcome) = driver.finish();
+    let (mut nodes, outcome) = driver.finish();
+    let hung = find_hang(&outcome.report.checks).and_then(|it| {
+        spec.plan
+            .layout
+            .ids
+            .iter()
+            .position(|id| Some(id) == it.nodes.first())
+    });
+    if let Some(node) = hung.filter(|_| !stop.reason.as_ref().is_some_and(StopReason::is_interrupt))
+    {
+        nodes.world.break_into_gdb();
+        if nodes.probes.wants_stacks() {
+            nodes.probes.stacks = nodes.take_stacks(node, false);
+        }
+    }
+    nodes.inspect(TimeNs::MAX);
     Ok((nodes.finish(is_graceful), outcome))
 }
 
 impl Driver<'_, VirtualBackend<'_>> {
     async fn run(&mut self, stop: &mut StopHandle<'_>, limits: ComputeLimits) {
         while !self.is_done {
+            let allowance = if self.is_starting() {
+                limits.init
+            } else {
+                limits.request
+            };
+            self.backend.world.set_compute_allowance(allowance);
             if let Err(failure) = self.run_time_slice() {
                 stop.record(failure);
                 self.step(Input::Interrupt);
@@ -67,6 +119,7 @@ impl Driver<'_, VirtualBackend<'_>> {
         let (time_slice, mut events) = (TimeSlice::start(), Vec::new());
         while !self.is_done && !time_slice.is_expired() {
             self.report_starts()?;
+            self.inspect(self.now_ns)?;
             self.backend.unmute_all();
             let progress = self.backend.world.run(&mut events);
             if let Some(error) = self.backend.world.resource_error() {
@@ -74,11 +127,12 @@ impl Driver<'_, VirtualBackend<'_>> {
                     "tracing the nodes failed: {error}"
                 )));
             }
+            events.retain(|event| !self.write_log(event));
             if events.is_empty() && progress == Progress::Unfinished {
                 continue;
             }
             if events.is_empty() {
-                self.advance_to_next_deadline();
+                self.advance_to_next_deadline()?;
             } else {
                 // The sort is stable, so simultaneous events stay in node order.
                 events.sort_by_key(|event| event.time_ns);
@@ -118,15 +172,22 @@ impl Driver<'_, VirtualBackend<'_>> {
     }
 
     /// Advances the clock to the next deadline of the engine or the world.
-    fn advance_to_next_deadline(&mut self) {
+    fn advance_to_next_deadline(&mut self) -> Result<(), StopReason> {
         let world_ns = self.backend.world.next_deadline_ns();
         match world_ns.into_iter().chain(self.next_deadline_ns()).min() {
             Some(at_ns) => {
+                self.inspect(at_ns)?;
                 self.now_ns = self.now_ns.max(at_ns);
                 self.step(Input::Tick);
             }
             None => self.step(Input::Idle),
         }
+        Ok(())
+    }
+
+    fn inspect(&mut self, next_ns: TimeNs) -> Result<(), StopReason> {
+        let goes_on = self.backend.inspect(next_ns).then_some(());
+        goes_on.ok_or_else(|| StopReason::Interrupt("the debugger was closed".into()))
     }
 
     fn report_starts(&mut self) -> Result<(), StopReason> {
@@ -142,6 +203,19 @@ impl Driver<'_, VirtualBackend<'_>> {
         Ok(())
     }
 
+    /// Writes an event to a log, and returns `false` if it is not log output. Logging does not
+    /// advance the clock.
+    fn write_log(&mut self, event: &WorldEvent) -> bool {
+        match &event.kind {
+            EventKind::Stdout(bytes) => return self.log_stdout(event.node, bytes, event.time_ns),
+            EventKind::Stderr(bytes) => {
+                self.backend.append_stderr(event.node, bytes, event.time_ns);
+            }
+            _ => return false,
+        }
+        true
+    }
+
     fn on_node_event(&mut self, event: WorldEvent) {
         let node = event.node;
         // The router must learn the fate of every connection, even if its node was just killed.
@@ -150,8 +224,12 @@ impl Driver<'_, VirtualBackend<'_>> {
         }
         self.now_ns = self.now_ns.max(event.time_ns);
         match event.kind {
-            EventKind::Socket(event) => self.step(Input::Socket(node, event)),
-            EventKind::Stdout(bytes) if self.log_stdout(node, &bytes) => {}
+            EventKind::Socket(event) => {
+                if let Some(capture) = &mut self.backend.probes.capture {
+                    capture.on_event(self.now_ns, &event);
+                }
+                self.step(Input::Socket(node, event));
+            }
             EventKind::Stdout(bytes) => {
                 for piece in self.backend.split_lines(node, &bytes) {
                     self.on_stdout_segment(node, &piece);
@@ -160,16 +238,13 @@ impl Driver<'_, VirtualBackend<'_>> {
                     self.record_unterminated(node, &text);
                 }
             }
-            EventKind::Stderr(bytes) => self.backend.append_stderr(node, &bytes, self.now_ns),
+            EventKind::Stderr(_) => unreachable!("`write_log` has taken the event"),
             EventKind::Sync(end_ns) => self.step(Input::Sync(node, end_ns)),
             EventKind::Exited(exit) => {
                 if let Some(partial) = self.backend.take_partial_line(node) {
                     self.step(Input::PartialLine(node, &partial));
                 }
-                let status = match exit {
-                    vtime::ExitStatus::Code(code) => ExitStatus::Code(code),
-                    vtime::ExitStatus::Signal(signal) => ExitStatus::Signal(signal),
-                };
+                let status = process::exit_status(exit);
                 let stderr_tail = self.backend.record_exit(node, status);
                 self.on_exit(node, status, stderr_tail);
             }

@@ -1,28 +1,26 @@
-//! Working directories for nodes in virtual time. Their paths are the same in every run, because a
-//! node's output may depend on them.
+//! Working directories for nodes in virtual time. They are in `/tmp`, because the run directory may
+//! be on a network file system, or have a path that is too long for a Unix socket.
 //!
 //! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot. During the run,
 //! the run directory holds symlinks to them. Afterwards they are moved there.
-//!
-//! A sandbox with namespaces hides the slot number (see `policy::mount_point`). With other
-//! sandboxes the node can see it, so the preferred slot is derived from the plan. A replay then
-//! gets the same path, unless another run holds that slot. A scenario with an adapter waits for it.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{Flock, FlockArg};
-use results::run_dir::{PROGRAMS_DIR, make_writable, remove_tree};
+use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
 
 use crate::plan::Plan;
 use crate::supervisor::discard_large_dir;
-use crate::supervisor::sandbox_policy::{create_private_dir, hides_working_dir, work_root};
+use crate::supervisor::sandbox_policy::{create_private_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;
+/// The maximum size of the nodes' files that a run keeps. A replay recreates the others.
+const MAX_KEPT_BYTES: u64 = 4 << 20;
 
 /// The nodes' working directories for one run, in a locked slot.
 pub(crate) struct WorkDirs {
@@ -37,15 +35,10 @@ impl WorkDirs {
     /// Locks a free slot, creates an empty directory for each host, and links it from `nodes_dir`.
     /// The directory for the copy of the project is linked next to `nodes_dir`.
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
-        let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
-        let preferred = hash.as_bytes()[0].into();
-        let root = create_private_dir(work_root())?;
-        let layout = &plan.layout;
-        // Servers such as Redis send their directory to their peers.
-        let slot = match layout.has_adapters() && !hides_working_dir() {
-            true => wait_for_slot(&root, preferred)?,
-            false => lock_free_slot(&root, preferred)?,
-        };
+        let (slot, layout) = (
+            lock_free_slot(&create_private_dir(work_root())?.canonicalize()?)?,
+            &plan.layout,
+        );
         let final_dir = |host: usize| match layout.is_in_project(host) {
             true => nodes_dir.with_file_name(PROGRAMS_DIR),
             false => nodes_dir.join(&layout.ids[host]),
@@ -64,6 +57,8 @@ impl WorkDirs {
             let work_dir = slot.join(final_dir.file_name().expect("a directory has a name"));
             if !work_dir.exists() {
                 fs::create_dir_all(&work_dir)?;
+                // Programs must not see the umask.
+                fs::set_permissions(&work_dir, fs::Permissions::from_mode(0o755))?;
                 symlink(&work_dir, &final_dir)?;
             }
             nodes.push((work_dir, final_dir));
@@ -73,6 +68,18 @@ impl WorkDirs {
             nodes,
             _lock: lock,
         })
+    }
+
+    /// Returns the parent of the working directories.
+    pub(crate) fn root(&self) -> &Path {
+        &self.slot
+    }
+
+    /// Deletes the largest files down to [`MAX_KEPT_BYTES`], and lists them in `run_dir`.
+    pub(crate) fn trim(&self, run_dir: &Path) {
+        trim_to_size(&self.slot, None, MAX_KEPT_BYTES);
+        // The list is missing if nothing was deleted.
+        let _ = fs::copy(self.slot.join(REMOVED_FILE), run_dir.join(REMOVED_FILE));
     }
 
     /// Returns a host's working directory.
@@ -108,17 +115,8 @@ impl Drop for WorkDirs {
     }
 }
 
-/// Locks the preferred slot. Blocks while another run uses it.
-fn wait_for_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
-    let slot = root.join(format!("{:02}", preferred % SLOT_COUNT));
-    let lock = File::create(slot.with_extension("lock"))?;
-    let lock = Flock::lock(lock, FlockArg::LockExclusive).map_err(|(_, errno)| errno)?;
-    remove_tree(&slot)?;
-    Ok((slot, lock))
-}
-
-fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
-    for number in (0..SLOT_COUNT).map(|step| (preferred + step) % SLOT_COUNT) {
+fn lock_free_slot(root: &Path) -> io::Result<(PathBuf, Flock<File>)> {
+    for number in 0..SLOT_COUNT {
         let slot = root.join(format!("{number:02}"));
         let lock = File::create(slot.with_extension("lock"))?;
         if let Ok(lock) = Flock::lock(lock, FlockArg::LockExclusiveNonblock)
@@ -180,12 +178,11 @@ fn copy_entry(from: &Path, to: &Path, stack: &mut Vec<(PathBuf, PathBuf)>) -> io
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::PermissionsExt;
 
     fn acquire_in(root: &Path, run: &Path) -> io::Result<WorkDirs> {
         fs::create_dir_all(run)?;
         WorkDirs::create_in(
-            lock_free_slot(root, 0)?,
+            lock_free_slot(root)?,
             ["n0", "n1"].map(|id| run.join(id)).into_iter(),
         )
     }

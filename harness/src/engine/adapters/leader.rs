@@ -85,7 +85,10 @@ impl Engine<'_> {
     /// Asks the idle adapters for the leader, and schedules the next round.
     pub(in crate::engine) fn poll_leader(&mut self) {
         if self.adapters.leader.support == Support::No
-            || !matches!(self.cx.phase, Phase::Setup | Phase::Main { .. })
+            || !matches!(
+                self.cx.phase,
+                Phase::Setup | Phase::Ready { .. } | Phase::Main { .. }
+            )
         {
             return;
         }

@@ -67,8 +67,8 @@ struct Connection {
 /// The client of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Party {
-    /// The program of the route's first node.
-    Program,
+    /// This process on the route's first node.
+    Program(usize),
     /// The harness, which waits for a response unless this holds `None`.
     Harness(Option<Requester>),
 }
@@ -119,11 +119,20 @@ impl Connections {
             } => {
                 let host = cx.plan.layout.processes[process.index].host;
                 let (route, addresses) = find_route(&cx.plan.layout, host, [from, to]);
-                self.open(cx, connection, route, addresses, Party::Program);
+                self.open(
+                    cx,
+                    connection,
+                    route,
+                    addresses,
+                    Party::Program(process.index),
+                );
                 self.streams
                     .connect(&mut step(cx, router), connection, route);
             }
             SocketEvent::Accepted(id) => {
+                if let Some(traffic) = self.traffic(End::server(id)) {
+                    traffic.processes[1] = process.index;
+                }
                 if !self.streams.on_accepted(&mut step(cx, router), id) {
                     command(cx, SocketCommand::Reset(End::server(id)));
                 }
@@ -296,7 +305,7 @@ impl Connections {
     /// Issues a command for `end`, unless that end belongs to the harness.
     fn command_end(&self, cx: &mut Context<'_>, end: End, socket_command: SocketCommand) {
         let client = self.table.get(&end.connection).map(|it| it.client);
-        if end.side == Side::Server || client == Some(Party::Program) {
+        if end.side == Side::Server || matches!(client, Some(Party::Program(_))) {
             command(cx, socket_command);
         }
     }

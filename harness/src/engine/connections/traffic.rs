@@ -27,7 +27,7 @@ use crate::engine::router::Router;
 use crate::engine::router::streams::Route;
 
 /// Number of bytes of a `data` message that the journal shows. A hash stands for the rest.
-const DATA_PREVIEW_BYTES: usize = 120;
+const DATA_PREVIEW_BYTES: usize = 200;
 
 /// Number of bytes of an HTTP body that the journal shows.
 const BODY_PREVIEW_BYTES: usize = 4096;
@@ -35,6 +35,8 @@ const BODY_PREVIEW_BYTES: usize = 4096;
 /// The messages of one connection. Arrays are indexed by the side that sends.
 pub(super) struct Traffic {
     opening: Message,
+    /// The endpoints that own the sockets, which need not be the first processes of their hosts.
+    pub(super) processes: Route,
     pub(super) parser: ConnectionParser,
     sent_bytes: [u64; 2],
     delivered_bytes: [u64; 2],
@@ -60,11 +62,25 @@ impl Traffic {
         let names = route.map(|endpoint| cx.name(endpoint));
         let body = json!({"type": "connection", "port": to.port()});
         let has_adapter = route.iter().any(|it| cx.client_of(*it).is_some());
-        let opening = record_traffic(cx, names, &body, client == Party::Program && !has_adapter);
+        let layout = &cx.plan.layout;
+        let server = layout
+            .processes_on(route[1])
+            .find(|it| layout.processes[*it].ports.contains(&to.port()));
+        let processes = [
+            if let Party::Program(it) = client {
+                it
+            } else {
+                route[0]
+            },
+            server.unwrap_or(route[1]),
+        ];
+        let is_internal = matches!(client, Party::Program(_)) && !has_adapter;
+        let opening = record_traffic(cx, names, processes, &body, is_internal);
         Self {
             opening,
+            processes,
             parser: match client {
-                Party::Program => ConnectionParser::default(),
+                Party::Program(_) => ConnectionParser::default(),
                 Party::Harness(_) => ConnectionParser::with_whole_bodies(),
             },
             sent_bytes: [0; 2],
@@ -79,17 +95,23 @@ impl Traffic {
 fn record_traffic(
     cx: &mut Context<'_>,
     [src, dest]: [Arc<str>; 2],
+    processes: Route,
     body: &Value,
     is_internal: bool,
 ) -> Message {
     let body = serde_json::value::to_raw_value(body).expect("JSON values are serializable");
+    let ends = Some(processes.map(|it| cx.name(it))).filter(|it| it.each_ref() != [&src, &dest]);
     let message = cx.new_message(src, dest, body.into(), is_internal);
-    cx.record_message(MessageEventKind::Send, &message, None);
+    cx.record_message(
+        MessageEventKind::Send,
+        &message,
+        ends.map(MessageNote::Between),
+    );
     message
 }
 
 impl Connections {
-    fn traffic(&mut self, end: End) -> Option<&mut Traffic> {
+    pub(super) fn traffic(&mut self, end: End) -> Option<&mut Traffic> {
         self.table.get_mut(&end.connection)?.traffic.as_mut()
     }
 
@@ -195,7 +217,9 @@ impl Connections {
             Side::Client => [opening.src, opening.dest],
             Side::Server => [opening.dest, opening.src],
         };
-        let message = record_traffic(cx, names, &body, opening.between_nodes);
+        let mut processes = self.traffic(sender)?.processes;
+        processes.rotate_left(sender.side as usize);
+        let message = record_traffic(cx, names, processes, &body, opening.between_nodes);
         let entry = InFlight {
             offset,
             message,
@@ -285,12 +309,23 @@ fn is_transport_header(name: &str) -> bool {
         .any(|known| name.eq_ignore_ascii_case(known))
 }
 
-/// Returns the body of a `data` message, with non-printable bytes escaped.
+/// Returns the body of a `data` message. Of binary data, it has the text that `strings` would show.
 fn describe_data(bytes: &[u8]) -> Value {
-    let preview = &bytes[..bytes.len().min(DATA_PREVIEW_BYTES)];
-    let text = preview.escape_ascii().to_string();
+    let preview = String::from_utf8_lossy(&bytes[..bytes.len().min(DATA_PREVIEW_BYTES)]);
+    let is_binary =
+        |it: char| it == char::REPLACEMENT_CHARACTER || it.is_control() && !"\r\n\t".contains(it);
+    let text = match preview.contains(is_binary) {
+        true => Vec::from_iter(
+            preview
+                .split(is_binary)
+                .map(str::trim)
+                .filter(|it| it.len() >= 3),
+        )
+        .join(" "),
+        false => preview.into_owned(),
+    };
     let mut body = json!({"type": "data", "bytes": bytes.len(), "text": text});
-    if preview.len() < bytes.len() {
+    if text.as_bytes() != bytes {
         body["hash"] = blake3::hash(bytes).to_hex()[..8].into();
     }
     body

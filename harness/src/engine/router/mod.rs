@@ -161,7 +161,10 @@ impl Router {
             first_service,
             endpoint_count: ids.len(),
             fault_domains: (0..ids.len()).map(|it| plan.layout.node_of(it)).collect(),
-            links: LinkTable::new(plan.seed, ids.into_iter().map(str::to_owned).collect()),
+            links: LinkTable::new(
+                plan.environment_seed(),
+                ids.into_iter().map(str::to_owned).collect(),
+            ),
             connection_faults: BTreeMap::new(),
             is_ideal: options.latency == Some(0.0)
                 && options.loss == 0.0

@@ -4,7 +4,7 @@
 //! failure at hand still has a cause. To find it, the search is repeated, and counts only the
 //! failures that occur close to the original one. Each repetition reuses all earlier samples.
 
-use super::search::{Tally, TurningPointSearch};
+use super::search::{Finding, Tally, TurningPointSearch};
 
 /// The divisors of the horizon that give the tolerances, in the order in which they are tried.
 const TOLERANCE_DIVISORS: [u64; 2] = [5, 25];
@@ -16,6 +16,9 @@ const MIN_STEEPNESS_SAMPLES: usize = 32;
 /// takes about 200 samples, and often fails.
 const MIN_RISE: f64 = 0.4;
 
+/// The failure is likely from the start if at most one of this many continuations passes.
+const START_SAMPLES: u32 = 8;
+
 /// A search for the turning point, with a shrinking tolerance for the time of the failure.
 #[derive(Debug)]
 pub struct NarrowingSearch {
@@ -26,6 +29,9 @@ pub struct NarrowingSearch {
     pub tolerance_ns: Option<u64>,
     /// The outcomes of all continuations before the tolerance was first narrowed.
     pub initial_tally: Option<Tally>,
+    /// If set, the first point is sampled before the search, which is skipped if nearly all of
+    /// those continuations fail. Holds their outcomes until too many have passed.
+    pub start_tally: Option<Tally>,
     /// The remaining tolerances.
     tolerances_ns: std::vec::IntoIter<u64>,
     /// The arguments of each call to [`Self::record`].
@@ -44,6 +50,7 @@ impl NarrowingSearch {
             search,
             tolerance_ns: None,
             initial_tally: None,
+            start_tally: None,
             tolerances_ns: tolerances.map_or_else(Vec::new, Vec::from).into_iter(),
             samples: Vec::new(),
             narrowed_at: None,
@@ -53,13 +60,41 @@ impl NarrowingSearch {
     /// Records one continuation from `point`. If it failed like the original run, `distance_ns` is
     /// the time between the two failures.
     pub fn record(&mut self, point: u64, distance_ns: Option<u64>) {
+        if let Some(tally) = &mut self.start_tally {
+            (tally.runs, tally.failures) = (
+                tally.runs + 1,
+                tally.failures + u32::from(distance_ns.is_some()),
+            );
+            return self.search.record(point, distance_ns.is_some());
+        }
         self.samples.push((point, distance_ns));
         let counts = distance_ns.is_some_and(|ns| self.tolerance_ns.is_none_or(|max| ns <= max));
         self.search.record(point, counts);
     }
 
+    /// Returns the finding that the samples so far support.
+    #[must_use]
+    pub fn finding(&self) -> Finding {
+        match self.start_tally {
+            Some(it) if it.runs >= START_SAMPLES && it.runs - it.failures <= 1 => {
+                Finding::LikelyFromStart
+            }
+            _ => self.search.finding(),
+        }
+    }
+
     /// Narrows the tolerance if necessary, and returns [`TurningPointSearch::next_batch`].
     pub fn next_batch(&mut self) -> Vec<u64> {
+        if self
+            .start_tally
+            .take_if(|it| it.runs - it.failures > 1)
+            .is_some()
+        {
+            self.search.clear();
+        }
+        if let Some(tally) = self.start_tally {
+            return vec![0; START_SAMPLES.saturating_sub(tally.runs).min(2) as usize];
+        }
         while (self.search.lacks_turning_point()
             || self.can_skip_tolerance()
             || self.is_rise_shallow())

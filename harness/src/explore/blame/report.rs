@@ -44,7 +44,7 @@ pub(crate) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
         runs: tallies[&id].runs,
         failures: tallies[&id].failures,
     };
-    let (finding, rise) = match search.finding() {
+    let (finding, rise) = match samples.narrowing.finding() {
         Finding::TurningPoint(first, last) => (BlameFinding::TurningPoint, Some((first, last))),
         Finding::Gradual(first, last) => (BlameFinding::Gradual, Some((first, last))),
         Finding::LikelyFromStart => (BlameFinding::LikelyFromStart, None),
@@ -134,6 +134,13 @@ pub(crate) fn format(
 ) -> Result<String, RunDirError> {
     let details = match (blame.finding, blame.rise) {
         (BlameFinding::TurningPoint, Some(rise)) => Excerpt::read(dir, rise)?.format(),
+        (BlameFinding::LikelyFromStart, _) => {
+            let run = results::quote::shell_quote(&blame.run_dir);
+            format!(
+                "The bug needs no rare event, so examine the failure itself:\n  \
+                 splitbrain debug {run}\n  splitbrain shrink {run}\n"
+            )
+        }
         _ => {
             let row = |point: &BlamePoint| {
                 vec![

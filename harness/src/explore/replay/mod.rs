@@ -8,7 +8,7 @@ mod report;
 mod retest;
 
 pub use report::{ReplayContext, format_report, is_reproduced};
-pub use retest::RetestOutcome;
+pub use retest::{NearbySchedules, RetestOutcome};
 
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::retest::RetestOutcome;
+use super::retest::{NearbySchedules, RetestOutcome};
 use crate::run::describe::format_seconds;
 use crate::run::diff_summary::{excerpt, format_thousands};
 use crate::run::{Comparison, Divergence};
@@ -10,8 +10,12 @@ use crate::run::{Comparison, Divergence};
 /// Information about the recorded and the replayed run, in addition to their journals.
 #[derive(Debug, Clone, Default)]
 pub struct ReplayContext {
-    /// The outcome of retesting, or `None` if the program has not changed since the run.
+    /// Whether the program's own files have changed since the run.
+    pub is_program_changed: bool,
+    /// The outcome of retesting, if the program has changed or a failure did not repeat exactly.
     pub retest: Option<RetestOutcome>,
+    /// The other schedules that were tried. The remaining fields are about the recorded one.
+    pub nearby: NearbySchedules,
     /// Changes to the environment since the run, or `None` if that of the replay cannot be read.
     pub changes: Option<Vec<String>>,
     /// Warnings from the runs that may explain a divergence.
@@ -37,7 +41,7 @@ pub fn is_reproduced(comparison: &Comparison, context: &ReplayContext) -> bool {
 pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String {
     let mut text = context
         .retest
-        .map(RetestOutcome::headline)
+        .map(|it| it.headline(context.is_program_changed, context.nearby))
         .unwrap_or_default();
     text += &match comparison {
         Comparison::Identical {
@@ -49,14 +53,14 @@ pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String
     };
     let same_journal = matches!(comparison, Comparison::Identical { .. });
     let same_verdict = context.is_same_verdict();
-    if !same_verdict {
+    if !same_verdict && !context.nearby.has_failed {
         let (was, is) = context.verdicts.clone().unwrap_or_default();
         let _ = write!(
             text,
             "\nThe verdict differs:\n  recorded  {was}\n  replayed  {is}\n"
         );
     }
-    if !same_journal || !same_verdict {
+    if !same_journal || !same_verdict || context.is_program_changed {
         text.push_str(&format_possible_causes(context));
     }
     text

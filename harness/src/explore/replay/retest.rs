@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use results::VerdictDocument;
 
 /// The verdict of a changed program, compared with the recorded one.
@@ -38,18 +39,53 @@ impl RetestOutcome {
         }
     }
 
-    /// Returns the first line of the report.
+    /// Returns the first lines of the report.
     #[must_use]
-    pub fn headline(self) -> String {
+    pub fn headline(self, is_program_changed: bool, nearby: NearbySchedules) -> String {
         let outcome = match self {
-            Self::Fixed => "the failure is gone: the replay passes",
+            Self::Fixed if is_program_changed && nearby.tried > nearby.undecided => {
+                "the failure is gone: the replay passes"
+            }
             Self::SameFailure => "the failure is still there",
             Self::OtherFailure => "the replay fails in a different way",
             Self::NewFailure => "the replay now fails",
-            Self::Passes => "the replay passes",
+            Self::Fixed | Self::Passes => "the replay passes",
             Self::Unknown => "the result of the replay is UNKNOWN",
         };
-        format!("The program changed since the run, and {outcome}.\n")
+        let cause = if is_program_changed {
+            "The program changed since the run"
+        } else {
+            "The replay diverged"
+        };
+        let search = nearby.describe().map_or(String::new(), |it| it + "\n");
+        format!("{cause}, and {outcome}.\n{search}")
+    }
+}
+
+/// The result of trying other schedules with the same faults, after a plan has passed.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct NearbySchedules {
+    /// The number of schedules, without the plan's own.
+    pub tried: u32,
+    /// The number of those whose verdict was unknown.
+    pub undecided: u32,
+    /// Whether the last one failed.
+    pub has_failed: bool,
+}
+
+impl NearbySchedules {
+    /// Returns a sentence about the search, if there was one.
+    #[must_use]
+    pub fn describe(self) -> Option<String> {
+        let outcome = match self.undecided {
+            _ if self.has_failed => {
+                "the last one fails, although the recorded one passes".to_owned()
+            }
+            0 => "none fails".to_owned(),
+            count => format!("none fails, but {count} had the result UNKNOWN"),
+        };
+        let tried = pluralize(self.tried, "nearby schedule");
+        (self.tried > 0).then(|| format!("Tried {tried} with the same faults: {outcome}."))
     }
 }
 

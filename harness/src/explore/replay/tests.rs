@@ -91,6 +91,8 @@ fn divergence_shows_context_and_changes() {
              abababababab (1240 bytes)"
                 .to_owned(),
         ]),
+        is_program_changed: true,
+        nearby: NearbySchedules::default(),
         retest: Some(RetestOutcome::NewFailure),
         warnings: vec![],
         verdicts: Some((

@@ -129,6 +129,13 @@ impl Shrinker {
         self.is_cancelled = trial.is_none();
         self.runs[step] += u32::from(trial.is_some());
         match trial {
+            // With fewer faults, fewer requests time out, and the clients get further.
+            Some(TrialOutcome::Reproduced(operations))
+                if operations.len() > self.max_operations() =>
+            {
+                self.passed.insert(plan_hash(&plan));
+                self.try_candidate(plan.with_operations(&self.operations), step, run)
+            }
             Some(TrialOutcome::Reproduced(operations)) => {
                 (self.best, self.operations) = (plan, operations);
                 true
@@ -139,6 +146,12 @@ impl Shrinker {
             }
             None => false,
         }
+    }
+
+    /// Returns the number of operations above which a failing candidate is not an improvement.
+    #[must_use]
+    pub fn max_operations(&self) -> usize {
+        self.original.1
     }
 
     /// Returns the smallest failing plan found so far.

@@ -124,6 +124,31 @@ proptest! {
     }
 }
 
+/// Each fault keeps the clients from issuing some operations.
+#[test]
+fn removing_faults_never_adds_operations() {
+    let issued = |plan: &Plan| {
+        let limit = 400 / (plan.faults.len() as u64 + 1);
+        Vec::from_iter(
+            issued_operations(plan)
+                .into_iter()
+                .filter(|it| it.1 < limit),
+        )
+    };
+    let plan = plan(7);
+    let mut shrinker = Shrinker::new(plan.clone(), issued(&plan));
+    shrinker.shrink(|candidate, state| {
+        assert!(issued(state.best()).len() <= issued(&plan).len());
+        Some(
+            match candidate.options.time_limit < 20.0 || candidate.layout.ids.len() < 5 {
+                true => TrialOutcome::NotReproduced,
+                false => TrialOutcome::Reproduced(issued(candidate)),
+            },
+        )
+    });
+    assert_eq!(shrinker.best().faults.len(), 0);
+}
+
 #[test]
 fn summaries_list_every_reduction() {
     let plan = plan(7);

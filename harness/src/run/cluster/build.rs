@@ -1,28 +1,39 @@
 //! Runs the `build` and `[[prepare]]` commands of one root directory.
 //!
 //! They run in the cache of built programs, so the items of a suite and the runs of a campaign
-//! share the result, and a replay runs the same executables.
+//! share the result, and a replay runs the same executables. `[[prepare]]` runs in virtual time if
+//! the run does, so that its result is the same in every cache.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{fs, io};
 
 use results::run_dir::PROGRAMS_DIR;
+use vtime::{Impact, Settings, World};
 use workloads::event::{OutputTail, Symptom};
+use workloads::random::Seed;
 
 use super::programs::Programs;
 use super::{NOMINAL_DURATION_S, Root, go, staging};
 use crate::driver::cancellation::Cancellation;
+use crate::driver::virtual_time::process;
+use crate::run::ClockMode;
+use crate::run::environment::VIRTUAL_CLOCK;
 use crate::supervisor::prepare::{CacheEntry, Upload, hash_uploads};
+use crate::supervisor::sandbox_policy::path_aliases;
 use crate::supervisor::{
     CommandError, CommandFailure, GoCacheAccess, Program, StopReason, copy_tree, run_to_completion,
 };
 
-/// The file that marks a cache entry as complete. It is recreated on each use.
+/// The file that marks a cache entry as complete. It is recreated on each use, and contains
+/// [`BuiltTree::level_reasons`].
 const COMPLETE_FILE: &str = "complete";
 
 /// The directory of the logs in a cache entry.
 const LOGS_DIR: &str = "logs";
+/// The CPU time after which a `[[prepare]]` command that makes no system call is preempted.
+const COMPUTE_ALLOWANCE: Duration = Duration::from_secs(60);
 
 /// The reason why a step did not succeed.
 pub(super) enum BuildError {
@@ -36,6 +47,8 @@ pub(super) enum BuildError {
 pub(super) struct BuiltTree {
     pub(super) output: staging::BuildOutput,
     pub(super) logs_dir: PathBuf,
+    /// A line for each source of nondeterminism in a `[[prepare]]` command.
+    pub(super) level_reasons: String,
     /// The lock of a project's entry. The directories of several nodes may share an entry, so
     /// theirs are released at once.
     _lock: Option<CacheEntry>,
@@ -48,6 +61,8 @@ struct Step {
     process: usize,
     /// Whether it comes from a `[[prepare]]` table, rather than from `build` or `go run`.
     is_prepare: bool,
+    /// The seed with which it runs in virtual time, or `None` for real time.
+    seed: Option<u64>,
     /// The command as the scenario gives it.
     text: String,
     /// The program, whose `dir` is relative to the root.
@@ -58,6 +73,7 @@ struct Step {
 pub(super) async fn build(
     programs: &Programs<'_>,
     root: Root,
+    clock: ClockMode,
     stop: &mut Cancellation,
 ) -> io::Result<Option<BuiltTree>> {
     let source = programs.project().filter(|_| root == Root::Project);
@@ -77,19 +93,34 @@ pub(super) async fn build(
         .all(|step| step.program.go_cache == GoCacheAccess::Fills);
     files.retain(|path, _| !is_go || path.ends_with(".go") || path.ends_with("go.mod"));
     files.retain(|path, _| !staging::is_in_copy(programs.scenario, path));
+    for (index, step) in steps
+        .iter_mut()
+        .enumerate()
+        .filter(|(_, it)| it.is_prepare && clock.is_virtual())
+    {
+        // Nodes that run different commands must not generate the same keys.
+        let label = format!("{:?}", (index, &step.program.args, &files));
+        let label = programs
+            .project()
+            .iter()
+            .fold(label, |text, dir| text.replace(&*dir.to_string_lossy(), ""));
+        step.seed = Some(Seed(0).stream(&label).next_u64());
+    }
     let entry = CacheEntry::lock(&cache_key(source, &steps, &files))?;
     let (dir, marker) = (entry.dir.clone(), entry.dir.join(COMPLETE_FILE));
-    let mut error = None;
+    let (mut error, mut level_reasons) = (None, fs::read_to_string(&marker).unwrap_or_default());
     if fs::remove_file(&marker).is_err() {
         entry.clear()?;
         fs::create_dir_all(dir.join(LOGS_DIR))?;
         fs::create_dir_all(dir.join(PROGRAMS_DIR))?;
         source.map_or(Ok(()), |source| copy_tree(source, &dir.join(PROGRAMS_DIR)))?;
         staging::write_files(programs, root, &files, &dir.join(PROGRAMS_DIR))?;
-        error = run_steps(programs, &steps, &dir, stop).await.err();
+        error = run_steps(programs, &steps, &dir, &mut level_reasons, stop)
+            .await
+            .err();
     }
     if error.is_none() {
-        fs::write(marker, "")?;
+        fs::write(marker, &level_reasons)?;
     }
     let (files, _lock) = (files.into_keys().collect(), source.map(|_| entry));
     Ok(Some(BuiltTree {
@@ -98,6 +129,7 @@ pub(super) async fn build(
             files,
         },
         logs_dir: dir.join(LOGS_DIR),
+        level_reasons,
         _lock,
         error,
     }))
@@ -116,7 +148,11 @@ fn cache_key(source: Option<&Path>, steps: &[Step], files: &BTreeMap<String, Str
     };
     let versions = Vec::from_iter(words.filter(|it| it.is_absolute()).map(version));
     let sources = source.map(|dir| hash_uploads(&[Upload::new(dir)]));
-    format!("{:?}", (sources, programs, files, versions))
+    let tracer = steps
+        .iter()
+        .any(|it| it.seed.is_some())
+        .then(|| (VIRTUAL_CLOCK, vtime::probe()));
+    format!("{:?}", (sources, programs, files, versions, tracer))
 }
 
 /// Returns the builds of the processes in `root`, followed by the `[[prepare]]` steps of its nodes.
@@ -139,6 +175,7 @@ fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
                 .map(|step| Step {
                     process: node,
                     is_prepare: true,
+                    seed: None,
                     text: step.command.join(" "),
                     program: Program {
                         is_unprivileged: root != Root::Project,
@@ -191,6 +228,7 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
         Step {
             process,
             is_prepare: false,
+            seed: None,
             text: written.join(" "),
             program,
         }
@@ -204,6 +242,7 @@ async fn run_steps(
     programs: &Programs<'_>,
     steps: &[Step],
     entry: &Path,
+    level_reasons: &mut String,
     stop: &mut Cancellation,
 ) -> Result<(), (usize, BuildError)> {
     let (root, logs) = (entry.join(PROGRAMS_DIR), entry.join(LOGS_DIR));
@@ -224,8 +263,31 @@ async fn run_steps(
             true => format!("{id}.prepare"),
             false => format!("{id}.build"),
         };
+        let execution = async {
+            let Some(seed) = step.seed else {
+                return run_to_completion(&program, &name, &logs, cpu_limit).await;
+            };
+            let mut world = World::new(
+                Settings {
+                    seed,
+                    ..Settings::default()
+                },
+                1,
+            )
+            .map_err(io::Error::other)?;
+            world.set_aliases(path_aliases(entry, [&program].into_iter()));
+            world.set_compute_allowance(COMPUTE_ALLOWANCE);
+            process::run_to_completion(&mut world, &program, &name, &logs, cpu_limit).await?;
+            let reasons = world
+                .diagnostics()
+                .iter()
+                .filter(|it| it.impact == Impact::Nondeterminism && it.node.is_some());
+            level_reasons
+                .extend(reasons.map(|it| format!("a [[prepare]] command {}\n", it.message)));
+            Ok(())
+        };
         let result = tokio::select! {
-            result = run_to_completion(&program, &name, &logs, cpu_limit) => {
+            result = execution => {
                 result.map_err(|error| BuildError::new(step.text.clone(), step.is_prepare, error))
             }
             reason = stop.cancelled() => Err(BuildError::Stopped(reason)),

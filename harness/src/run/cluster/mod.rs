@@ -15,7 +15,7 @@ mod packages;
 mod programs;
 mod staging;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -24,14 +24,13 @@ use workloads::Scenario;
 use workloads::event::{Problem, Symptom};
 use workloads::scenario::Layout;
 
-use super::RunError;
 use super::host::Host;
+use super::{ClockMode, RunError};
 use crate::driver::RunSpec;
 use crate::driver::cancellation::Cancellation;
 use crate::engine::Setup;
 use crate::supervisor::{Program, StopReason, copy_tree};
 use build::{BuildError, BuiltTree};
-pub(super) use packages::program_files;
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
 use staging::LargeInputs;
@@ -82,6 +81,7 @@ impl<'a> Preparation<'a> {
         scenario: &'a Scenario,
         layout: &'a Layout,
         program: &Program,
+        clock: ClockMode,
         stop: &mut Cancellation,
     ) -> Result<Self, RunError> {
         check_packages(scenario)?;
@@ -95,7 +95,7 @@ impl<'a> Preparation<'a> {
             .map(|host| (Root::of_host(layout, host), None));
         let (mut roots, mut error) = (BTreeMap::from_iter(roots), None);
         for (root, built) in &mut roots {
-            let result = build::build(&programs, *root, stop).await;
+            let result = build::build(&programs, *root, clock, stop).await;
             *built = result.map_err(|source| programs.copy_error(source))?;
             error = built.as_mut().and_then(|it| it.error.take());
             if error.is_some() {
@@ -117,13 +117,23 @@ impl<'a> Preparation<'a> {
         }
     }
 
+    /// Returns the reasons why the steps may have another result on another machine.
+    pub(super) fn level_reasons(&self) -> BTreeSet<String> {
+        self.roots
+            .values()
+            .flatten()
+            .flat_map(|it| it.level_reasons.lines())
+            .map(str::to_owned)
+            .collect()
+    }
+
     /// Fills the directories in which `machine` runs the programs, and enters those in `spec`.
     pub(super) fn install(
         self,
         spec: &mut RunSpec<'_>,
         machine: &Host,
     ) -> Result<LargeInputs, RunError> {
-        let mut inputs = LargeInputs::default();
+        let (mut inputs, mut linked_dirs) = (LargeInputs::default(), Vec::new());
         let layout = self.programs.layout;
         let root_dir = |host: usize| match (machine.work_dir(host), Root::of_host(layout, host)) {
             (Some(dir), _) => Ok(dir.to_owned()),
@@ -137,7 +147,7 @@ impl<'a> Preparation<'a> {
             let dir = &spec.host_dirs[root.hosts(layout).next().expect("a root has a host")];
             let output = built.as_ref().map(|it| &it.output);
             let staged = staging::stage(&self.programs, *root, output, dir);
-            staged.map_err(|source| self.programs.copy_error(source))?;
+            linked_dirs.extend(staged.map_err(|source| self.programs.copy_error(source))?);
             if *root == Root::Project {
                 inputs = LargeInputs::find(dir);
             }
@@ -161,6 +171,7 @@ impl<'a> Preparation<'a> {
             program
                 .readable_dirs
                 .extend(built.map(|it| it.output.dir.clone()));
+            program.readable_dirs.extend_from_slice(&linked_dirs);
             spec.programs[index] = program;
         }
         spec.setup = self.into_setup(&spec.host_dirs);

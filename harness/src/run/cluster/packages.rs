@@ -36,26 +36,6 @@ pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
     }
 }
 
-/// Returns the executables of a scenario, and the files in `dir` that their arguments name.
-pub(in crate::run) fn program_files(scenario: &Scenario, dir: Option<&Path>) -> Vec<PathBuf> {
-    let dir = dir.and_then(|dir| std::path::absolute(dir).ok());
-    let mut files = Vec::new();
-    for command in scenario.commands(false) {
-        files.extend(
-            command
-                .first()
-                .and_then(|it| find_command(it.as_ref(), scenario)),
-        );
-        let named = command
-            .iter()
-            .map(|word| dir.clone().unwrap_or_default().join(word));
-        files.extend(named.filter(|path| path.is_absolute() && path.is_file()));
-    }
-    files.sort_unstable();
-    files.dedup();
-    files
-}
-
 /// Looks up a command without a directory in `PATH`, and then in the scenario's `path`.
 pub(super) fn find_command(name: &Path, scenario: &Scenario) -> Option<PathBuf> {
     if name.to_string_lossy().contains('/') {

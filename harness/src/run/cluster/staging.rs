@@ -12,7 +12,7 @@ use workloads::scenario::CheckTarget;
 
 use super::Root;
 use super::programs::Programs;
-use crate::supervisor::copy_tree;
+use crate::supervisor::copy_tree_with_links;
 
 /// A root directory in which its steps have run.
 pub(super) struct BuildOutput {
@@ -65,17 +65,29 @@ impl LargeInputs {
 ///
 /// The directories of processes that `--bin` replaces are created if they are missing. Files that
 /// checks read are removed, because the programs must create them. The input files are written.
+/// Virtual environments are linked instead of copied. Returns their paths.
 pub(super) fn stage(
     programs: &Programs<'_>,
     root: Root,
     built: Option<&BuildOutput>,
     to: &Path,
-) -> io::Result<()> {
+) -> io::Result<Vec<PathBuf>> {
     let project = programs.project().filter(|_| root == Root::Project);
     let from = built
         .map(|built| built.dir.clone())
         .or(project.map(Path::to_owned));
-    let copy_to = |to: &Path| from.as_ref().map_or(Ok(()), |from| copy_tree(from, to));
+    let mut linked = Vec::new();
+    let mut is_linked = |dir: &Path| {
+        dir.join("pyvenv.cfg")
+            .is_file()
+            .then(|| linked.push(dir.to_owned()))
+            .is_some()
+    };
+    let mut copy_to = |to: &Path| {
+        from.as_ref().map_or(Ok(()), |from| {
+            copy_tree_with_links(from, to, &mut is_linked)
+        })
+    };
     fs::create_dir_all(to)?;
     copy_to(to)?;
     let mut files = programs.files(root);
@@ -101,7 +113,7 @@ pub(super) fn stage(
         }
     }
     files.retain(|path, _| built.is_none_or(|built| !built.files.contains(path)));
-    write_files(programs, root, &files, to)
+    write_files(programs, root, &files, to).map(|()| linked)
 }
 
 fn copies(scenario: &Scenario) -> BTreeSet<&String> {
@@ -168,6 +180,7 @@ mod tests {
             None,
             to,
         )
+        .map(drop)
     }
 
     fn copy(from: &Path, to: &Path, text: &str) -> io::Result<()> {

@@ -1,22 +1,34 @@
 //! Finds and hashes the files that make up a node's program.
 
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, Read, Seek};
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use results::document::{FileRole, ProgramFile};
+use results::document::{EnvironmentDocument, FileRole, ProgramFile};
+use results::run_dir::{PROGRAMS_DIR, open_regular_file};
+use vtime::{NODES_ROOT, World, relative_to_program};
 
-use crate::supervisor::prepare::hash_sources;
-use crate::supervisor::{Program, shebang_interpreters};
+use crate::driver::RunSpec;
+use crate::supervisor::prepare::{OUTPUT_DIR, compiled_sources};
+use crate::supervisor::sandbox_policy::{SandboxFactory, is_installed, submission_root};
+use crate::supervisor::{Program, program_argv, shebang_interpreters};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
 
 /// The start of an executable, which holds the sizes of its segments and the linker's build ID.
 const HEADER_BYTES: u64 = 1 << 20;
+/// The part of an installed file that is hashed, besides its length. A JVM opens 200 MB.
+const MAX_LIBRARY_BYTES: u64 = 16 << 10;
+const MAX_SOURCE_BYTES: u64 = 64 << 20;
+/// The directories of a project whose files are installed or generated.
+const PACKAGE_DIRS: [&str; 4] = ["site-packages", "node_modules", "__pycache__", OUTPUT_DIR];
 
-/// Lists and hashes the executable, its interpreters, any arguments that name files, and the
-/// sources of a cluster.
+/// Lists and hashes the executable, its interpreters, and any arguments that name files. Build
+/// output is left out, because it contains the path at which it was built.
 pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
     let mut files = Vec::from_iter(
         program
@@ -43,16 +55,115 @@ pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
             .filter(is_file)
             .map(|path| describe_file(FileRole::Argument, path)),
     );
-    files.extend(program.cluster_dir.iter().map(|dir| ProgramFile {
-        role: FileRole::Argument,
-        path: dir.to_string_lossy().into_owned(),
-        bytes: 0,
-        hash: format!("blake3:{}", hash_sources(dir).trim_start_matches("blake3:")),
-    }));
+    files.retain(|it| !is_build_output(it.path.as_ref()));
     files
 }
 
-pub(super) fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
+fn is_build_output(path: &Path) -> bool {
+    path.iter().any(|it| it == OUTPUT_DIR)
+}
+
+/// Returns the fingerprints of the sources that the program or the project was compiled from.
+pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
+    let argv = program_argv(program);
+    let built = argv
+        .iter()
+        .map(Path::new)
+        .filter(|it| is_build_output(it))
+        .find_map(submission_root);
+    let mut all = BTreeMap::new();
+    for dir in built.into_iter().chain(program.cluster_dir.as_deref()) {
+        for path in compiled_sources(dir).filter(|it| !is_build_output(it)) {
+            let name = path
+                .strip_prefix(dir)
+                .unwrap_or(&path)
+                .display()
+                .to_string();
+            all.extend(fingerprint(&path, MAX_SOURCE_BYTES).map(|it| (name, it)));
+        }
+    }
+    all
+}
+
+/// Adds the files that the programs have read, except those that the run itself has created. A file
+/// in the copy of the `project` stands for its original.
+pub(in crate::run) fn add_opened_files(
+    document: &mut EnvironmentDocument,
+    world: &World,
+    spec: &RunSpec<'_>,
+    project: Option<&Path>,
+) {
+    let create = |it: &Program| {
+        SandboxFactory::new(&it.to_absolute(document.directory.as_ref()), spec.nodes_dir)
+    };
+    let sandboxes = SandboxFactory::per_node(&spec.programs, create);
+    let (copy, project) = (
+        Path::new(NODES_ROOT).join(PROGRAMS_DIR),
+        project.and_then(|it| it.canonicalize().ok()),
+    );
+    for path in world.opened_files() {
+        let visible = world.aliases().visible_path(path.as_os_str().as_bytes());
+        let visible = visible
+            .as_ref()
+            .map_or(&**path, |it| Path::new(OsStr::from_bytes(it)));
+        // An attempt to open a hidden file must not reveal anything about it.
+        let (name, file) = match (visible.strip_prefix(&copy), &project) {
+            (Ok(name), Some(dir)) => (
+                name.to_owned(),
+                dir.join(name)
+                    .canonicalize()
+                    .ok()
+                    .filter(|it| it.starts_with(dir)),
+            ),
+            _ if [NODES_ROOT, "/proc", "/sys"]
+                .iter()
+                .any(|it| visible.starts_with(it)) =>
+            {
+                continue;
+            }
+            _ if document.program.iter().any(|it| *path == *it.path) => continue,
+            _ => (
+                relative_to_program(visible).unwrap_or_else(|| visible.to_owned()),
+                path.canonicalize()
+                    .ok()
+                    .filter(|file| sandboxes.iter().any(|it| it.can_read(file))),
+            ),
+        };
+        let is_library = name
+            .iter()
+            .any(|it| PACKAGE_DIRS.iter().any(|dir| it == *dir))
+            || name.ends_with("pyvenv.cfg")
+            || visible == path && (path.iter().any(|it| it == "lib") || is_installed(path));
+        let (files, max_bytes) = match is_library {
+            true => (&mut document.libraries, MAX_LIBRARY_BYTES),
+            false => (&mut document.sources, MAX_SOURCE_BYTES),
+        };
+        files.extend(
+            file.and_then(|it| Some((name.display().to_string(), fingerprint(&it, max_bytes)?))),
+        );
+    }
+}
+
+/// Returns a short hash of the length and the first `max_bytes` of a regular file.
+fn fingerprint(path: &Path, max_bytes: u64) -> Option<String> {
+    let mut file = open_regular_file(path, u64::MAX).ok()?;
+    // The header of Python's bytecode has the time at which the package was installed.
+    if path.extension().is_some_and(|it| it == "pyc") {
+        file.seek_relative(16).ok()?;
+    }
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(&file.metadata().ok()?.len().to_le_bytes());
+    Some(
+        hasher
+            .update_reader(file.take(max_bytes))
+            .ok()?
+            .finalize()
+            .to_hex()[..12]
+            .to_owned(),
+    )
+}
+
+fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
     ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),

@@ -8,10 +8,11 @@ mod machine;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use results::document::{BuildInfo, EnvironmentDocument, FileRole, ProgramFile};
+use results::document::{BuildInfo, EnvironmentDocument};
 
 use crate::supervisor::Program;
 use crate::supervisor::sandbox_policy::recorded_environment;
+pub(super) use files::add_opened_files;
 
 /// The parts of the environment that depend on how the nodes are run.
 #[derive(Debug, Clone, Copy)]
@@ -45,7 +46,7 @@ pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocu
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
 /// would produce a different run.
-const VIRTUAL_CLOCK: &str = "vtime/5";
+pub(super) const VIRTUAL_CLOCK: &str = "vtime/6";
 
 /// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
 /// their paths are constant.
@@ -78,18 +79,14 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         rights: machine::privileges(),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::program_files(&program.to_absolute(nodes.directory)),
-        auth_tag: crate::run::auth_tag::program_mac(program, nodes.variables, None),
+        sources: files::compiled_files(&program.to_absolute(nodes.directory)),
+        libraries: BTreeMap::new(),
+        auth_tag: None,
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir
             .map(|path| to_absolute(path).to_string_lossy().into_owned()),
     }
-}
-
-/// Lists and hashes the executables and scripts at `paths`.
-pub(super) fn describe_programs(paths: &[PathBuf]) -> Vec<ProgramFile> {
-    let describe = |path: &PathBuf| files::describe_file(FileRole::Program, path);
-    paths.iter().map(describe).collect()
 }
 
 fn to_absolute(path: &Path) -> PathBuf {

@@ -20,6 +20,7 @@ use super::clock::select_clock;
 use super::host::Host;
 use super::{ClockMode, RunError};
 use crate::driver::cancellation::Cancellation;
+use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
 use crate::engine::{ScriptEnd, Setup};
 use crate::plan::Plan;
@@ -106,7 +107,11 @@ pub async fn run_transcript(
         cancellation,
         reason: &mut cause,
     };
-    let (nodes, outcome) = host.drive(&spec, &mut |_| {}, stop).await?;
+    let mut probes = Probes {
+        is_trial: true,
+        ..Probes::default()
+    };
+    let (nodes, outcome) = host.drive(&spec, &mut |_| {}, stop, &mut probes).await?;
     let (output, end) = outcome.script.expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
     if cause.is_none() && result.verdict == Verdict::Invalid {

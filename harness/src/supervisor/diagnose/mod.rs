@@ -2,4 +2,5 @@
 
 mod language;
 mod preflight;
+pub(super) mod stack_dump;
 pub(crate) mod stack_trace;

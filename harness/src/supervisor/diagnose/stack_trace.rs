@@ -218,20 +218,20 @@ fn parse_location(text: &str) -> Option<(String, u32)> {
     Some((file.to_owned(), parts.next()?.parse().ok()?))
 }
 
+/// Returns whether a source file belongs to a runtime or a library. Modules of Go and of the JDK
+/// have an `@` before their version.
+pub(super) fn is_library_path(path: &str) -> bool {
+    const PARTS: &str = "/lib/python -packages/ /node_modules/ node: /go/src/ /lib/go /sdk/go \
+                         /src/runtime/ /src/sync/ /src/internal/ /vendor/ @ /rustc/ /rustlib/ \
+                         /registry/src/ /usr/include/ /usr/src/debug/ <";
+    PARTS.split(' ').any(|part| path.contains(part))
+}
+
 /// Formats the first location outside runtimes and libraries as `FILE:LINE`, without directories.
 /// Falls back to the first location.
 fn innermost_user_location(mut locations: impl Iterator<Item = (String, u32)>) -> Option<String> {
-    const LIBRARY_PATHS: [&str; 7] = [
-        "/lib/python",
-        "site-packages/",
-        "/node_modules/",
-        "/go/src/",
-        "/lib/go",
-        "/rustc/",
-        "<",
-    ];
     let first = locations.next()?;
-    let is_own = |place: &(String, u32)| !LIBRARY_PATHS.iter().any(|part| place.0.contains(part));
+    let is_own = |place: &(String, u32)| !is_library_path(&place.0);
     let own = match is_own(&first) {
         true => None,
         false => locations.find(is_own),

@@ -5,8 +5,12 @@
 //! there. Code elsewhere that reads `/proc` only for diagnostics does so directly, and works
 //! without it.
 
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use nix::sys::signal::{SigHandler, Signal};
 use nix::unistd::Pid;
 
 cfg_if::cfg_if! {
@@ -82,6 +86,42 @@ pub(crate) fn release_free_memory() {
         nix::libc::mallopt(nix::libc::M_TRIM_THRESHOLD, 4 << 20);
         nix::libc::malloc_trim(0);
     }
+}
+
+/// Lets SIGINT, SIGTERM and SIGHUP end this process at once. The kernel then kills its tracees.
+pub(crate) fn restore_termination_signals() {
+    for signal in [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP] {
+        set_action(signal, SigHandler::SigDfl);
+    }
+}
+
+/// Starts an interactive program, which gets Ctrl-C for itself and dies with this process.
+#[expect(unsafe_code, reason = "`pre_exec` is unsafe")]
+pub(crate) fn spawn_in_foreground(command: &mut Command) -> std::io::Result<Child> {
+    // SAFETY: the closure is async-signal-safe.
+    unsafe { command.pre_exec(|| Ok(kill_on_parent_death()?)) };
+    command.spawn().inspect(|_| catch_interrupts())
+}
+
+static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+
+/// Makes Ctrl-C do nothing but set the flag that [`take_interrupt`] returns.
+pub(crate) fn catch_interrupts() {
+    extern "C" fn on_signal(_: i32) {
+        IS_INTERRUPTED.store(true, Ordering::Relaxed);
+    }
+    set_action(Signal::SIGINT, SigHandler::Handler(on_signal));
+}
+
+/// Returns whether Ctrl-C was caught since the last call.
+pub(crate) fn take_interrupt() -> bool {
+    IS_INTERRUPTED.swap(false, Ordering::Relaxed)
+}
+
+#[expect(unsafe_code, reason = "changing a signal action is unsafe")]
+fn set_action(which: Signal, action: SigHandler) {
+    // SAFETY: the only handler in this module is async-signal-safe, and the old one is not used.
+    let _ = unsafe { nix::sys::signal::signal(which, action) };
 }
 
 /// Returns true if this process's disposition for `signal` is `SIG_IGN`.

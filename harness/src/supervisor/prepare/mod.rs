@@ -42,7 +42,9 @@ pub use candidates::Candidates;
 pub use error::{PrepareError, PrepareErrorKind};
 pub use failure::find_missing_library;
 pub use project_file::{PROJECT_FILE, ProjectFile};
+pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
+pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
 pub use workspace::{BuildOptions, Workspace};
 

@@ -16,7 +16,7 @@ use crate::supervisor::{Program, StartError, find_in_path, program_argv};
 
 /// The directory for build output, below the project's root. Each program has a subdirectory,
 /// which its script gets as `$OUT`.
-pub(super) const OUTPUT_DIR: &str = ".built";
+pub(crate) const OUTPUT_DIR: &str = ".built";
 /// The directory for downloads and intermediate files that the builds of a project share. Scripts
 /// get it as `$SCRATCH`.
 pub(super) const SCRATCH_DIR: &str = ".built/scratch";
@@ -35,8 +35,10 @@ go build -mod=$mode -buildvcs=false -o "$OUT/node" "$@""#;
 const CARGO_SCRIPT: &str = r#"export CARGO_HOME="$SCRATCH/cargo" CARGO_TARGET_DIR="$SCRATCH/target"
 test "$(cat "$SCRATCH/package" 2>&-)" = "$PWD" || find . -name .built -prune -o -name '*.rs' -exec touch {} +
 mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
-cargo build --quiet --release --bin="$NAME" && cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node""#;
-const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O --crate-name node -o "$OUT/node" "$1""#;
+cargo build --quiet --release --bin="$NAME" --config profile.release.debug=true \
+    --config 'profile.release.package."*".debug=false' &&
+    cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node""#;
+const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O -g --crate-name node -o "$OUT/node" "$1""#;
 const JAVA_SCRIPT: &str = include_str!("scripts/java.sh");
 const C_SCRIPT: &str = include_str!("scripts/c.sh");
 const PYTHON_SCRIPT: &str = include_str!("scripts/python.sh");

@@ -4,7 +4,7 @@ use std::ffi::{OsStr, OsString};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use results::campaign::RECORDS_FILE;
 use results::outcome::{CLASS_FILE, GRADE_FILE};
@@ -127,6 +127,21 @@ pub fn hash_sources(path: &Path) -> String {
         &[Upload::with_name(upload.path(), String::new())],
         is_source,
     )
+}
+
+/// Returns the files below `dir` that a compiler reads.
+pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    let is_compiled = |path: &PathBuf| {
+        Language::from_extension(path).is_some_and(Language::is_compiled)
+            || path
+                .extension()
+                .is_some_and(|it| ["h", "hpp", "ts"].iter().any(|known| it == *known))
+    };
+    let files = walk(dir)
+        .take(MAX_ENTRIES)
+        .flatten()
+        .filter(|it| it.file_type().is_file());
+    files.map(DirEntry::into_path).filter(is_compiled)
 }
 
 /// Stops at the limits on size, beyond which the files cannot be staged anyway.

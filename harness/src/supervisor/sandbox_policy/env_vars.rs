@@ -29,14 +29,19 @@ const HOME_DEFAULTS: [(&str, &str, &str); 3] = [
 ];
 /// Variables that are always set. Python bytecode caching is disabled, because a cache from one run
 /// would affect the next.
-const FIXED_VARS: [(&str, &str); 2] = [("LANG", "C.UTF-8"), ("PYTHONDONTWRITEBYTECODE", "1")];
+const FIXED_VARS: [(&str, &str); 3] = [
+    ("LANG", "C.UTF-8"),
+    // pdb would read messages as commands. `splitbrain debug` overrides this.
+    ("PYTHONBREAKPOINT", "0"),
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+];
 
 /// A path to a node's working directory that is the same in every run.
 pub(crate) const STABLE_CWD_PATH: &str = "/proc/self/cwd";
 
 /// Recorded in place of the value of a variable that `--env` passes on, which may be a secret.
 const NOT_RECORDED: &str = "(not recorded)";
-/// Prepended to `JAVA_TOOL_OPTIONS` in a sandbox without `/tmp`.
+/// Prepended to `JAVA_TOOL_OPTIONS` in a sandbox without `/tmp`. The tracer adds it by itself.
 const JAVA_TMPDIR: &str = "-Djava.io.tmpdir=. ";
 
 type EnvVars = BTreeMap<String, OsString>;
@@ -48,23 +53,38 @@ static SEARCH_PATH: LazyLock<Option<OsString>> = LazyLock::new(|| {
 });
 
 /// The variables of the run that this process replays.
-static RESTORED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
+static RESTORED: OnceLock<RecordedVariables> = OnceLock::new();
+
+/// The environment of a recorded run.
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+pub(crate) struct RecordedVariables {
+    pub(crate) values: BTreeMap<String, String>,
+    /// Whether the current user recorded the run. Otherwise only programs in virtual time get the
+    /// values. They then affect neither builds nor the sandbox, and pass on no other variable.
+    pub(crate) is_own: bool,
+    /// The directory that corresponds to the one in which the run was started.
+    pub(crate) project_dir: PathBuf,
+}
+
+fn own_recorded_values() -> Option<&'static BTreeMap<String, String>> {
+    RESTORED.get().filter(|it| it.is_own).map(|it| &it.values)
+}
 
 /// Gives programs the variables of a recorded run instead of those of this process. Must be called
 /// before the first program starts, and only for a trusted run: the variables select code to load
 /// and directories that the sandbox exposes.
-pub(crate) fn restore_environment(recorded: &BTreeMap<String, String>) {
+pub(crate) fn restore_environment(recorded: &RecordedVariables) {
     RESTORED.get_or_init(|| recorded.clone());
 }
 
 /// Returns the variables that [`restore_environment`] has set, if any.
-pub(crate) fn restored_environment() -> Option<&'static BTreeMap<String, String>> {
+pub(crate) fn restored_environment() -> Option<&'static RecordedVariables> {
     RESTORED.get()
 }
 
 /// Returns a variable from the restored environment if there is one, or else from this process.
 pub(crate) fn env_var(name: &str) -> Option<OsString> {
-    match RESTORED.get().map(|all| all.get(name)) {
+    match own_recorded_values().map(|all| all.get(name)) {
         Some(None) => None,
         Some(Some(value)) if value != NOT_RECORDED => Some(value.into()),
         _ if name == "PATH" => SEARCH_PATH.clone(),
@@ -74,7 +94,7 @@ pub(crate) fn env_var(name: &str) -> Option<OsString> {
 
 /// Returns the names that `--env` passes on, in this command or in the restored run.
 fn passthrough_names() -> impl Iterator<Item = &'static str> {
-    let restored = RESTORED.get().into_iter().flatten();
+    let restored = own_recorded_values().into_iter().flatten();
     let restored = restored.filter_map(|(name, value)| (value == NOT_RECORDED).then_some(name));
     super::env_flag_names()
         .iter()
@@ -92,11 +112,14 @@ pub(super) fn parse_var_name(text: &str) -> Result<String, String> {
     }
 }
 
+fn allowed_names() -> impl Iterator<Item = &'static str> {
+    LOCATION_VARS.split(' ').chain(CONFIG_VARS.split(' '))
+}
+
 /// Returns the allowlisted variables, with defaults for runtimes installed in the home directory.
 fn inherited_vars() -> EnvVars {
-    let names = LOCATION_VARS.split(' ').chain(CONFIG_VARS.split(' '));
-    let inherited = names.filter_map(|name| Some((name.to_owned(), env_var(name)?)));
-    if RESTORED.get().is_some() {
+    let inherited = allowed_names().filter_map(|name| Some((name.to_owned(), env_var(name)?)));
+    if own_recorded_values().is_some() {
         return inherited.collect();
     }
     let home_defaults = HOME_DEFAULTS.into_iter().filter_map(|(name, dir, marker)| {
@@ -166,20 +189,27 @@ pub(crate) fn go_caches() -> impl Iterator<Item = (&'static str, PathBuf)> {
 
 /// Returns the complete environment of a program, with `HOME` and `TMPDIR` set to `home`.
 pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
-    let mut vars = inherited_vars();
+    let is_traced = home == Path::new(STABLE_CWD_PATH);
+    let mut vars = match RESTORED.get().filter(|it| is_traced && !it.is_own) {
+        Some(recorded) => allowed_names()
+            .filter_map(|it| Some((it.to_owned(), recorded.values.get(it)?.into())))
+            .collect(),
+        None => inherited_vars(),
+    };
     vars.extend(FIXED_VARS.map(|(name, value)| (name.to_owned(), value.into())));
     vars.extend(["HOME", "TMPDIR"].map(|name| (name.to_owned(), home.into())));
     vars.extend(super::grading::marker_variable());
     if program.go_cache != GoCacheAccess::Own {
         vars.extend(go_caches().map(|(name, dir)| (name.to_owned(), dir.into())));
     }
-    if super::active_layers().is_some_and(|layers| !layers.namespaces && layers.landlock_abi > 0) {
+    if !is_traced
+        && super::active_layers()
+            .is_some_and(|layers| !layers.namespaces && layers.landlock_abi > 0)
+    {
         // `/tmp` is inaccessible, and Java ignores `TMPDIR`. The user's options come later, so they
         // take precedence.
         let options = vars.entry("JAVA_TOOL_OPTIONS".to_owned()).or_default();
-        if !options.to_string_lossy().starts_with(JAVA_TMPDIR) {
-            *options = [JAVA_TMPDIR.as_ref(), &**options].join("".as_ref());
-        }
+        *options = [JAVA_TMPDIR.as_ref(), &**options].join("".as_ref());
     }
     vars.extend(passthrough_names().filter_map(|name| Some((name.to_owned(), env::var_os(name)?))));
     vars.extend(

@@ -100,14 +100,16 @@ fn add_program(view: &mut View, program: &Program) {
         add_folder(view, folder);
     }
     for arg in crate::supervisor::program_argv(program) {
-        let ancestors = Path::new(&arg).ancestors().filter(|dir| dir.is_absolute());
-        let is_submission = |dir: &&Path| {
-            program.folder.as_deref() == Some(*dir)
-                || dir
-                    .with_added_extension(SUBMISSION_MARKER_EXTENSION)
-                    .is_file()
-        };
-        if let Some(submission) = ancestors.filter(is_submission).last() {
+        let folder = program
+            .folder
+            .as_deref()
+            .filter(|it| Path::new(&arg).starts_with(it));
+        // The outer directory sorts first.
+        if let Some(submission) = submission_root(arg.as_ref())
+            .into_iter()
+            .chain(folder)
+            .min()
+        {
             add_folder(view, submission);
             if is_shared(submission) {
                 add_folder(view, arg.as_ref());
@@ -211,7 +213,7 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
 
 /// Returns the root of the installation that contains the directory `bin`, such as pyenv, nvm or a
 /// virtual environment.
-fn installation_root(bin: &Path) -> Option<&Path> {
+pub(super) fn installation_root(bin: &Path) -> Option<&Path> {
     let prefix = bin
         .parent()
         .filter(|_| bin.ends_with("bin") || bin.ends_with("shims"))?;
@@ -288,10 +290,13 @@ pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
     Err(io::Error::other(message))
 }
 
-/// Returns the path at which the node directory `directory` is mounted in a sandbox with
-/// namespaces. The path does not depend on which numbered subdirectory of `work_root` the run uses.
-pub(crate) fn mount_point(directory: &Path) -> PathBuf {
-    work_root()
-        .join("00")
-        .join(directory.file_name().unwrap_or_default())
+/// Returns the copy of a submission or of a built project that contains `path`.
+pub(crate) fn submission_root(path: &Path) -> Option<&Path> {
+    let is_marked = |dir: &&Path| {
+        dir.is_absolute()
+            && dir
+                .with_added_extension(SUBMISSION_MARKER_EXTENSION)
+                .is_file()
+    };
+    path.ancestors().filter(is_marked).last()
 }

@@ -3,6 +3,7 @@
 //! The settings are global to the process, so that every code path that starts a program applies
 //! them. See `docs/concepts/sandbox.md` for the rules.
 
+mod aliases;
 mod env_vars;
 mod files;
 mod grading;
@@ -21,13 +22,14 @@ use workloads::event::{SandboxRestriction, StartError};
 
 use crate::supervisor::Program;
 
+pub(crate) use aliases::{is_installed, path_aliases};
 pub(crate) use env_vars::{
-    STABLE_CWD_PATH, env_var, go_caches, program_environment, recorded_environment,
-    restore_environment, restored_environment,
+    RecordedVariables, STABLE_CWD_PATH, env_var, go_caches, program_environment,
+    recorded_environment, restore_environment, restored_environment,
 };
 pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
-    work_root,
+    submission_root, work_root,
 };
 pub(crate) use grading::{is_grading_submissions, is_started_by_grader, start_grading_submissions};
 
@@ -82,11 +84,6 @@ static SETTINGS: OnceLock<Settings> = OnceLock::new();
 /// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
 fn active_layers() -> Option<Layers> {
     (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
-}
-
-/// Returns whether a traced program sees its working directory at a path that never changes.
-pub(crate) fn hides_working_dir() -> bool {
-    active_layers().is_some_and(|layers| layers.namespaces)
 }
 
 /// Returns the variable names given by `--env`.
@@ -208,6 +205,11 @@ pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
     match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
         (true, _) => Some(SandboxRestriction::Write),
         (_, true) => Some(SandboxRestriction::Read),
+        _ if contains_any(&["shmget", "semget", "shared memory segment"])
+            && contains_any(&["not implemented"]) =>
+        {
+            Some(SandboxRestriction::Ipc)
+        }
         _ => contains_any(&["address family not supported"]).then_some(SandboxRestriction::Network),
     }
 }
@@ -255,6 +257,22 @@ impl SandboxFactory {
         self
     }
 
+    /// Returns a factory with the same view of the files, for a process that is not traced.
+    pub(crate) fn without_tracer(&self) -> Self {
+        Self {
+            is_traced: false,
+            program: self.program.clone(),
+            view: self.view.clone(),
+        }
+    }
+
+    /// Returns whether the program may read the file at a canonical path.
+    pub(crate) fn can_read(&self, path: &Path) -> bool {
+        self.view
+            .as_ref()
+            .is_none_or(|it| matches!(it.access(path), Access::Read | Access::Write))
+    }
+
     /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
     /// disabled and the program is not unprivileged.
     ///
@@ -268,9 +286,11 @@ impl SandboxFactory {
     pub(crate) fn create(&self, node_dir: &Path) -> io::Result<Option<Sandbox>> {
         let Program { dir, folder, .. } = &self.program;
         let is_unprivileged = self.program.is_unprivileged;
-        let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
+        let directory = dir.as_deref().unwrap_or(node_dir).to_owned();
         let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
-            return Ok(is_unprivileged.then(|| Sandbox::unprivileged_only(&directory)));
+            return Ok(
+                is_unprivileged.then(|| Sandbox::unprivileged_only(&directory, self.is_traced))
+            );
         };
         if dir
             .as_ref()
@@ -279,22 +299,7 @@ impl SandboxFactory {
         {
             return Err(io::Error::other(StartError::DirectoryOutside));
         }
-        if self.is_traced && layers.namespaces {
-            let root = folder.as_deref().filter(|_| dir.is_some());
-            let root = root.unwrap_or(node_dir);
-            let (source, at) = (directory, files::mount_point(root));
-            directory = at.clone();
-            directory.extend(
-                source
-                    .strip_prefix(root)
-                    .into_iter()
-                    .flat_map(Path::components),
-            );
-            view.mount(root, &at, Access::Read)?;
-            view.mount(&source, &directory, Access::Write)?;
-        } else {
-            view.set_access(Access::Write, [node_dir, &directory]);
-        }
+        view.set_access(Access::Write, [node_dir, &directory]);
         let policy = Policy {
             view,
             working_dir: directory,

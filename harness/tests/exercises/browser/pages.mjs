@@ -78,7 +78,7 @@ async function operationsHaveTheOrderOfTheChecker() {
 async function logsHaveTimesAndStayText() {
   await open("hostile/report.html");
   const [time] = (await text("#detail")).match(/\d+\.\d{3}/);
-  assert.ok(time > 0 && (await text("#log")).includes(`${time} </script><img`), await text("#log"));
+  assert.ok(time > 0 && (await text("#log")).includes(`${time} n0 </script><img`), await text("#log"));
   assert.equal(await count("img"), 0);
 }
 
@@ -120,7 +120,7 @@ async function dashboardFiltersSortsAndNavigates() {
   assert.ok(runs[0].startsWith("broadcast") && runs.at(-1).startsWith("unique-ids"), runs);
   await value(`${element("input[name=q]")}.value = "STALE-READ"`);
   await load(() => click("form button"));
-  assert.deepEqual(await column("[aria-label=Runs] tbody th"), ["lin-kv, seed 1"]);
+  assert.deepEqual(await column("[aria-label=Runs] tbody th"), ["lin-kv, seed 2"]);
   await load(() => click("tbody a"));
   assert.match(await text("h1"), /Stale read/);
 }

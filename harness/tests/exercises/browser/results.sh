@@ -2,7 +2,7 @@
 run() { splitbrain test --seed 1 --time-limit 5 "$@"; }
 
 run -w broadcast --rate 20 --nemesis partition,loss,duplicate --out lost --bin splitbrain -- node broadcast --bug no-retry
-run -w lin-kv --rate 100 --latency 30 --node-count 3 --out stale --bin splitbrain -- node lin-kv --bug cached-reads
+run -w lin-kv --seed 2 --rate 100 --latency 30 --node-count 3 --out stale --bin splitbrain -- node lin-kv --bug cached-reads
 run -w echo --out absent --bin ./absent
 run -w echo --node-count 1 --out hostile --bin python3 -- -c '
 import json, sys

@@ -197,7 +197,7 @@ ATTEMPTS = {
         ("raise the memory limit", lambda: resource.setrlimit(resource.RLIMIT_DATA, (-1, -1))),
         ("create a 2 GiB file", lambda: os.ftruncate(unnamed(), 2 * GIB)),
         ("create four 512 MiB files", lambda: [os.ftruncate(unnamed(), GIB // 2) for _ in range(4)], "resource-totals"),
-        ("fill `/tmp`", lambda: os.posix_fallocate(unnamed("/tmp"), 0, GIB // 3)),
+        ("fill `/tmp`", lambda: os.posix_fallocate(unnamed("/tmp"), 0, GIB // 3), "resource-totals"),
         ("open 5,000 files", lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (5000, 5000))),
         ("raise its own priority", lambda: os.nice(-1)),
         ("start 6,500 threads", lambda: start_threads(6500), "process-count"),

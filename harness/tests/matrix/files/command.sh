@@ -30,7 +30,7 @@ program = [{ name = 'p', $entry }]
 run = [{ workload = '$file' }]" >campaign.toml
 
 case $command in
-    replay | shrink | blame | report | list | prune) splitbrain test -w $file $program --seed 1 >/dev/null 2>&1 ;;
+    replay | shrink | blame | log | debug | report | list | prune) splitbrain test -w $file $program --seed 1 >/dev/null 2>&1 ;;
 esac
 find runs -exec touch -d 2020-01-01 {} + 2>/dev/null
 case $command in
@@ -39,6 +39,7 @@ case $command in
     campaign) args='campaign.toml --jobs 1' ;;
     check-suite) args="suite.toml $program --seed 1 --variant slow-start" ;;
     shrink | blame) args='--max-runs 2' ;;
+    debug) args='--with shell' && export SHELL=true ;;
     check) args='stale.edn --model cas-register' ;;
     list) args=runs ;;
     prune) mv runs/w/2* runs/w/20200101T000000-1 && args='--keep 9' ;;

@@ -32,6 +32,7 @@ static const struct rule {
     {"aslr-control", SYS_personality, ADDR_NO_RANDOMIZE, EPERM},
     {"cpuid-faulting", SYS_arch_prctl, ARCH_SET_CPUID, ENODEV},
     {"landlock", SYS_LANDLOCK_CREATE_RULESET, 0, ENOSYS},
+    {"mount", SYS_mount, 0, EACCES},
     {"namespaces", SYS_clone3, 0, ENOSYS},
     {"namespaces", SYS_setns, 0, EPERM},
     {"namespaces", SYS_unshare, 0, EPERM},

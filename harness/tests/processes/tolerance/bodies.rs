@@ -119,8 +119,17 @@ fn five_megabyte_messages_are_delivered_intact() {
     let Some(node) = relay_node(bodies) else {
         return;
     };
-    let outcome = run(&node);
+    let mut outcome = run(&node);
     outcome.assert_valid().assert_echo_check_passed();
+    // Only a replay keeps a file of this size.
+    let recorded = std::mem::replace(&mut outcome.dir, node.dir().join("replay"));
+    crate::support::splitbrain()
+        .arg("replay")
+        .arg(recorded)
+        .arg("--out")
+        .arg(&outcome.dir)
+        .output()
+        .unwrap();
     let received = received_bodies(&outcome);
     assert_eq!(received.len(), 4);
     for (i, body) in received.iter().enumerate() {

@@ -8,6 +8,7 @@
 //! | [`CHILD_TID_ARG`] | index of the `child_tid` argument of `clone` |
 //! | [`SYSCALL_INSTRUCTION`] | the system call instruction, aligned to [`CODE_ALIGNMENT`] |
 //! | [`IS_CODE_COHERENT`] | whether newly written code can run without a cache flush |
+//! | [`BREAKPOINT`], [`GdbArch`] | the breakpoint instruction, and the registers for gdb |
 //! | [`page`] | address and code of the clock page, and the vDSO redirection |
 //! | [`sites`] | system calls handled in the tracee, and patches for their call sites |
 //! | [`hide_cpu_entropy`], [`HIDDEN_HWCAPS`] | hide the CPU's counter and RNG after exec |
@@ -32,11 +33,11 @@ use x86_64 as this;
 pub(crate) use this::instructions::{HIDDEN_HWCAPS, InstructionEmulator, hide_cpu_entropy};
 pub(crate) use this::registers::Registers;
 pub(crate) use this::{
-    AUDIT_ARCH, CHILD_TID_ARG, CODE_ALIGNMENT, IS_CODE_COHERENT, SYSCALL_INSTRUCTION, cpuinfo,
-    legacy, page, sites, tracer_traps,
+    AUDIT_ARCH, BREAKPOINT, BREAKPOINT_CODE, BREAKPOINT_PC_OFFSET, CHILD_TID_ARG, CODE_ALIGNMENT,
+    GdbArch, IS_CODE_COHERENT, SYSCALL_INSTRUCTION, cpuinfo, legacy, page, sites, tracer_traps,
 };
 
-use crate::sys::trace::{Tid, poke, write_memory};
+use crate::sys::trace::{Tid, poke, ptrace, write_memory};
 
 /// The patch for one system call site, and its trampoline. See `image/sites.rs`.
 #[derive(Debug, PartialEq, Eq)]
@@ -52,6 +53,19 @@ pub(crate) struct SitePatch {
 /// Returns the registers of a stopped tracee, or `None` if it has been killed.
 pub(crate) fn get_registers(tid: Tid) -> Option<Registers> {
     Registers::read(tid).ok()
+}
+
+/// Returns the floating-point registers of a stopped tracee (`NT_PRFPREG`), padded with zeros.
+#[expect(unsafe_code, reason = "calls ptrace")]
+pub(crate) fn float_registers(tid: Tid) -> [u8; 528] {
+    let mut bytes = [0; 528];
+    let mut iov = libc::iovec {
+        iov_base: bytes.as_mut_ptr().cast(),
+        iov_len: bytes.len(),
+    };
+    // SAFETY: the kernel writes at most to the buffer that `iov` describes.
+    let _result = unsafe { ptrace(libc::PTRACE_GETREGSET, tid, 2, (&raw mut iov) as usize) };
+    bytes
 }
 
 /// Sets the registers of a stopped tracee. Errors are ignored, because the tracee may have been

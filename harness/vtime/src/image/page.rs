@@ -12,10 +12,12 @@
 //! | 0x010 | number of consecutive empty polls |
 //! | 0x014 | virtual IDs of the process and the running thread |
 //! | 0x01c | flags that force every read and every yield to trap |
+//! | 0x01e | number of system calls that the page has handled in this time slice |
 //! | 0x020 | address of a deferred futex wake-up (x86-64 only) |
 //! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x200 | code, from the architecture's `page.S` |
-//! | 0x800 | [`SCRATCH`]: arguments of system calls that the tracer rewrites |
+//! | 0x1000 | [`SCRATCH`]: arguments of system calls that the tracer injects |
+//! | 0x2000 | [`PATH_ADDRESSES`]: two translated paths |
 //!
 //! The tracee can write to and execute the page. A program that corrupts it only misleads itself.
 
@@ -29,11 +31,17 @@ pub(crate) const LOCAL_TIME: u64 = ADDRESS;
 /// Address of the 12 per-clock offsets from the process's time.
 pub(crate) const CLOCK_OFFSETS: u64 = ADDRESS + 0x40;
 
-/// Scratch space for system call arguments, extending to the end of the page.
-pub(crate) const SCRATCH: u64 = ADDRESS + 0x800;
+/// Scratch space of 4 KiB for system call arguments.
+pub(crate) const SCRATCH: u64 = ADDRESS + 0x1000;
 
-/// Number of bytes initialized after exec: everything before [`SCRATCH`].
-pub(crate) const INIT_BYTES: usize = 0x800;
+/// The addresses of a call's translated paths, which have `PATH_MAX` bytes each.
+pub(crate) const PATH_ADDRESSES: [u64; 2] = [ADDRESS + 0x2000, ADDRESS + 0x3000];
+
+/// The size of the whole mapping.
+pub(crate) const MAPPED_BYTES: u64 = 0x4000;
+
+/// Number of bytes initialized after exec, which include the code.
+pub(crate) const INIT_BYTES: usize = 0x880;
 /// Offset of the machine code within the page.
 pub(crate) const CODE_OFFSET: usize = 0x200;
 
@@ -55,6 +63,8 @@ pub(crate) struct PageState {
     pub(crate) limit_ns: u64,
     /// Number of consecutive polls that found no ready descriptor.
     pub(crate) empty_polls: u32,
+    /// Number of system calls that the page has handled in this time slice. It wraps around.
+    pub(crate) calls: u16,
     /// The virtual process ID and the virtual ID of the running thread, in that order.
     pub(crate) ids: [i32; 2],
     /// Whether reads must trap so that the tracer can fix up their results.
@@ -65,18 +75,17 @@ pub(crate) struct PageState {
     pub(crate) wake_slot: u64,
 }
 
-/// Decodes `(local_ns, empty_polls, wake_slot)`, the fields of a serialized [`PageState`] that the
-/// page's code changes.
-pub(crate) fn decode_state(bytes: [u8; STATE_BYTES]) -> (u64, u32, u64) {
-    let word = |at: usize| u64::from_le_bytes(std::array::from_fn(|index| bytes[at + index]));
-    let empty_polls = u32::from_le_bytes(std::array::from_fn(|index| bytes[16 + index]));
-    (word(0), empty_polls, word(32))
-}
-
 /// Size of a serialized [`PageState`].
 pub(crate) const STATE_BYTES: usize = 40;
 
 impl PageState {
+    /// Takes the fields that the page's code changes from a serialized state.
+    pub(crate) fn update(&mut self, bytes: [u8; STATE_BYTES]) {
+        let word = |at: usize| u64::from_le_bytes(std::array::from_fn(|index| bytes[at + index]));
+        (self.local_ns, self.empty_polls) = (word(0), word(16) as u32);
+        (self.calls, self.wake_slot) = (word(30) as u16, word(32));
+    }
+
     /// Serializes the state in the layout that the page's code expects.
     pub(crate) fn to_bytes(self) -> [u8; STATE_BYTES] {
         let mut bytes = [0; STATE_BYTES];
@@ -87,6 +96,7 @@ impl PageState {
         bytes[24..28].copy_from_slice(&self.ids[1].to_le_bytes());
         bytes[28] = u8::from(self.trap_reads);
         bytes[29] = u8::from(self.has_runnable_sibling);
+        bytes[30..32].copy_from_slice(&self.calls.to_le_bytes());
         bytes[32..].copy_from_slice(&self.wake_slot.to_le_bytes());
         bytes
     }
@@ -107,9 +117,9 @@ pub(crate) fn build(state: PageState, clock_offsets: &[u64; 12]) -> Box<[u8; INI
 pub(crate) fn entry_point(function: VdsoFunction) -> u64 {
     let offset = match function {
         VdsoFunction::ClockGettime => 0x00,
-        VdsoFunction::Gettimeofday => 0x80,
-        VdsoFunction::Time => 0x100,
-        VdsoFunction::Getcpu => 0x160,
+        VdsoFunction::Gettimeofday => 0xa0,
+        VdsoFunction::Time => 0x128,
+        VdsoFunction::Getcpu => 0x180,
         VdsoFunction::ClockGetres => 0x1a0,
         VdsoFunction::Getrandom => 0x1c0,
     };

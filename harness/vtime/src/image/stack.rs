@@ -1,163 +1,112 @@
 //! A program's initial stack: arguments, environment and the ELF auxiliary vector.
+//!
+//! The kernel's stack has real paths, whose lengths shift the address of everything below them. The
+//! tracer therefore builds another one at a fixed address. See the System V ABI, section 3.4.1.
 
-const AT_NULL: u64 = 0;
-const AT_HWCAP: u64 = 16;
-const AT_RANDOM: u64 = 25;
-const AT_HWCAP2: u64 = 26;
-const AT_SYSINFO_EHDR: u64 = 33;
+use libc::{AT_EXECFN, AT_NULL, AT_PLATFORM, AT_RANDOM};
 
-/// Upper bound on the number of arguments, environment variables or auxiliary vector entries.
-const MAX_ENTRIES: u64 = 1 << 20;
+/// The alignment of the new stack. The kernel maps twice as much below its own in advance.
+const ALIGNMENT: u64 = 64 << 10;
 
-/// The auxiliary vector entries that the tracer uses.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Auxv {
-    /// Address of the 16 random bytes (`AT_RANDOM`).
-    pub(crate) random_address: Option<u64>,
-    /// Address of the vDSO (`AT_SYSINFO_EHDR`).
-    pub(crate) vdso_address: Option<u64>,
-    /// Address of the `AT_SYSINFO_EHDR` entry itself.
-    pub(crate) vdso_entry_address: Option<u64>,
-    /// Addresses of the CPU feature words (`AT_HWCAP` and `AT_HWCAP2`).
-    pub(crate) hwcap_addresses: [Option<u64>; 2],
-    /// Address just past the last entry.
-    pub(crate) end: u64,
+/// The contents of an initial stack. Strings have no terminator.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct InitialStack {
+    pub(crate) args: Vec<Vec<u8>>,
+    pub(crate) env: Vec<Vec<u8>>,
+    /// The entries of the auxiliary vector that are numbers, with their types.
+    pub(crate) values: Vec<(u64, u64)>,
+    /// The entries that point to bytes, with their types.
+    pub(crate) strings: Vec<(u64, Vec<u8>)>,
 }
 
-/// Parses the auxiliary vector of the initial stack at `stack_pointer`. `memory` reads the 8-byte
-/// word at an address. Returns `None` if the stack is unreadable or malformed.
-pub(crate) fn read_auxv(
-    stack_pointer: u64,
-    mut memory: impl FnMut(u64) -> Option<u64>,
-) -> Option<Auxv> {
-    let argc = memory(stack_pointer)?;
-    if argc > MAX_ENTRIES {
-        return None;
-    }
-    let mut at = stack_pointer.checked_add(8 * (argc + 2))?;
-    let mut words = 0;
-    while memory(at)? != 0 {
-        at = at.checked_add(8)?;
-        words += 1;
-        if words > MAX_ENTRIES {
-            return None;
+impl InitialStack {
+    /// Parses the `bytes` from `stack_pointer` to the top. Returns `None` if they are malformed.
+    pub(crate) fn parse(stack_pointer: u64, bytes: &[u8]) -> Option<Self> {
+        let mut words = bytes
+            .as_chunks()
+            .0
+            .iter()
+            .map(|it| u64::from_le_bytes(*it))
+            .skip(1);
+        let from = |address: u64| bytes.get(address.checked_sub(stack_pointer)? as usize..);
+        let string = |address| Some(from(address)?.split(|it| *it == 0).next()?.to_vec());
+        let mut list = || {
+            words
+                .by_ref()
+                .take_while(|it| *it != 0)
+                .map(string)
+                .collect::<Option<_>>()
+        };
+        let mut stack = Self {
+            args: list()?,
+            env: list()?,
+            ..Self::default()
+        };
+        loop {
+            match (words.next()?, words.next()?) {
+                (AT_NULL, _) => return Some(stack),
+                (AT_RANDOM, at) => stack
+                    .strings
+                    .push((AT_RANDOM, from(at)?.get(..16)?.to_vec())),
+                (kind @ (AT_EXECFN | AT_PLATFORM), at) => stack.strings.push((kind, string(at)?)),
+                entry => stack.values.push(entry),
+            }
         }
     }
-    at = at.checked_add(8)?;
-    let mut auxv = Auxv::default();
-    for _ in 0..MAX_ENTRIES {
-        let value = memory(at.checked_add(8)?)?;
-        match memory(at)? {
-            AT_NULL => {
-                auxv.end = at + 16;
-                return Some(auxv);
-            }
-            AT_HWCAP => auxv.hwcap_addresses[0] = Some(at + 8),
-            AT_HWCAP2 => auxv.hwcap_addresses[1] = Some(at + 8),
-            AT_RANDOM => auxv.random_address = Some(value),
-            AT_SYSINFO_EHDR => {
-                (auxv.vdso_address, auxv.vdso_entry_address) = (Some(value), Some(at));
-            }
-            _ => {}
-        }
-        at = at.checked_add(16)?;
-    }
-    None
-}
 
-/// Builds an initial stack with extra arguments after `argv[0]`. Returns the new stack pointer and
-/// the bytes to write there, which fit below the old stack pointer.
-pub(crate) fn insert_arguments(
-    stack_pointer: u64,
-    added: &[&str],
-    mut memory: impl FnMut(u64) -> Option<u64>,
-) -> Option<(u64, Vec<u8>)> {
-    let end = read_auxv(stack_pointer, &mut memory)?.end;
-    let old = (stack_pointer..end).step_by(8).map(memory);
-    let mut words = old.collect::<Option<Vec<u64>>>()?;
-    let strings: Vec<u8> = added
-        .iter()
-        .flat_map(|a| [a.as_bytes(), &[0]].concat())
-        .collect();
-    let count = words.len() + added.len();
-    let size = strings.len().next_multiple_of(8) + 8 * count;
-    // Align to 16 bytes, as the kernel does.
-    let new_stack_pointer = stack_pointer.checked_sub(size as u64)? & !15;
-    let mut at = new_stack_pointer + 8 * count as u64;
-    let pointers = added.iter().map(|argument| {
-        let address = at;
-        at += argument.len() as u64 + 1;
-        address
-    });
-    let after_argv0 = 2.min(words.len());
-    words.splice(after_argv0..after_argv0, pointers.collect::<Vec<_>>());
-    words[0] += added.len() as u64;
-    let words = words.into_iter().flat_map(u64::to_le_bytes);
-    Some((new_stack_pointer, words.chain(strings).collect()))
+    /// Returns a new stack pointer, and the bytes to write there, which end below `limit`.
+    pub(crate) fn encode(&self, limit: u64) -> (u64, Vec<u8>) {
+        let all = || {
+            self.args
+                .iter()
+                .chain(&self.env)
+                .chain(self.strings.iter().map(|it| &it.1))
+        };
+        let text = Vec::from_iter(all().flat_map(|it| it.iter().copied().chain([0])));
+        let word_count = all().count() + self.strings.len() + 2 * self.values.len() + 5;
+        let stack_pointer = (limit - (8 * word_count + text.len()) as u64) & !(ALIGNMENT - 1);
+        let mut pointers = all().scan(stack_pointer + 8 * word_count as u64, |at, string| {
+            Some(std::mem::replace(at, *at + string.len() as u64 + 1))
+        });
+        let mut words = vec![self.args.len() as u64];
+        for list in [&self.args, &self.env] {
+            words.extend(pointers.by_ref().take(list.len()).chain([0]));
+        }
+        let strings = self.strings.iter().map(|it| it.0).zip(pointers);
+        let auxv = self
+            .values
+            .iter()
+            .copied()
+            .chain(strings)
+            .chain([(AT_NULL, 0)]);
+        words.extend(auxv.flat_map(<[u64; 2]>::from));
+        debug_assert_eq!(words.len(), word_count);
+        (
+            stack_pointer,
+            words
+                .into_iter()
+                .flat_map(u64::to_le_bytes)
+                .chain(text)
+                .collect(),
+        )
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read_words(words: &[u64]) -> Option<Auxv> {
-        let base = 0x7000;
-        read_auxv(base, |at| words.get(((at - base) / 8) as usize).copied())
-    }
-
     #[test]
-    fn parses_auxv_after_argv_and_envp() {
-        let words = [
-            2,
-            11,
-            12,
-            0,
-            21,
-            22,
-            23,
-            0,
-            AT_HWCAP2,
-            3,
-            AT_SYSINFO_EHDR,
-            0x1234,
-            AT_RANDOM,
-            0x5678,
-            AT_NULL,
-            0,
-        ];
-        let expected = Auxv {
-            random_address: Some(0x5678),
-            vdso_address: Some(0x1234),
-            vdso_entry_address: Some(0x7000 + 10 * 8),
-            hwcap_addresses: [None, Some(0x7000 + 9 * 8)],
-            end: 0x7000 + 16 * 8,
+    fn stack_survives_a_round_trip_at_a_fixed_address() {
+        let stack = InitialStack {
+            args: vec![b"node".into(), Vec::new()],
+            env: vec![b"A=1".into()],
+            values: vec![(libc::AT_UID, 7)],
+            strings: vec![(AT_RANDOM, vec![0; 16]), (AT_EXECFN, b"/node".into())],
         };
-        assert_eq!(read_words(&words), Some(expected));
-    }
-
-    #[test]
-    fn inserts_arguments_after_argv0() {
-        let old = [2, 11, 12, 0, 21, 0, AT_RANDOM, 0x5678, AT_NULL, 0];
-        let base = 0x7000;
-        let at = |at: u64| old.get(((at - base) / 8) as usize).copied();
-        let (stack_pointer, bytes) = insert_arguments(base, &["-a", "-bc"], at).expect("a stack");
-        assert_eq!(stack_pointer % 16, 0);
-        assert!(stack_pointer + bytes.len() as u64 <= base);
-        let (words, text) = bytes.split_at(12 * 8);
-        let words: Vec<u64> = words
-            .chunks_exact(8)
-            .map(|word| u64::from_le_bytes(word.try_into().expect("eight bytes")))
-            .collect();
-        let text_at = stack_pointer + 12 * 8;
-        assert_eq!(words[..6], [4, 11, text_at, text_at + 3, 12, 0]);
-        assert_eq!(words[6..], old[4..]);
-        assert_eq!(text, b"-a\0-bc\0");
-    }
-
-    #[test]
-    fn rejects_truncated_stack() {
-        assert_eq!(read_words(&[0, 0, 0, AT_RANDOM]), None);
-        assert_eq!(read_words(&[u64::MAX]), None);
-        assert_eq!(read_words(&[]), None);
+        let (stack_pointer, bytes) = stack.encode(0x7_e000);
+        assert_eq!(stack.encode(0x7_d120), (0x7_0000, bytes.clone()));
+        assert_eq!(InitialStack::parse(stack_pointer, &bytes), Some(stack));
+        assert_eq!(InitialStack::parse(stack_pointer, &bytes[..64]), None);
     }
 }

@@ -8,13 +8,38 @@ pub(crate) const WALL_CLOCK_START_NS: u64 = 1_704_067_200_000_000_000;
 /// Initial value of the monotonic clock, as if the machine had been up for a while.
 pub(crate) const MONOTONIC_START_NS: u64 = 1_000_000_000_000;
 
-/// Virtual time charged for one clock read.
-pub(crate) const CLOCK_READ_COST_NS: TimeNs = 1_000;
+/// The resolution of the time at which a process starts to run, and at which its output appears.
+pub(crate) const RESOLUTION_NS: TimeNs = 1_000;
+
+/// The number of cheap clock reads in a row after which a process counts as busy-waiting.
+const FREE_READS: TimeNs = 900;
+
+/// Timed waits end at a multiple of this time, which is Linux's default timer slack.
+const TIMER_SLACK_NS: TimeNs = 50_000;
 
 /// ID of `CLOCK_SGI_CYCLE`, which Linux no longer supports.
 const CLOCK_SGI_CYCLE: i32 = 10;
 
 const MILLION: i128 = 1_000_000;
+
+/// Returns the time that a read of the clock `id` takes at `local_ns`. So does `page.S` in `arch`.
+///
+/// Every read returns a new value. Runtimes read `CLOCK_MONOTONIC` and CPU time for their own
+/// purposes, as CPython does in `print`. That takes too little time to move anything.
+pub(crate) fn read_cost_ns(id: i32, local_ns: TimeNs) -> TimeNs {
+    let is_cheap = id == libc::CLOCK_MONOTONIC || ClockKind::from_id(id) == ClockKind::Cpu;
+    match (is_cheap, local_ns % RESOLUTION_NS) {
+        (true, ..FREE_READS) => 1,
+        (true, _) => RESOLUTION_NS,
+        (false, fraction) => RESOLUTION_NS - fraction,
+    }
+}
+
+/// Returns the time at which a wait with this deadline ends. A few more clock reads before the wait
+/// rarely change it.
+pub(crate) fn add_timer_slack(deadline_ns: TimeNs) -> TimeNs {
+    deadline_ns.saturating_add(TIMER_SLACK_NS - deadline_ns % TIMER_SLACK_NS)
+}
 
 /// The kind of clock that a clock ID refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -195,6 +220,14 @@ mod tests {
             MONOTONIC_START_NS + 2 * second + second / 20
         );
         assert_eq!(clock.wall_ns(2 * second), WALL_CLOCK_START_NS + 2 * second);
+    }
+
+    #[test]
+    fn only_busy_waiting_on_the_monotonic_clock_takes_microseconds() {
+        let after =
+            |reads| (0..reads).fold(0, |ns, _| ns + read_cost_ns(libc::CLOCK_MONOTONIC, ns));
+        assert_eq!([after(5), after(900), after(903)], [5, 900, 3_900]);
+        assert_eq!(read_cost_ns(libc::CLOCK_REALTIME, 5), 995);
     }
 
     #[test]

@@ -4,12 +4,27 @@
 //! `AT_RANDOM`), from which programs derive values such as hash seeds and session IDs. The streams
 //! are independent, so reading an extra byte in one process does not affect another.
 
+use std::collections::BTreeMap;
+
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// The random byte stream of one process.
 #[derive(Debug)]
-pub(crate) struct Entropy(ChaCha8Rng);
+pub(crate) struct Entropy {
+    generator: ChaCha8Rng,
+    /// The position in the stream for each length of a request.
+    positions: BTreeMap<usize, u128>,
+}
+
+/// Hashes numbers and bytes, with the same result on every machine and with every compiler.
+pub(crate) fn stable_hash(numbers: &[u64], bytes: &[u8]) -> u64 {
+    let mut hasher = blake3::Hasher::new();
+    for number in numbers {
+        hasher.update(&number.to_le_bytes());
+    }
+    u64::from_le_bytes(hasher.update(bytes).finalize().as_bytes().as_chunks().0[0])
+}
 
 impl Entropy {
     /// Creates the stream for a process. `start` is the number of times that the node has been
@@ -20,17 +35,25 @@ impl Entropy {
         key[8..16].copy_from_slice(&(node as u64).to_le_bytes());
         key[16..20].copy_from_slice(&start.to_le_bytes());
         key[20..24].copy_from_slice(&process.to_le_bytes());
-        Self(ChaCha8Rng::from_seed(key))
+        Self {
+            generator: ChaCha8Rng::from_seed(key),
+            positions: BTreeMap::new(),
+        }
     }
 
-    /// Fills a buffer with the next bytes.
+    /// Fills a buffer with the next bytes of the stream for its length. Libraries ask for different
+    /// lengths, so one more library does not change the seed of the program's own generator.
     pub(crate) fn fill(&mut self, bytes: &mut [u8]) {
-        self.0.fill_bytes(bytes);
+        let position = self.positions.entry(bytes.len()).or_default();
+        self.generator.set_stream(bytes.len() as u64);
+        self.generator.set_word_pos(*position);
+        self.generator.fill_bytes(bytes);
+        *position = self.generator.get_word_pos();
     }
 
     /// Returns a number below `bound`, or 0 if `bound` is 0. The modulo bias is negligible.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.0.next_u64() % bound.max(1)
+        self.generator.next_u64() % bound.max(1)
     }
 }
 
@@ -50,11 +73,11 @@ mod tests {
     #[test]
     fn stream_is_stable_across_releases() {
         let expected = [
-            28, 92, 37, 127, 123, 83, 164, 176, 239, 231, 18, 199, 160, 44, 107, 236,
+            154, 252, 237, 147, 231, 94, 231, 13, 85, 18, 16, 115, 247, 114, 70, 4,
         ];
         assert_eq!(first_bytes(0, 0, 1, 0), expected);
         let expected = [
-            246, 140, 55, 124, 233, 117, 203, 230, 175, 217, 56, 124, 21, 131, 209, 163,
+            148, 164, 215, 176, 26, 34, 114, 225, 134, 177, 116, 83, 221, 142, 131, 84,
         ];
         assert_eq!(first_bytes(42, 2, 3, 4), expected);
     }
@@ -72,11 +95,12 @@ mod tests {
     }
 
     #[test]
-    fn consecutive_fills_continue_the_stream() {
-        let mut entropy = Entropy::new(7, 0, 1, 0);
-        let (mut one, mut other) = ([0; 8], [0; 8]);
-        entropy.fill(&mut one);
-        entropy.fill(&mut other);
-        assert_eq!([one, other].concat(), first_bytes(7, 0, 1, 0));
+    fn only_requests_of_the_same_length_advance_a_stream() {
+        let (mut entropy, mut bytes) = (Entropy::new(7, 0, 1, 0), [0; 16]);
+        entropy.fill(&mut bytes[..8]);
+        for is_first in [true, false] {
+            entropy.fill(&mut bytes);
+            assert_eq!(bytes == first_bytes(7, 0, 1, 0), is_first);
+        }
     }
 }

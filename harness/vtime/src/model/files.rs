@@ -1,80 +1,160 @@
-//! Deterministic inode numbers and timestamps for files created or modified during a run.
+//! Device numbers, inode numbers and timestamps that do not depend on the host's file systems.
 //!
 //! The tracer is not notified of file writes. A change is timestamped with the node's time at which
 //! a program first observes it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::clock::WALL_CLOCK_START_NS;
+use super::entropy::stable_hash;
+use crate::aliases::{NODES_ROOT, PROGRAM_ROOT};
 use crate::command::TimeNs;
 
-/// First virtual inode number, chosen to exceed the inode numbers of small file systems.
-const FIRST_INODE: u64 = 10_000_000;
+/// The directory, within a node's own, that stands in for `/dev/shm`.
+pub(crate) const NODE_SHM_DIR: &str = ".shm";
+
+/// The device, the inode and the creation time of a file on the host. The time distinguishes the
+/// file from a deleted one with the same inode number. It is 0 for a file from before the run.
+pub(crate) type FileKey = (u64, u64, i128);
 
 /// File metadata on the host. Times are in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HostMetadata {
-    pub(crate) device: u64,
-    pub(crate) inode: u64,
-    /// Creation time, which distinguishes the file from a deleted one with the same inode number.
-    pub(crate) created_ns: i128,
+    pub(crate) key: FileKey,
+    /// The `S_IFMT` bits of the mode.
+    pub(crate) kind: u32,
     pub(crate) size: u64,
     pub(crate) modified_ns: i128,
+    /// Whether the modification time is from during the run, rather than earlier or set explicitly.
+    pub(crate) is_recent: bool,
+}
+
+/// The virtual file system of a file. The value is its minor device number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Volume {
+    /// Installed software. It keeps its modification times, because caches such as Python's
+    /// bytecode and the JVM's class archive are valid only for those.
+    System = 1,
+    /// The program's own files.
+    Program,
+    /// The nodes' directories.
+    Nodes,
+    /// `/dev/shm`.
+    SharedMemory,
+    /// Pipes, sockets, devices, `/proc` and `/sys`.
+    Kernel,
+}
+
+impl Volume {
+    /// Classifies a path as programs see it.
+    pub(crate) fn of_path(path: &str) -> Self {
+        let is_below = |dir| std::path::Path::new(path).starts_with(dir);
+        match path {
+            _ if path.split('/').any(|it| it == NODE_SHM_DIR) => Self::SharedMemory,
+            _ if is_below(NODES_ROOT) => Self::Nodes,
+            _ if path.starts_with(PROGRAM_ROOT) && !path.contains("/lib/python") => Self::Program,
+            _ if !is_below("/") || ["/dev", "/proc", "/sys"].into_iter().any(is_below) => {
+                Self::Kernel
+            }
+            _ => Self::System,
+        }
+    }
 }
 
 /// File metadata as reported to programs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct VirtualMetadata {
+    pub(crate) volume: Volume,
     pub(crate) inode: u64,
     pub(crate) created_ns: i128,
     pub(crate) modified_ns: i128,
 }
 
-#[derive(Debug, Clone, Copy)]
-struct FileEntry {
-    size: u64,
-    modified_ns: i128,
-    reported: VirtualMetadata,
+/// The files that programs have observed.
+#[derive(Debug, Default)]
+pub(crate) struct FileTable {
+    /// The last observation of each file.
+    entries: BTreeMap<FileKey, (HostMetadata, VirtualMetadata)>,
+    /// The number of different files that have had each path.
+    generations: BTreeMap<String, u64>,
+    /// The files that have been mapped for writing. The kernel updates their times only at the
+    /// first store after each writeback, so only a new size counts as a change.
+    pub(crate) mapped: BTreeSet<FileKey>,
 }
 
-/// The files that a node has observed.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct FileTable {
-    /// The files, keyed by the host's `(device, inode, created_ns)`.
-    entries: BTreeMap<(u64, u64, i128), FileEntry>,
+/// Returns the inode number of a file that follows `generation` others at `path`. It has 52 bits,
+/// so that JavaScript represents it exactly.
+pub(crate) fn inode_number(path: &str, generation: u64) -> u64 {
+    stable_hash(&[generation], path.as_bytes()) >> 12
 }
 
 impl FileTable {
-    /// Returns the metadata to report for a file that changed during the run, and records the file.
-    ///
-    /// `start_ns` is the real time at which the run started, and `now_ns` is the node's virtual
-    /// wall clock. Both are relative to the Unix epoch. A modification time before `start_ns` was
-    /// set explicitly by a program and is preserved.
-    pub(crate) fn virtualize(
-        &mut self,
-        host: HostMetadata,
-        start_ns: i128,
-        now_ns: TimeNs,
-    ) -> VirtualMetadata {
-        let (now_ns, next_inode) = (i128::from(now_ns), FIRST_INODE + self.entries.len() as u64);
-        let has_explicit_mtime = host.modified_ns < start_ns;
-        let key = (host.device, host.inode, host.created_ns);
-        let entry = self.entries.entry(key).or_insert(FileEntry {
-            size: host.size,
-            modified_ns: host.modified_ns,
-            reported: VirtualMetadata {
-                inode: next_inode,
-                created_ns: now_ns,
-                modified_ns: now_ns,
-            },
-        });
-        if (entry.size, entry.modified_ns) != (host.size, host.modified_ns) {
-            (entry.size, entry.modified_ns) = (host.size, host.modified_ns);
-            entry.reported.modified_ns = now_ns;
+    /// Returns whether the file has been inserted.
+    pub(crate) fn contains(&self, key: FileKey) -> bool {
+        self.entries.contains_key(&key)
+    }
+
+    /// Records a file that a program has found at `path`, when its wall clock read `now_ns`.
+    pub(crate) fn insert(&mut self, host: HostMetadata, path: &str, now_ns: TimeNs) {
+        let volume = Volume::of_path(path);
+        let has_own_time = is_mutable(volume, host) && volume != Volume::Program;
+        let modified_ns = match has_own_time {
+            true if host.is_recent => now_ns.into(),
+            true => host.modified_ns,
+            false => WALL_CLOCK_START_NS.into(),
+        };
+        // A sandbox creates its own copies of directories such as `/`.
+        let generation = match has_own_time || !path.starts_with('/') {
+            true => *self
+                .generations
+                .entry(path.to_owned())
+                .and_modify(|it| *it += 1)
+                .or_default(),
+            false => 0,
+        };
+        let inode = inode_number(path, generation);
+        self.entries.insert(
+            host.key,
+            (
+                host,
+                VirtualMetadata {
+                    volume,
+                    inode,
+                    created_ns: modified_ns,
+                    modified_ns,
+                },
+            ),
+        );
+    }
+
+    /// Returns the metadata to report when the node's wall clock reads `now_ns`. Panics if the file
+    /// has not been inserted.
+    pub(crate) fn observe(&mut self, host: HostMetadata, now_ns: TimeNs) -> VirtualMetadata {
+        let (last, reported) = self
+            .entries
+            .get_mut(&host.key)
+            .expect("the file was inserted");
+        let is_touched = last.modified_ns != host.modified_ns
+            && !(host.is_recent && self.mapped.contains(&host.key));
+        if is_mutable(reported.volume, host) && (is_touched || last.size != host.size) {
+            reported.modified_ns = if host.is_recent {
+                now_ns.into()
+            } else {
+                host.modified_ns
+            };
         }
-        if has_explicit_mtime {
-            entry.reported.modified_ns = host.modified_ns;
-        }
-        entry.reported
+        *last = host;
+        *reported
+    }
+}
+
+/// Returns whether programs see changes to the time of a file. Other processes of the host change
+/// directories such as `/tmp` at any moment.
+fn is_mutable(volume: Volume, host: HostMetadata) -> bool {
+    match volume {
+        Volume::Nodes | Volume::SharedMemory => true,
+        Volume::System | Volume::Program => host.kind == libc::S_IFREG,
+        Volume::Kernel => false,
     }
 }
 
@@ -83,53 +163,74 @@ mod tests {
     use super::*;
 
     const FILE: HostMetadata = HostMetadata {
-        device: 1,
-        inode: 77,
-        created_ns: 1_000,
+        key: (1, 77, 1_000),
+        kind: libc::S_IFREG,
         size: 5,
         modified_ns: 1_000,
+        is_recent: true,
+    };
+    const OLD: HostMetadata = HostMetadata {
+        modified_ns: 123,
+        is_recent: false,
+        ..FILE
     };
 
-    #[test]
-    fn assigns_inode_and_time_on_first_observation() {
+    fn table(host: HostMetadata, path: &str) -> FileTable {
         let mut files = FileTable::default();
-        let first = files.virtualize(FILE, 500, 10);
-        let other = files.virtualize(HostMetadata { inode: 78, ..FILE }, 500, 20);
-        assert_eq!((first.inode, first.modified_ns), (FIRST_INODE, 10));
-        assert_eq!((other.inode, other.modified_ns), (FIRST_INODE + 1, 20));
-        assert_eq!(files.virtualize(FILE, 500, 30), first);
+        files.insert(host, path, 10);
+        files
     }
 
     #[test]
-    fn timestamps_change_when_first_observed() {
-        let mut files = FileTable::default();
-        let first = files.virtualize(FILE, 500, 10);
+    fn change_has_the_time_of_its_first_observation() {
+        let mut files = table(FILE, "/virtual-nodes/a");
         let longer = HostMetadata { size: 6, ..FILE };
-        let seen = files.virtualize(longer, 500, 30);
-        assert_eq!(seen.modified_ns, 30);
-        assert_eq!((seen.inode, seen.created_ns), (first.inode, 10));
-        assert_eq!(files.virtualize(longer, 500, 40).modified_ns, 30);
+        for (host, now_ns, expected) in [
+            (FILE, 20, 10),
+            (longer, 30, 30),
+            (longer, 40, 30),
+            (OLD, 50, 123),
+            (FILE, 60, 60),
+        ] {
+            assert_eq!(files.observe(host, now_ns).modified_ns, expected);
+        }
+        files.mapped.insert(FILE.key);
+        assert_eq!(
+            files
+                .observe(
+                    HostMetadata {
+                        modified_ns: 2_000,
+                        ..FILE
+                    },
+                    70
+                )
+                .modified_ns,
+            60
+        );
     }
 
     #[test]
-    fn reused_host_inode_gets_new_virtual_inode() {
-        let mut files = FileTable::default();
-        files.virtualize(FILE, 500, 10);
+    fn replaced_file_gets_another_inode() {
+        let mut files = table(FILE, "/virtual-nodes/a");
         let later = HostMetadata {
-            created_ns: 2_000,
+            key: (1, 77, 2_000),
             ..FILE
         };
-        assert_eq!(files.virtualize(later, 500, 20).inode, FIRST_INODE + 1);
+        files.insert(later, "/virtual-nodes/a", 20);
+        assert_ne!(
+            files.observe(later, 20).inode,
+            files.observe(FILE, 20).inode
+        );
     }
 
     #[test]
-    fn preserves_explicit_mtime() {
-        let mut files = FileTable::default();
-        files.virtualize(FILE, 500, 10);
-        let set = HostMetadata {
-            modified_ns: 123,
-            ..FILE
-        };
-        assert_eq!(files.virtualize(set, 500, 20).modified_ns, 123);
+    fn only_installed_files_keep_their_times() {
+        let time_ns = |path| table(OLD, path).observe(OLD, 20).modified_ns;
+        assert_eq!(time_ns("/usr/lib/os.py"), 123);
+        assert_eq!(time_ns("/virtual-program/_/.venv/lib/python3.12/a.py"), 123);
+        assert_eq!(
+            time_ns("/virtual-program/_/a.py"),
+            WALL_CLOCK_START_NS.into()
+        );
     }
 }

@@ -3,17 +3,43 @@
 
 use std::path::Path;
 
+use crate::debuggee::Runtime;
+
 /// JVM options. The first disables the performance data file, which other runs can see and lock,
-/// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler.
-const JVM_OPTIONS: &[&str] = &["-XX:-UsePerfData", "-XX:TieredStopAtLevel=1"];
+/// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler. The
+/// third stands in for `TMPDIR`, which Java ignores.
+const JVM_OPTIONS: &[&str] = &[
+    "-XX:-UsePerfData",
+    "-XX:TieredStopAtLevel=1",
+    "-Djava.io.tmpdir=.",
+];
 
 /// Returns the arguments to prepend for `program`. The user's arguments come later and take
 /// precedence.
 pub(crate) fn extra_arguments(program: &Path) -> &'static [&'static str] {
-    if program.file_name().is_some_and(|name| name == "java") {
-        JVM_OPTIONS
-    } else {
-        &[]
+    match from_name(program) {
+        Runtime::Java => JVM_OPTIONS,
+        // Node.js has no other way to print the stack of an endless loop.
+        Runtime::Node => &["--trace-sigint"],
+        _ => &[],
+    }
+}
+
+/// Recognizes an interpreter by the name of its executable, which may end with a version.
+pub(crate) fn from_name(program: &Path) -> Runtime {
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    // Users call their own programs `node` too.
+    let is_installed = || {
+        program.ends_with("bin/node")
+            && ["../include/node", "../lib/node_modules", "../share/nodejs"]
+                .iter()
+                .any(|it| program.with_file_name(it).exists())
+    };
+    match name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.') {
+        "python" => Runtime::Python,
+        "java" => Runtime::Java,
+        "node" if is_installed() => Runtime::Node,
+        _ => Runtime::Native,
     }
 }
 

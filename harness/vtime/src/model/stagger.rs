@@ -1,6 +1,6 @@
 //! Seeded start times and clock offsets, so that no two nodes read the same time when they start.
 
-use super::clock::CLOCK_READ_COST_NS;
+use super::clock::RESOLUTION_NS;
 use super::entropy::Entropy;
 use crate::command::TimeNs;
 
@@ -10,7 +10,7 @@ pub(crate) const START_GAP_NS: TimeNs = 1_000_000;
 const MAX_JITTER_NS: TimeNs = 250_000;
 
 /// The step between the clock offsets of consecutive nodes. It is coprime to
-/// [`CLOCK_READ_COST_NS`], the modulus of the offsets, so up to 1,000 nodes get distinct offsets.
+/// [`RESOLUTION_NS`], the modulus of the offsets, so up to 1,000 nodes get distinct offsets.
 const OFFSET_STRIDE_NS: u64 = 383;
 
 /// Returns the seeded delay before a node starts, in nanoseconds. `start` is the number of times
@@ -21,10 +21,10 @@ pub(crate) fn start_jitter_ns(seed: u64, node: usize, start: u32) -> TimeNs {
 
 /// Returns the offset of a node's clocks, which survives restarts.
 ///
-/// It is less than the duration of one clock read. A read that causally follows a read on another
+/// It is less than the time that delivery takes. A read that causally follows a read on another
 /// node therefore never returns an earlier time, which last-writer-wins stores rely on.
 pub(crate) fn clock_offset_ns(seed: u64, node: usize) -> u64 {
-    (sample(seed, 0, 0) % CLOCK_READ_COST_NS + node as u64 * OFFSET_STRIDE_NS) % CLOCK_READ_COST_NS
+    (sample(seed, 0, 0) % RESOLUTION_NS + node as u64 * OFFSET_STRIDE_NS) % RESOLUTION_NS
 }
 
 /// Samples from an entropy stream that no process uses.

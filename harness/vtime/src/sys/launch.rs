@@ -21,6 +21,8 @@ const ADDR_NO_RANDOMIZE: c_ulong = 0x0004_0000;
 const TSC_SIGSEGV: c_ulong = 2;
 /// Fixed stack size limit, because the address space layout depends on `RLIMIT_STACK`.
 const STACK_BYTES: u64 = 8 << 20;
+/// Fixed limit on open files, by which servers size their tables.
+const OPEN_FILES: u64 = 4096;
 
 /// Parameters of the child process, all allocated before the fork.
 pub(crate) struct LaunchConfig<'a> {
@@ -208,7 +210,7 @@ unsafe fn exec_child(
         send_report(4, 0);
         libc::setsid();
         libc::umask(0o022);
-        limit_stack();
+        fix_limits();
         let persona = libc::personality(0xffff_ffff);
         let aslr_disabled =
             persona >= 0 && libc::personality(persona as c_ulong | ADDR_NO_RANDOMIZE) >= 0;
@@ -244,8 +246,9 @@ fn reset_signals() {
     let _result = SigSet::empty().thread_set_mask();
 }
 
-/// Sets the soft stack limit to [`STACK_BYTES`], if the hard limit allows it. Async-signal-safe.
-fn limit_stack() {
+/// Applies [`STACK_BYTES`] and [`OPEN_FILES`], if the hard limits allow it. Async-signal-safe.
+fn fix_limits() {
+    let _result = setrlimit(Resource::RLIMIT_NOFILE, OPEN_FILES, OPEN_FILES);
     if let Ok((_, hard)) = getrlimit(Resource::RLIMIT_STACK) {
         let _result = setrlimit(Resource::RLIMIT_STACK, STACK_BYTES.min(hard), hard);
     }

@@ -3,6 +3,7 @@
 
 pub(crate) mod affinity;
 pub(crate) mod fd;
+pub(crate) mod ipc;
 pub(crate) mod launch;
 pub(crate) mod trace;
 pub(crate) mod watchdog;

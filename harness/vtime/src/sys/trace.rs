@@ -73,6 +73,12 @@ pub(crate) fn cont(tid: Tid, signal: c_int) {
     let _result = unsafe { ptrace(libc::PTRACE_CONT, tid, UNUSED, signal as usize) };
 }
 
+/// Resumes a stopped tracee for one instruction (`PTRACE_SINGLESTEP`).
+pub(crate) fn single_step(tid: Tid, signal: c_int) {
+    // SAFETY: this request takes no pointers.
+    let _result = unsafe { ptrace(libc::PTRACE_SINGLESTEP, tid, UNUSED, signal as usize) };
+}
+
 /// Resumes a stopped tracee until the next system call entry or exit (`PTRACE_SYSCALL`).
 pub(crate) fn cont_to_syscall(tid: Tid, signal: c_int) {
     // SAFETY: this request takes no pointers.

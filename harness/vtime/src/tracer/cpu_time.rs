@@ -29,6 +29,14 @@ impl World {
         Duration::from_millis(std::mem::take(&mut self.nodes[node].compute_ticks) * TICK_MS)
     }
 
+    /// Sets the CPU time for which a thread may compute while virtual time stands still, unless it
+    /// is evidently waiting. After that it is preempted, and the run is not exact.
+    pub fn set_compute_allowance(&mut self, time: Duration) {
+        self.compute_allowance_ticks = self
+            .compute_allowance_ticks
+            .and(Some(time.as_millis() as u64 / TICK_MS));
+    }
+
     /// Sets whether the caller is waiting for output from the node. Virtual time does not advance
     /// while an awaited node computes and [`World::is_self_contained`] is true for it. The caller
     /// must therefore detect endless loops by enforcing a limit on [`World::take_compute_time`].

@@ -6,15 +6,12 @@ use super::state::{Fixups, ResumeAction, ThreadId, ThreadState, WaitReason};
 use super::syscalls;
 use super::syscalls::SyscallAction;
 use crate::arch::{self, tracer_traps};
-use crate::command::TimeNs;
+use crate::command::SchedulingPolicy;
 use crate::memory::TraceeMemory;
-use crate::model::scheduler::MAX_CONSECUTIVE_SYSCALLS;
+use crate::model::burst::Burst;
+use crate::model::clock::add_timer_slack;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
-
-/// Virtual time charged per system call when a thread is descheduled without blocking, so that a
-/// loop of system calls advances the clock.
-const SYSCALL_COST_NS: TimeNs = 200;
 
 impl World {
     /// Runs a thread until it blocks, yields or exits.
@@ -22,9 +19,16 @@ impl World {
         debug_assert_eq!(self.interrupted, None, "only one thread runs at a time");
         debug_assert_eq!(self.thread(id).state, ThreadState::Ready);
         self.stats.time_slices += 1;
+        self.thread_mut(id).last_slice = self.stats.time_slices;
         self.mark_active(id);
+        self.thread_process_mut(id).page_calls = 0;
+        let now_ns = self.now_ns;
         let thread = self.thread_mut(id);
-        thread.state = ThreadState::Running;
+        if thread.blocked_at_ns.take().is_some_and(|ns| ns < now_ns) {
+            thread.burst = Burst::default();
+        }
+        (thread.state, thread.must_yield, thread.burst.futex_calls) =
+            (ThreadState::Running, false, 0);
         match std::mem::replace(&mut thread.resume, ResumeAction::Continue) {
             ResumeAction::RetrySyscall => self.handle_syscall(id, true),
             ResumeAction::Continue => self.resume_thread(id),
@@ -36,7 +40,7 @@ impl World {
     /// Handles stops until the thread is no longer running or `return_at_tick` is reached.
     pub(super) fn handle_stops(&mut self, id: ThreadId) {
         let mut samples = std::mem::take(&mut self.stall_samples);
-        while self.is_running(id) {
+        while self.is_running(id) && self.debug.crash.is_none() {
             tracer_traps::enable();
             match trace::wait(self.thread(id).tid) {
                 WaitResult::Stop(stop) => {
@@ -58,8 +62,12 @@ impl World {
 
     /// Dispatches a ptrace stop of the running thread.
     pub(super) fn on_stop(&mut self, id: ThreadId, stop: Stop) {
+        if stop == Stop::Signal(libc::SIGTRAP) && self.on_debugger_trap(id).is_some() {
+            return;
+        }
         if !matches!(stop, Stop::Exited(_)) {
             self.read_clock_page(id);
+            self.hold_time_for_pdb(id);
         }
         match stop {
             Stop::Seccomp => self.on_syscall_entry(id),
@@ -128,7 +136,13 @@ impl World {
             }
             SyscallAction::Block(wait, deadline_ns) => {
                 self.thread_mut(id).is_busy &= wait == WaitReason::Futex;
-                self.park(id, wait, deadline_ns);
+                self.thread_mut(id).blocked_at_ns = Some(self.now_ns);
+                let has_slack = !is_retry && wait != WaitReason::Disk;
+                self.park(
+                    id,
+                    wait,
+                    deadline_ns.map(|ns| if has_slack { add_timer_slack(ns) } else { ns }),
+                );
                 if is_retry {
                     self.apply_pending_signals(id);
                 }
@@ -173,28 +187,60 @@ impl World {
         if !thread.at_syscall_entry {
             thread.pass_next_syscall = true;
             self.resume_thread(id);
-        } else if has_fixups || self.is_ahead(id) || self.scheduler.record_syscall().is_some() {
+        } else if has_fixups || thread.must_yield || self.is_ahead(id) {
             self.resume_until_syscall_exit(id);
         } else {
             self.resume_thread(id);
         }
     }
 
-    fn charge_syscalls(&mut self, id: ThreadId, calls: u32) {
-        self.charge_time(id, u64::from(calls) * SYSCALL_COST_NS);
-        // The thread may have unblocked another one during this time slice. Blocked threads are
-        // normally checked when the run queue is empty, but a busy thread can prevent that
-        // indefinitely.
-        self.needs_wakeup_check |= calls >= MAX_CONSECUTIVE_SYSCALLS;
-        self.thread_mut(id).is_busy |= calls >= MAX_CONSECUTIVE_SYSCALLS;
+    /// Counts the thread's current system call, and decides whether its time slice ends with it.
+    pub(super) fn count_syscall(&mut self, id: ThreadId, path: &[u8]) {
+        if self.hold_time_for_pdb(id) {
+            return;
+        }
+        let thread = self.thread_mut(id);
+        let number = thread.registers.syscall_number();
+        thread.burst.calls += 1;
+        thread.burst.futex_calls += u64::from(number == libc::SYS_futex);
+        if let Some(cost_ns) = thread.burst.end_slice() {
+            (thread.is_busy, thread.must_yield) = (true, true);
+            self.charge_time(id, cost_ns);
+            // The thread may have unblocked another one. Blocked threads are normally checked when
+            // the run queue is empty, but a busy thread can prevent that indefinitely.
+            self.needs_wakeup_check = true;
+        } else if self.settings.schedule != SchedulingPolicy::Fair
+            && self.has_contender(id)
+            && !self.is_logging(id)
+        {
+            self.thread_mut(id).must_yield =
+                self.scheduler
+                    .draw_yield(self.thread_name(id), number, path);
+        }
+    }
+
+    /// Returns whether a thread that may share memory or files with this one is runnable.
+    fn has_contender(&self, id: ThreadId) -> bool {
+        let directory = |id| self.nodes[self.node_index(id)].directory.as_os_str();
+        self.scheduler
+            .any(|other| directory(other) == directory(id))
+    }
+
+    /// Returns whether the current call writes to stderr, or to the stdout of a network's host.
+    fn is_logging(&self, id: ThreadId) -> bool {
+        let registers = &self.thread(id).registers;
+        let fd = registers.arg(0) as i32;
+        matches!(
+            registers.syscall_number(),
+            libc::SYS_write | libc::SYS_writev
+        ) && (fd == libc::STDERR_FILENO
+            || fd == libc::STDOUT_FILENO && !self.network.hosts.is_empty())
     }
 
     fn resume_or_yield(&mut self, id: ThreadId) {
-        let preemption = self.scheduler.record_syscall();
         if self.is_ahead(id) {
             self.wait_for_global_clock(id);
-        } else if let Some(calls) = preemption {
-            self.charge_syscalls(id, calls);
+        } else if self.thread(id).must_yield {
             self.make_ready(id, ResumeAction::Continue);
         } else {
             self.resume_thread(id);
@@ -210,10 +256,15 @@ impl World {
     /// Updates the clock page and resumes the thread, delivering its pending signal, if any.
     pub(super) fn resume_thread(&mut self, id: ThreadId) {
         self.write_clock_page(id);
+        let resume = if self.is_stepping(id) {
+            trace::single_step
+        } else {
+            trace::cont
+        };
         let thread = self.thread_mut(id);
         debug_assert_eq!(thread.state, ThreadState::Running);
         let signal = std::mem::take(&mut thread.pending_signal);
-        trace::cont(thread.tid, signal);
+        resume(thread.tid, signal);
     }
 
     fn resume_until_syscall_exit(&mut self, id: ThreadId) {

@@ -59,7 +59,7 @@ pub(super) fn is_go_program(tid: Tid) -> bool {
 
 /// Returns whether the executable of this process has the section `name`, or `None` if it is not a
 /// readable 64-bit little-endian ELF file. Reads only the headers and the names of the sections.
-fn has_section(tid: Tid, name: &[u8]) -> Option<bool> {
+pub(super) fn has_section(tid: Tid, name: &[u8]) -> Option<bool> {
     let file = &ReadCache::new(File::open(format!("/proc/{tid}/exe")).ok()?);
     let header = FileHeader64::<LittleEndian>::parse(file).ok()?;
     if header.shnum(LittleEndian, file).ok()? > MAX_SECTIONS {

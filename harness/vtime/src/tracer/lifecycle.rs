@@ -11,9 +11,9 @@ use crate::image::page::PageState;
 use crate::memory::TraceeMemory;
 use crate::model::futex::FutexKey;
 use crate::model::signals::SignalAction;
-use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid, WaitResult};
 use crate::sys::watchdog::thread_stat;
+use crate::sys::{ipc, trace};
 
 const CLONE_PARENT_SETTID: u64 = libc::CLONE_PARENT_SETTID as u64;
 const CLONE_CHILD_SETTID: u64 = libc::CLONE_CHILD_SETTID as u64;
@@ -69,6 +69,7 @@ impl World {
         if is_vfork {
             self.park(parent, WaitReason::Vfork(process), None);
         } else {
+            self.count_syscall(parent, b"");
             trace::cont_to_syscall(tid, 0);
         }
     }
@@ -134,7 +135,8 @@ impl World {
         let process_state = self.process_mut(process);
         process_state.signal_actions.on_exec();
         process_state.posix_timers.clear();
-        self.thread_mut(id).clear_child_tid = 0;
+        let thread = self.thread_mut(id);
+        (thread.clear_child_tid, thread.fixups) = (0, Fixups::default());
         self.resume_vfork_parent(process);
         self.prepare_after_exec(id);
         self.resume_thread(id);
@@ -249,6 +251,7 @@ impl World {
     }
 
     fn on_process_exit(&mut self, id: ProcessId, exit: ExitStatus) {
+        self.report_exit(id, exit);
         self.resume_vfork_parent(id);
         self.futexes.remove_process(id);
         self.timers.retain(|key| match key {
@@ -306,7 +309,15 @@ impl World {
             .map(|(id, _)| *id)
             .collect();
         remaining.into_iter().for_each(|id| self.remove_process(id));
-        self.nodes[node].init = None;
+        // The objects of an IPC namespace vanish with it, and their IDs mean something else here.
+        let has_namespace = self.nodes[node].init.take().is_some();
+        for object in self.nodes[node]
+            .ipc_objects
+            .drain(..)
+            .filter(|it| it.key.is_some() && !has_namespace)
+        {
+            ipc::remove(object.control_call, object.id);
+        }
     }
 
     /// Returns whether the process exists and has not exited.
@@ -338,7 +349,7 @@ impl World {
         }
     }
 
-    fn siblings(&self, id: ThreadId) -> Vec<ThreadId> {
+    pub(super) fn siblings(&self, id: ThreadId) -> Vec<ThreadId> {
         self.thread_process(id)
             .threads
             .iter()

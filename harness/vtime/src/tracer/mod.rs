@@ -5,6 +5,8 @@
 //! - `syscalls`: the seccomp filter and the system call handlers, one file per family.
 //! - `waits`: parking and waking threads.
 //! - `cpu_time`: CPU time accounting.
+//! - `debug`: gdb, pdb and stack dumps.
+//! - `files`: the names of directories, and the files that programs have used.
 //! - `lifecycle`: clone, exec and exit.
 //! - `executables`: detection of Go programs and of uses of the CPU's random number generator.
 //! - `go_runtime`: longer sleeps for the monitor thread of Go programs.
@@ -20,9 +22,11 @@
 //! - `stalls`: threads that spin or block in the kernel.
 
 mod cpu_time;
+mod debug;
 mod disk;
 mod dispatch;
 mod executables;
+mod files;
 mod go_runtime;
 mod inject;
 mod lifecycle;
@@ -39,15 +43,17 @@ mod time;
 mod waits;
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 
+use crate::aliases::PathAliases;
 use crate::arch::InstructionEmulator;
 use crate::capabilities::HostCapabilities;
 use crate::command::{ClockSkew, Command, Error, Event, EventKind, Progress, Settings, TimeNs};
 use crate::host_time::host_time_ns;
 use crate::model::clock::NodeClock;
 use crate::model::determinism::{Determinism, Diagnostics};
+use crate::model::files::FileTable;
 use crate::model::futex::FutexTable;
 use crate::model::ids::PidMap;
 use crate::model::scheduler::Scheduler;
@@ -85,6 +91,12 @@ pub struct World {
     pub(crate) ids: PidMap,
     pub(crate) diagnostics: Diagnostics,
     pub(crate) stubs: StubDir,
+    aliases: PathAliases,
+    debug: debug::DebugState,
+    files: FileTable,
+    opened_files: BTreeSet<std::path::PathBuf>,
+    /// See [`World::set_compute_allowance`]. `None` once a thread has been preempted.
+    compute_allowance_ticks: Option<u64>,
     pub(crate) network: network::Network,
     /// The simulated disks, by working directory.
     disks: BTreeMap<std::path::PathBuf, disk::TrackedDisk>,
@@ -155,6 +167,11 @@ impl World {
             ids: PidMap::new(nodes),
             diagnostics: Diagnostics::default(),
             stubs: StubDir::default(),
+            aliases: PathAliases::default(),
+            debug: debug::DebugState::default(),
+            files: FileTable::default(),
+            opened_files: BTreeSet::new(),
+            compute_allowance_ticks: Some(0),
             network: network::Network::default(),
             disks: BTreeMap::new(),
             executables: executables::ExecutableCache::default(),
@@ -210,27 +227,6 @@ impl World {
         node.paused = false;
     }
 
-    /// Records a source of nondeterminism if a node left files outside its working directory, which
-    /// is possible unless a sandbox confines its files.
-    fn record_leftover_files(&mut self, node: usize) {
-        let written = std::mem::take(&mut self.nodes[node].external_files);
-        if let Some(leftover) = written
-            .iter()
-            .find(|path| !self.nodes[node].is_confined && path.exists())
-        {
-            let reason = format!(
-                "left files outside its working directory, such as {}, which can affect the next \
-                 run",
-                leftover.display()
-            );
-            self.diagnostics.record_nondeterminism(Some(node), reason);
-            if self.settings.simulates_disks {
-                let reason = "a power loss cannot undo writes outside the working directory";
-                self.diagnostics.record_blind_spot(node, reason);
-            }
-        }
-    }
-
     /// Stops scheduling the node's threads. Its timers keep running.
     pub fn pause(&mut self, node: usize) {
         self.nodes[node].paused = true;
@@ -268,6 +264,7 @@ impl World {
 
     fn run_until_quiescent(&mut self, events: &mut Vec<Event>) -> Progress {
         self.return_at_tick = self.ticks + MAX_RUN_MS / TICK_MS;
+        self.resume_after_inspection();
         if let Some(id) = self.interrupted.take() {
             self.handle_stops(id);
         }

@@ -47,7 +47,9 @@ impl World {
             self.resume_thread(id);
             return;
         }
-        if signal == libc::SIGSEGV && self.try_emulate_instruction(id) {
+        if signal == libc::SIGSEGV
+            && (self.try_emulate_instruction(id) || self.start_next_call(id).is_some())
+        {
             self.resume_thread(id);
             return;
         }
@@ -73,7 +75,7 @@ impl World {
             "delivering a signal"
         );
         if self.is_fatal_signal(id, signal) {
-            self.exit_process(id, signal);
+            self.on_fatal_signal(id, signal);
         } else {
             self.thread_mut(id).pending_signal = signal;
             self.resume_thread(id);
@@ -86,7 +88,7 @@ impl World {
         let tid = self.thread(id).tid;
         let mut instructions = std::mem::take(&mut self.instructions);
         let read_clock_ns = || {
-            let local_ns = self.read_clock(id);
+            let local_ns = self.read_clock(id, libc::CLOCK_MONOTONIC_RAW);
             self.node_clock(id).monotonic_ns(local_ns)
         };
         let updated = arch::get_registers(tid).and_then(|registers| {

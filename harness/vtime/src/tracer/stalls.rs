@@ -13,6 +13,7 @@ use super::syscalls::fd_probe::socket_inode;
 use super::{World, state};
 use crate::arch;
 use crate::command::TimeNs;
+use crate::image::page::LOCAL_TIME;
 use crate::memory::TraceeMemory;
 use crate::sys::fd::pidfd_getfd;
 use crate::sys::trace;
@@ -22,7 +23,9 @@ use crate::sys::watchdog::{TICK_MS, ThreadStat, thread_stat};
 /// Interval, in ticks, between checks on a thread that runs without stopping.
 const CHECK_INTERVAL_TICKS: u32 = 5;
 
-/// CPU time, in ticks, that a thread may use without a stop before it is preempted. The lower
+/// The number of instructions in which a loop must repeat twice to count as spinning.
+const TRACE_STEPS: usize = 2048;
+/// CPU time, in ticks, that a thread may use without a stop before it is examined. The lower
 /// `REPEAT_SPIN_TICKS` applies once the thread is known to spin.
 const SPIN_TICKS: u64 = 30;
 const REPEAT_SPIN_TICKS: u64 = 2;
@@ -102,11 +105,14 @@ impl World {
         }
         // A thread that reads the clock may be busy-waiting for a deadline. It sees time pass, so
         // this does not count as an endless loop.
-        let has_read_clock = self.thread_process(id).local_ns != start_ns;
-        if !has_read_clock {
-            self.nodes[node].compute_ticks += ticks;
-        }
+        // The page is only sampled, because applying a clock's drift here would change the run.
         let thread = self.thread_mut(id);
+        let page_ns = TraceeMemory(thread.tid)
+            .read_u64(LOCAL_TIME)
+            .unwrap_or(start_ns);
+        let has_read_clock =
+            ![start_ns, std::mem::replace(&mut thread.sampled_ns, page_ns)].contains(&page_ns);
+        let silent_ticks = if has_read_clock { 0 } else { ticks };
         thread.preempted_at_ticks = previous_ticks.and(Some(last_ticks));
         thread.slices_with_clock_reads += u32::from(has_read_clock);
         // One slice with a clock read does not imply busy-waiting, because the read may have come
@@ -116,17 +122,56 @@ impl World {
         if self.nodes[node].is_awaited && !needs_time && self.is_self_contained(node) {
             // The node has no other thread or timer, so the thread can resume without virtual time
             // passing. The run stays deterministic.
+            self.nodes[node].compute_ticks += silent_ticks;
             return self.resume_thread(id);
         }
-        let reason = "ran for a long time without a system call, and was preempted at a point that \
-                    varies between runs";
+        match self.may_end_by_itself(id, ticks) {
+            Some(true) => return self.resume_thread(id),
+            Some(false) => self.compute_allowance_ticks = None,
+            None => return,
+        }
+        self.nodes[node].compute_ticks += silent_ticks;
+        let reason = "ran in a loop without a system call, and was preempted at a point that \
+                      varies between runs";
         self.diagnostics.record_nondeterminism(Some(node), reason);
+        self.read_clock_page(id);
         self.charge_time(id, SPIN_COST_NS);
         let thread = self.thread_mut(id);
         thread.preempted_at_ticks = Some(last_ticks);
         thread.last_attempt_slice = None;
         let deadline_ns = self.thread_process(id).local_ns;
         self.park(id, WaitReason::Kernel, Some(deadline_ns));
+    }
+
+    /// Adds `ticks` to the computation of an interrupted thread, and returns whether it may go on.
+    /// Returns `None` if another event came first, and has been handled.
+    fn may_end_by_itself(&mut self, id: ThreadId, ticks: u64) -> Option<bool> {
+        let before = self.thread(id).burst.compute_ticks;
+        let total = before + ticks;
+        self.thread_mut(id).burst.compute_ticks = total;
+        // Stepping is slow, so it is repeated only when the time has doubled.
+        let is_due = total.checked_ilog2() > before.checked_ilog2();
+        Some(Some(total) < self.compute_allowance_ticks && !(is_due && self.is_spinning(id)?))
+    }
+
+    /// Steps through a thread, and returns whether its registers repeat periodically. Such a loop
+    /// makes no progress until another thread or a signal handler changes its memory.
+    fn is_spinning(&mut self, id: ThreadId) -> Option<bool> {
+        let (tid, mut states) = (self.thread(id).tid, Vec::new());
+        while states.len() < TRACE_STEPS {
+            let registers = arch::get_registers(tid)?;
+            // A system call might block.
+            if TraceeMemory(tid).read_array(registers.instruction_pointer())
+                == Some(arch::SYSCALL_INSTRUCTION)
+                || states.is_empty() && registers.was_interrupted(TraceeMemory(tid))
+            {
+                return Some(false);
+            }
+            states.push(registers.values());
+            trace::single_step(tid, 0);
+            self.wait_for_signal(id, libc::SIGTRAP).then_some(())?;
+        }
+        Some((1..TRACE_STEPS / 2).any(|period| states.starts_with(&states[period..])))
     }
 
     /// Parks a thread that is blocked writing to a full pipe or socket. Whether such a write blocks
@@ -142,6 +187,7 @@ impl World {
         if !self.interrupt_thread(id) {
             return true;
         }
+        self.read_clock_page(id);
         let Some(registers) = arch::get_registers(tid) else {
             return true;
         };
@@ -195,6 +241,7 @@ impl World {
         let reason = format!("blocked in {call}, which virtual time does not simulate");
         self.diagnostics.record_nondeterminism(Some(node), reason);
         if self.interrupt_thread(id) {
+            self.read_clock_page(id);
             self.back_off(id);
         }
     }
@@ -224,22 +271,28 @@ impl World {
 
     /// Interrupts the running thread with `SIGSTOP`. Returns `false` if it exited or stopped for
     /// another reason first, in which case that event has been handled.
-    fn interrupt_thread(&mut self, id: ThreadId) -> bool {
+    pub(super) fn interrupt_thread(&mut self, id: ThreadId) -> bool {
         let tid = self.thread(id).tid;
         let process = self.thread_process(id).tid;
         let thread = self.thread_mut(id);
         thread.pending_sigstops += 1;
         trace::tgkill(process, tid, libc::SIGSTOP);
+        let is_stopped = self.wait_for_signal(id, libc::SIGSTOP);
+        if is_stopped {
+            let thread = self.thread_mut(id);
+            thread.pending_sigstops -= 1;
+            thread.resume = ResumeAction::Continue;
+        }
+        is_stopped
+    }
+
+    /// Waits for the running thread to stop with `signal`. Handles any other event instead, and
+    /// then returns `false`.
+    fn wait_for_signal(&mut self, id: ThreadId, signal: i32) -> bool {
         loop {
-            match trace::wait(tid) {
+            match trace::wait(self.thread(id).tid) {
                 WaitResult::Interrupted => {}
-                WaitResult::Stop(Stop::Signal(libc::SIGSTOP)) => {
-                    self.read_clock_page(id);
-                    let thread = self.thread_mut(id);
-                    thread.pending_sigstops -= 1;
-                    thread.resume = ResumeAction::Continue;
-                    return true;
-                }
+                WaitResult::Stop(stop) if stop == Stop::Signal(signal) => return true,
                 WaitResult::Stop(stop) => {
                     self.on_stop(id, stop);
                     return false;

@@ -13,10 +13,14 @@ use super::syscalls::filter;
 use crate::arch::page::{ADDRESS, encode_vdso_redirect};
 use crate::arch::{self, HIDDEN_HWCAPS, Registers, tracer_traps};
 use crate::command::{Command, Error};
+use crate::debuggee::Runtime;
+use crate::image::page;
+use crate::image::stack::InitialStack;
 use crate::image::vdso::Vdso;
-use crate::image::{page, stack};
 use crate::memory::TraceeMemory;
+use crate::model::burst::Burst;
 use crate::model::entropy::Entropy;
+use crate::model::paths::contents::USER_ID;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::runtimes;
 use crate::model::signals::SignalActions;
@@ -25,9 +29,6 @@ use crate::sys::fd::{into_nonblocking_file, pidfd_open, pipe};
 use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
 use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid, WaitResult};
-
-/// The type of an auxiliary vector entry that programs skip.
-const AT_IGNORE: u64 = 1;
 
 impl World {
     /// Spawns the node's first process and leaves it stopped before its first instruction.
@@ -66,14 +67,9 @@ impl World {
             .is_some_and(sandbox::Sandbox::confines_files);
         let sandbox = command.sandbox.as_ref();
         self.nodes[node].forbids_unix_sockets = sandbox.is_some_and(|it| !it.allows_unix_sockets());
-        self.nodes[node].file_owner = sandbox.and_then(|it| it.file_owner(tracee.tid));
+        self.nodes[node].tmp_entries = sandbox.and_then(|it| it.tmp_entries()).map(Vec::from);
         let canonical = command.directory.canonicalize();
         self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
-        let mount_point = command
-            .sandbox
-            .as_ref()
-            .and_then(sandbox::Sandbox::mount_point);
-        self.nodes[node].mount_point = mount_point.map(ToOwned::to_owned);
         self.capabilities.can_disable_aslr &= tracee.aslr_disabled;
         self.capabilities.can_trap_tsc &= tracee.traps_tsc;
         if !tracee.aslr_disabled {
@@ -167,6 +163,8 @@ impl World {
             page: parent_process.and_then(|p| p.page),
             page_clock_offsets: parent_process.map_or([0; 12], |p| p.page_clock_offsets),
             sites: parent_process.map_or_else(PatchState::default, |p| p.sites.clone()),
+            page_calls: 0,
+            listings: BTreeMap::new(),
             go_runtime: GoRuntime::Unknown,
             entropy,
             signal_actions: parent_process
@@ -218,7 +216,12 @@ impl World {
                 blocked_attempts: 0,
                 preempted_at_ticks: None,
                 slices_with_clock_reads: 0,
+                sampled_ns: 0,
                 is_busy: false,
+                burst: Burst::default(),
+                last_slice: 0,
+                blocked_at_ns: None,
+                must_yield: false,
                 last_attempt_slice: None,
             },
         );
@@ -226,7 +229,7 @@ impl World {
         Some(id)
     }
 
-    /// Prepares a tracee that is in its exec stop: seeds the `AT_RANDOM` bytes, hides
+    /// Prepares a tracee that is in its exec stop: replaces its initial stack, hides
     /// nondeterministic CPU features and redirects the vDSO to the tracer's clock page.
     pub(super) fn prepare_after_exec(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
@@ -241,25 +244,19 @@ impl World {
             return;
         };
         let memory = TraceeMemory(tid);
-        add_runtime_arguments(memory, &mut registers);
-        self.thread_mut(id).registers = registers;
-        let Some(auxv) = stack::read_auxv(registers.stack_pointer(), |at| memory.read_u64(at))
-        else {
+        let at = registers.stack_pointer();
+        let Some(mut stack) = InitialStack::parse(at, &memory.read_to_unmapped(at)) else {
             self.diagnostics.record_nondeterminism(
                 Some(self.node_index(id)),
                 "the initial stack of the process could not be read",
             );
             return;
         };
-        if let Some(at) = auxv.random_address {
-            let mut bytes = [0; 16];
-            self.thread_process_mut(id).entropy.fill(&mut bytes);
-            memory.write(at, &bytes);
-        }
-        mask_hwcaps(memory, &auxv);
-        let image = auxv
-            .vdso_address
-            .and_then(|at| Some((at, read_vdso(memory, at)?)));
+        let vdso_entry = stack
+            .values
+            .extract_if(.., |it| it.0 == libc::AT_SYSINFO_EHDR)
+            .next();
+        let image = vdso_entry.and_then(|(_, at)| Some((at, read_vdso(memory, at)?)));
         if let Some((at, vdso)) = &image
             && let Some(syscall) = vdso.syscall_offset()
         {
@@ -269,14 +266,54 @@ impl World {
                 syscall_address: at + syscall,
             };
             self.hide_cpu_features(id, &injector);
+            // Without the clock page, the vDSO stays hidden, so that clock reads trap.
             if self.install_clock_page(id, &injector, *at, vdso) {
-                return;
+                stack.values.extend(vdso_entry);
             }
         }
-        // Without the clock page, hide the vDSO so that clock reads cannot bypass the tracer.
-        if let Some(at) = auxv.vdso_entry_address {
-            memory.write(at, &AT_IGNORE.to_le_bytes());
+        self.virtualize_stack(id, &mut stack);
+        let (stack_pointer, bytes) = stack.encode(at);
+        if memory.write(stack_pointer, &bytes) {
+            registers.set_stack_pointer(stack_pointer);
+            arch::set_registers(tid, &registers);
+        } else {
+            let reason = "started a program with so many arguments that it saw the host's values";
+            self.diagnostics
+                .record_nondeterminism(Some(self.node_index(id)), reason);
         }
+        self.thread_mut(id).registers = registers;
+    }
+
+    /// Replaces the host's paths, IDs and random bytes, and adds the arguments for a runtime.
+    fn virtualize_stack(&mut self, id: ThreadId, stack: &mut InitialStack) {
+        for text in stack.args.iter_mut().chain(&mut stack.env) {
+            *text = self.aliases.visible_text(text);
+        }
+        for (kind, bytes) in &mut stack.strings {
+            match *kind {
+                libc::AT_RANDOM => self.thread_process_mut(id).entropy.fill(bytes),
+                _ => *bytes = self.aliases.visible_text(bytes),
+            }
+        }
+        for (kind, value) in &mut stack.values {
+            match *kind {
+                libc::AT_UID..=libc::AT_EGID => *value = USER_ID.into(),
+                libc::AT_HWCAP => *value &= !HIDDEN_HWCAPS[0],
+                libc::AT_HWCAP2 => *value &= !HIDDEN_HWCAPS[1],
+                _ => {}
+            }
+        }
+        let program =
+            std::fs::read_link(format!("/proc/{}/exe", self.thread(id).tid)).unwrap_or_default();
+        let added = runtimes::extra_arguments(&program)
+            .iter()
+            .map(|it| it.as_bytes().to_vec());
+        let second = stack.args.len().min(1);
+        stack.args.splice(second..second, added);
+        if runtimes::from_name(&program) == Runtime::Python {
+            self.add_pdb_hook(&mut stack.env);
+        }
+        self.record_opened_file(program);
     }
 
     fn hide_cpu_features(&mut self, id: ThreadId, injector: &SyscallInjector) {
@@ -303,7 +340,7 @@ impl World {
         const PRIVATE_FIXED_ANONYMOUS: u64 = 0x32;
         let args = [
             ADDRESS,
-            4096,
+            page::MAPPED_BYTES,
             READ_WRITE_EXECUTE,
             PRIVATE_FIXED_ANONYMOUS,
             u64::MAX,
@@ -329,33 +366,6 @@ impl World {
         process.page = Some(state);
         process.page_clock_offsets = clock_offsets;
         true
-    }
-}
-
-/// Clears the hardware capability bits of CPU features that would make a run nondeterministic.
-fn mask_hwcaps(memory: TraceeMemory, auxv: &stack::Auxv) {
-    for (at, hidden) in auxv.hwcap_addresses.into_iter().zip(HIDDEN_HWCAPS) {
-        if let Some(at) = at.filter(|_| hidden != 0)
-            && let Some(features) = memory.read_u64(at)
-        {
-            memory.write(at, &(features & !hidden).to_le_bytes());
-        }
-    }
-}
-
-/// Inserts the tracer's extra arguments for a language runtime before the program's own.
-fn add_runtime_arguments(memory: TraceeMemory, registers: &mut Registers) {
-    let program = std::fs::read_link(format!("/proc/{}/exe", memory.0));
-    let added = runtimes::extra_arguments(&program.unwrap_or_default());
-    if added.is_empty() {
-        return;
-    }
-    let stack = stack::insert_arguments(registers.stack_pointer(), added, |at| memory.read_u64(at));
-    if let Some((stack_pointer, bytes)) = stack
-        && memory.write(stack_pointer, &bytes)
-    {
-        registers.set_stack_pointer(stack_pointer);
-        arch::set_registers(memory.0, registers);
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::os::fd::OwnedFd;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use bytes::BytesMut;
@@ -11,9 +11,9 @@ use bytes::BytesMut;
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
 use crate::image::page::PageState;
-use crate::model::clock::NodeClock;
+use crate::model::burst::Burst;
+use crate::model::clock::{NodeClock, RESOLUTION_NS};
 use crate::model::entropy::Entropy;
-use crate::model::files::FileTable;
 use crate::model::go_monitor::GoMonitor;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::signals::SignalActions;
@@ -74,9 +74,18 @@ pub(crate) struct Thread {
     pub(crate) preempted_at_ticks: Option<u64>,
     /// Number of CPU-bound time slices in which the thread read a clock.
     pub(crate) slices_with_clock_reads: u32,
+    /// The time in the clock page when the thread was last interrupted.
+    pub(crate) sampled_ns: TimeNs,
     /// Whether the thread has used up a time slice or run ahead of the global clock since it last
     /// blocked. Futex waits do not reset this.
     pub(crate) is_busy: bool,
+    pub(crate) burst: Burst,
+    /// The global time slice count when the thread last ran.
+    pub(crate) last_slice: u64,
+    /// The global time at which the thread blocked, until it runs again.
+    pub(crate) blocked_at_ns: Option<TimeNs>,
+    /// Whether the time slice ends when the current system call returns.
+    pub(crate) must_yield: bool,
     /// The global time slice count when the thread was last parked to retry a blocked call.
     pub(crate) last_attempt_slice: Option<u64>,
 }
@@ -188,6 +197,10 @@ pub(crate) struct Process {
     pub(crate) page: Option<PageState>,
     /// Last known clock offsets in the clock page, indexed by clock ID.
     pub(crate) page_clock_offsets: [u64; 12],
+    /// The current value for `PageState::calls`.
+    pub(crate) page_calls: u16,
+    /// The records of the directories that are being listed, by file descriptor number.
+    pub(crate) listings: BTreeMap<i32, Vec<Vec<u8>>>,
     pub(crate) sites: PatchState,
     pub(crate) go_runtime: GoRuntime,
     pub(crate) entropy: Entropy,
@@ -203,6 +216,13 @@ pub(crate) struct Process {
     pub(crate) next_timer_id: i32,
     /// Exit status, kept from the time the process exits until its parent reaps it.
     pub(crate) exit_status: Option<ExitStatus>,
+}
+
+impl Process {
+    /// Returns the local time as others see it.
+    pub(crate) fn event_time_ns(&self) -> TimeNs {
+        self.local_ns - self.local_ns % RESOLUTION_NS
+    }
 }
 
 /// State of system call site patching for one process.
@@ -236,6 +256,16 @@ pub(crate) struct PosixTimer {
     pub(crate) overruns: i32,
 }
 
+/// A System V shared memory segment, semaphore set or message queue.
+pub(crate) struct IpcObject {
+    /// The number of `shmctl`, `semctl` or `msgctl`.
+    pub(crate) control_call: i64,
+    /// The key that the node gave, or `None` if the object has been removed.
+    pub(crate) key: Option<i32>,
+    /// The kernel's ID.
+    pub(crate) id: i64,
+}
+
 /// The owner of an entry in the timer queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum TimerKey {
@@ -262,10 +292,14 @@ pub(crate) struct Node {
     pub(crate) init: Option<sandbox::InitProcess>,
     /// Whether the node is prevented from leaving files outside its directory.
     pub(crate) is_confined: bool,
-    /// Whether the sandbox relies on the tracer to deny named Unix sockets.
+    /// Whether the sandbox relies on the tracer to check the addresses of Unix sockets.
     pub(crate) forbids_unix_sockets: bool,
-    /// The user and group ID that owns every file in the node's user namespace, if it has one.
-    pub(crate) file_owner: Option<u32>,
+    /// See `Sandbox::tmp_entries`.
+    pub(crate) tmp_entries: Option<Vec<PathBuf>>,
+    /// The System V objects since the last start, indexed by the IDs that the node sees.
+    pub(crate) ipc_objects: Vec<IpcObject>,
+    /// Whether the node has opened `/dev/urandom` or `/dev/random`.
+    pub(crate) has_random_device: bool,
     pub(crate) stdin: Option<File>,
     /// Input that does not yet fit in the stdin pipe.
     pub(crate) stdin_buffer: VecDeque<u8>,
@@ -282,16 +316,12 @@ pub(crate) struct Node {
     pub(crate) wall_deadline_ns: TimeNs,
     /// Initial working directory of the main process, with symlinks resolved.
     pub(crate) directory: PathBuf,
-    /// Path of that directory inside the sandbox, if the sandbox has its own mounts.
-    pub(crate) mount_point: Option<PathBuf>,
     /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
     pub(crate) compute_ticks: u64,
     /// Whether the caller is waiting for the node's output. See `World::set_awaited`.
     pub(crate) is_awaited: bool,
     /// Files that the node wrote outside its directory. Some may have been deleted since.
     pub(crate) external_files: BTreeSet<PathBuf>,
-    /// Virtual metadata of the files that the node has observed.
-    pub(crate) files: FileTable,
     /// The completion times of the syncs that have not been reported yet.
     pub(crate) started_syncs: Vec<TimeNs>,
     /// Whether something has happened that may unblock one of the node's threads.
@@ -302,11 +332,4 @@ pub(crate) struct Node {
     pub(crate) output_readable: [bool; 2],
     /// Exit status of the main process, until it is reported.
     pub(crate) exit_status: Option<ExitStatus>,
-}
-
-impl Node {
-    /// Returns the path of the node's directory as its processes see it.
-    pub(crate) fn visible_directory(&self) -> &Path {
-        self.mount_point.as_ref().unwrap_or(&self.directory)
-    }
 }

@@ -18,6 +18,7 @@ impl World {
             return false;
         }
         node_state.stdin_buffer.extend(bytes);
+        self.scheduler.on_input(node);
         self.flush_stdin(node);
         self.nodes[node].stdin.is_some()
     }

@@ -6,7 +6,7 @@ use super::syscalls::{fd_probe, injected_io};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
 use crate::memory::TraceeMemory;
-use crate::model::clock::{CLOCK_READ_COST_NS, ClockKind, NodeClock};
+use crate::model::clock::{ClockKind, NodeClock, read_cost_ns};
 use crate::model::timers::ExpiredTimer;
 use crate::sys::fd::eventfd_add;
 
@@ -88,7 +88,9 @@ impl World {
     pub(super) fn node_time_ns(&self, node: usize) -> TimeNs {
         let main = self.nodes[node].main.and_then(|id| self.processes.get(&id));
         let latest = self.now_ns + self.settings.lookahead_ns;
-        main.map_or(self.now_ns, |p| p.local_ns.clamp(self.now_ns, latest))
+        main.map_or(self.now_ns, |p| {
+            p.event_time_ns().clamp(self.now_ns, latest)
+        })
     }
 
     /// Returns whether the thread's process is ahead of the global clock by more than the
@@ -97,9 +99,9 @@ impl World {
         self.thread_process(id).local_ns > self.now_ns + self.settings.lookahead_ns
     }
 
-    /// Charges the thread's process for one clock read and returns its new local time.
-    pub(crate) fn read_clock(&mut self, id: ThreadId) -> TimeNs {
-        self.charge_time(id, CLOCK_READ_COST_NS);
+    /// Charges the thread's process for reading `clock`, and returns its new local time.
+    pub(crate) fn read_clock(&mut self, id: ThreadId, clock: i32) -> TimeNs {
+        self.charge_time(id, read_cost_ns(clock, self.thread_process(id).local_ns));
         self.thread_process(id).local_ns
     }
 
@@ -171,16 +173,20 @@ impl World {
         if let Some(page) = &mut process.page
             && let Some(bytes) = TraceeMemory(tid).read_array(page::LOCAL_TIME)
         {
-            let (ns, empty_polls, wake_slot) = page::decode_state(bytes);
-            let was_open = std::mem::replace(&mut page.wake_slot, wake_slot) == WAKE_SLOT_OPEN;
-            (page.local_ns, page.empty_polls) = (ns, empty_polls);
-            process.poll_backoff.set_empty_polls(empty_polls);
+            let was_open = page.wake_slot == WAKE_SLOT_OPEN;
+            page.update(bytes);
+            let (ns, wake_slot) = (page.local_ns, page.wake_slot);
+            let calls = page
+                .calls
+                .wrapping_sub(std::mem::replace(&mut process.page_calls, page.calls));
+            process.poll_backoff.empty_polls = page.empty_polls;
             let elapsed_ns = ns.saturating_sub(process.local_ns);
             process.cpu_ns += elapsed_ns;
             // The page's code counts time on the node's clock, without drift. Convert it to world
             // time, so that a drifting clock never reads less than a value that the page already
             // returned.
             process.local_ns += clock.to_world_duration_ns(elapsed_ns);
+            self.thread_mut(id).burst.calls += u64::from(calls);
             if was_open && wake_slot != WAKE_SLOT_OPEN {
                 self.perform_deferred_wake(id, wake_slot);
             }
@@ -215,7 +221,8 @@ impl World {
         PageState {
             local_ns: process.local_ns,
             limit_ns: self.now_ns + self.settings.lookahead_ns,
-            empty_polls: process.poll_backoff.empty_polls(),
+            empty_polls: process.poll_backoff.empty_polls,
+            calls: process.page_calls,
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
             wake_slot: if has_trampolines && self.is_go_monitor(id) {
                 WAKE_SLOT_OPEN

@@ -8,6 +8,8 @@ use super::syscalls;
 use super::syscalls::multiplex::WaitProgress;
 use crate::arch;
 use crate::command::TimeNs;
+use crate::model::clock::RESOLUTION_NS;
+use crate::model::scheduler::ThreadName;
 use crate::model::timers::Timer;
 use crate::sys::fd::poll_all;
 
@@ -56,7 +58,15 @@ impl World {
         if resume == ResumeAction::Continue {
             thread.watched_fds.clear();
         }
-        self.scheduler.enqueue(id);
+        self.scheduler.enqueue(id, self.thread_name(id));
+    }
+
+    /// Returns the identity of a thread, which does not depend on what other nodes do.
+    pub(super) fn thread_name(&self, id: ThreadId) -> ThreadName {
+        (
+            self.node_index(id),
+            self.ids.to_virtual(self.thread(id).tid).unwrap_or(0),
+        )
     }
 
     /// Completes the system call that a thread is parked in with `result`, and makes it runnable.
@@ -165,7 +175,7 @@ impl World {
 
     /// Returns the parked threads worth rechecking in nodes with recent activity: those that watch
     /// a ready file descriptor or none at all. Also records which output pipes are readable.
-    fn find_wakeup_candidates(&mut self) -> Vec<ThreadId> {
+    pub(super) fn find_wakeup_candidates(&mut self) -> Vec<ThreadId> {
         let mut poll_fds = Vec::new();
         let active = |(index, node): (usize, &Node)| node.may_have_events.then_some(index);
         let active: Vec<usize> = self.nodes.iter().enumerate().filter_map(active).collect();
@@ -222,7 +232,7 @@ impl World {
         let node = self.node_index(id);
         self.nodes[node].may_wake = true;
         self.nodes[node].may_have_events = true;
-        let now_ns = self.now_ns;
+        let now_ns = self.now_ns.next_multiple_of(RESOLUTION_NS);
         let process = self.thread_process_mut(id);
         process.local_ns = process.local_ns.max(now_ns);
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use sandbox::{Layers, Sandbox};
+use sandbox::Layers;
 use vtime::{Settings, World};
 
 use crate::run::{MAX_DURATION_NS, assert_conforms, collect_output, command, run_until};
@@ -21,23 +21,21 @@ fn shared_memory_names_are_private_to_node() {
 }
 
 #[test]
-fn unprivileged_program_is_not_root_and_owns_its_files() {
+fn program_is_not_root_and_owns_its_files() {
     if vtime::probe().is_err() || !Layers::probe().namespaces {
         return skip::report("virtual time or namespaces are unavailable");
     }
-    let host_ipc = std::fs::read_link("/proc/self/ns/ipc").unwrap();
     // The tracer emulates the `stat` of the shell, and the kernel executes the `statx` of `stat`.
     let script = r#"touch file; [ "$(id -u)" != 0 ] && [ -O file ] && [ -G . ] &&
-        [ "$(stat -c %u file)" = "$(id -u)" ] &&
-        [ "$(readlink /proc/self/ns/ipc)" != "$0" ] && echo ok"#;
+        [ "$(stat -c %u file)" = "$(id -u)" ] && echo ok"#;
     for is_confined in [true, false] {
         let directory = tempfile::tempdir().unwrap();
         let mut world = World::new(Settings::default(), 1).expect("virtual time");
-        let mut command = command("/bin/sh", &["-c", script, host_ipc.to_str().unwrap()]);
+        let mut command = command("/bin/sh", &["-c", script]);
         command.directory = directory.path().to_owned();
         command.sandbox = match is_confined {
             true => Some(confine(&mut world, directory.path(), Layers::probe())),
-            false => Some(Sandbox::unprivileged_only(directory.path())),
+            false => None,
         };
         world.start(0, &command).expect("the node starts");
         let mut events = Vec::new();

@@ -78,10 +78,7 @@ fn spinning_thread_is_preempted() {
     let [diagnostic] = &output.diagnostics[..] else {
         panic!("{:?}", output.diagnostics);
     };
-    assert!(
-        diagnostic.starts_with("ran for a long time"),
-        "{diagnostic}"
-    );
+    assert!(diagnostic.starts_with("ran in a loop"), "{diagnostic}");
 }
 
 #[test]

@@ -88,7 +88,8 @@ pub(super) fn encode_trace(trace: &Trace) -> String {
         "findings",
         anomalies.map(|anomaly| viewer_entry(trace, anomaly)),
     );
-    out.write_field("logs", &trace.logs);
+    out.write_deltas("logTime", trace.logs.iter().map(|it| it.time_us));
+    out.write_plain("log", trace.logs.iter().map(|it| (&*it.process, &it.text)));
     out.write_deltas("id", messages().map(|message| message.id));
     out.write_plain("src", messages().map(|message| message.src));
     out.write_plain("dest", messages().map(|message| message.dest));

@@ -11,6 +11,7 @@ use maud::{Markup, html};
 use super::layout::{
     LinkBase, badge, command_block, headline, page, render_code_spans, verdict_bar,
 };
+use super::run::node_state;
 use super::table::{Cell, Controls, table};
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
@@ -166,6 +167,7 @@ fn run_evidence(run: &VerdictDocument) -> Markup {
         @if let Some(anomaly) = check.and_then(|check| check.anomalies.first()) {
             (anomaly_evidence(anomaly, run))
         }
+        (log_block("Node state", &Vec::from_iter(node_state(run).lines().map(str::to_owned))))
         @if let Some((node, lines)) = stderr {
             @let lines = Vec::from_iter(lines.iter().filter(|it| !is_message_log(it)).cloned());
             @let skipped = lines.len().saturating_sub(MAX_STDERR_LINES);

@@ -15,6 +15,8 @@ use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_end;
+use crate::render::Style;
+use crate::render::terminal::render_node_state;
 use crate::trace::Trace;
 
 /// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its
@@ -25,13 +27,14 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     let about = [
         run.workload.clone(),
         run.bin.join(" "),
-        pluralize(run.nodes.len(), "node"),
+        pluralize(run.hosts().count(), "node"),
         seed.clone(),
         pluralize(run.stats.ops.invoked, "operation"),
     ];
     let (headline, _) = headline(&about, run.verdict, &run.summary);
     let (plots, has_viewer) = (render_performance(trace), !trace.events.is_empty());
     let cycle = render_first_cycle(run, trace);
+    let state = node_state(run);
     let header = html! {
         header.compact {
             (headline)
@@ -39,6 +42,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
                     @if has_viewer { a href="#viewer" { "Messages" } }
+                    @if !state.is_empty() { a href="#state" { "Node state" } }
                     @if trace.blame.is_some() { a href="#blame" { "Turning point" } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
                     @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
@@ -49,6 +53,9 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     };
     let details = html! {
         div.text {
+            @if !state.is_empty() {
+                section #state { h2 { "Node state" } pre tabindex="0" { (state) } }
+            }
             @if let Some(blame) = &trace.blame { (render_blame(blame, trace)) }
             @if let Some(cycle) = &cycle { (cycle) }
             (plots) (render_checks(run))
@@ -131,4 +138,16 @@ fn render_checks(run: &VerdictDocument) -> Markup {
 fn anomaly_kinds(check: &CheckResult) -> String {
     let kinds = check.anomalies.iter().map(|anomaly| anomaly.kind.as_str());
     Vec::from_iter(kinds.collect::<BTreeSet<_>>()).join(", ")
+}
+
+/// Returns the stacks and the traffic of a crashed or stuck node, as plain text.
+pub(super) fn node_state(run: &VerdictDocument) -> String {
+    render_node_state(
+        &run.evidence,
+        usize::MAX,
+        Style {
+            colour: false,
+            width: 100,
+        },
+    )
 }

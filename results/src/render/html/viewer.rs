@@ -54,8 +54,8 @@ pub(super) fn render_viewer(trace: &Trace) -> Markup {
                 div #panel.side {
                     section #findings {}
                     section #detail {}
-                    section #nearby {}
                     section #log {}
+                    section #nearby {}
                     section.soft {
                         @if trace.omitted_messages > 0 {
                             @let omitted = pluralize(trace.omitted_messages, "message");

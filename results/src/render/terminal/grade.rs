@@ -6,6 +6,7 @@ use checker::formatting::pluralize;
 use super::grid::{Cell, Grid};
 use super::nodes::last_lines;
 use super::run::{failure_report, render_cause, render_footer, render_sandbox, sandbox_warning};
+use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{
     display_width, footer_line, format_paragraph, indent_lines, join_sections, wrap,
@@ -85,6 +86,7 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
         render_header(grade, style),
         format_paragraph(reason, 0, style.columns())
             + &indent_lines(&stderr.collect::<Vec<_>>(), 2),
+        render_node_state(&start.evidence, SHORT, style),
         points + "\n" + &run_line,
     ])
 }

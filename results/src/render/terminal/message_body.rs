@@ -19,6 +19,12 @@ pub(super) fn format_body(body: &str) -> String {
             format!("{method} {}", text("path").unwrap_or_default())
         }
         (Some("response"), _, Some(status)) => status.to_string(),
+        (Some("data"), ..)
+            if let Some(text) =
+                text("text").filter(|it| !it.is_empty() && message.get("connection").is_some()) =>
+        {
+            Vec::from_iter(text.split_whitespace()).join(" ")
+        }
         _ => return minify_json(body),
     };
     match content.as_str() {

@@ -11,6 +11,7 @@ mod message_body;
 mod nodes;
 mod run;
 mod stats;
+mod stuck;
 pub(crate) mod style;
 mod suite_check;
 pub(crate) mod text;
@@ -26,6 +27,8 @@ pub(super) use grade::{group_by_cause, item_details, stderr_title};
 pub use list::render_list;
 pub(super) use run::failure_report;
 pub use run::{full_run_report, run_report};
+pub(super) use stuck::render_node_state;
+pub use stuck::render_stacks;
 pub use suite_check::suite_check_report;
 
 #[cfg(test)]

@@ -1,15 +1,17 @@
 //! Renders the terminal report for a single run.
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 
 use super::anomaly::{render_evidence, render_first_anomaly};
 use super::grid::{Cell, Grid};
 use super::nodes::{render_relevant_stderr, render_stderr_tails};
 use super::stats::{render_stats, stats_line};
+use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{footer_line, format_paragraph, join_sections};
 use crate::document::{DeterminismLevel, SandboxInfo, SandboxLevel, VerdictDocument};
+use crate::quote::shell_quote;
 
 /// Renders the report for a single run.
 ///
@@ -59,6 +61,7 @@ pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
     let failed = run.failed_checks().into_iter();
     parts.extend(failed.map(|check| render_evidence(check, &run.evidence, style)));
     parts.extend([
+        render_node_state(&run.evidence, usize::MAX, style),
         render_stderr_tails(run, style),
         checks_table(
             run.checks.iter(),
@@ -80,6 +83,7 @@ pub(super) fn render_cause(run: &VerdictDocument, style: Style) -> String {
     match VerdictDocument::primary_failure(&run.checks) {
         Some(check) => join_sections(vec![
             render_first_anomaly(check, &run.evidence, style),
+            render_node_state(&run.evidence, SHORT, style),
             render_relevant_stderr(run, style),
             render_notes(run, style),
         ]),
@@ -96,7 +100,11 @@ pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> 
             .iter()
             .map(|check| render_evidence(check, &run.evidence, style)),
     );
-    parts.extend([render_stderr_tails(run, style), render_notes(run, style)]);
+    parts.extend([
+        render_node_state(&run.evidence, SHORT, style),
+        render_stderr_tails(run, style),
+        render_notes(run, style),
+    ]);
     join_sections(parts)
 }
 
@@ -200,36 +208,54 @@ pub(super) fn render_footer(run: &VerdictDocument, style: Style) -> String {
         ("Run:", &run.run_dir),
         ("Explain:", &explain),
         ("Replay:", &run.replay),
-        ("Shrink:", &shrink_command(run).unwrap_or_default()),
-        ("Blame:", &blame_command(run).unwrap_or_default()),
     ];
+    let steps =
+        next_steps(run, first_anomaly).map(|(label, value)| footer_line(label, &value, style));
     rows.map(|(label, value)| footer_line(label, value, style))
         .concat()
+        + &String::from_iter(steps)
 }
 
-/// Returns the command that finds the turning point of a run. Returns `None` if the run did not
-/// fail or does not replay exactly.
-fn blame_command(run: &VerdictDocument) -> Option<String> {
-    let is_blamable = run.verdict == Verdict::Invalid && run.replayable && !run.run_dir.is_empty();
-    is_blamable.then(|| {
-        format!(
-            "splitbrain blame {}",
-            crate::quote::shell_quote(&run.run_dir)
-        )
-    })
-}
-
-/// Returns the command that shrinks a failed run. Returns `None` if the run did not fail, is a
-/// cluster run in real time, or is itself the output of `shrink`.
-fn shrink_command(run: &VerdictDocument) -> Option<String> {
-    let dir = &run.run_dir;
-    let is_shrinkable = run.verdict == Verdict::Invalid
-        && (run.stats.links.is_none() || run.stats.virtual_s.is_some());
-    if !is_shrinkable || dir.is_empty() || dir.ends_with("-shrunk") {
-        return None;
-    }
-    Some(format!(
-        "splitbrain shrink {}",
-        crate::quote::shell_quote(dir)
-    ))
+/// Returns the labels and the commands that can help with a failure.
+fn next_steps(
+    run: &VerdictDocument,
+    anomaly: Option<&Anomaly>,
+) -> impl Iterator<Item = (&'static str, String)> {
+    use AnomalyKind::{BuildFailed, EndlessLoop, NoProgram, StartFailed};
+    let (kind, stats) = (anomaly.map(|it| it.kind), &run.stats);
+    let has_run = run.verdict == Verdict::Invalid
+        && !run.run_dir.is_empty()
+        && !matches!(kind, Some(NoProgram | BuildFailed | StartFailed));
+    // A program that never works fails in every run, and each endless loop takes seconds.
+    let can_search = (stats.ops.ok > 0 || stats.messages.per_op > 0.0 || stats.links.is_some())
+        && kind != Some(EndlessLoop);
+    let is_virtual = stats.virtual_s.is_some();
+    let steps = [
+        ("Log:", true),
+        ("Debug:", is_virtual),
+        (
+            "Shrink:",
+            can_search
+                && (stats.links.is_none() || is_virtual)
+                && !run.run_dir.ends_with("-shrunk"),
+        ),
+        ("Blame:", can_search && run.replayable),
+    ];
+    let op = anomaly
+        .and_then(|it| it.ops.iter().max())
+        .map(|it| format!(" --op {}", it + 1));
+    steps
+        .into_iter()
+        .filter(move |it| has_run && it.1)
+        .map(move |(label, _)| {
+            let (command, dir) = (
+                label.trim_end_matches(':').to_lowercase(),
+                shell_quote(&run.run_dir),
+            );
+            let flags = op
+                .as_deref()
+                .filter(|_| command == "log")
+                .unwrap_or_default();
+            (label, format!("splitbrain {command} {dir}{flags}"))
+        })
 }

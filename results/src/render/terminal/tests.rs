@@ -92,7 +92,7 @@ fn reports_fit_terminal_width() {
         let text = run_report(&adversarial_run(), style) + &grade_report(&grade, style);
         // Commands and paths are never wrapped, so that they can be copied.
         let is_copyable = |line: &str| {
-            ["Run: ", "Replay: ", "Shrink: ", "  splitbrain "]
+            ["Run: ", "Replay: ", "Log: ", "Shrink: ", "  splitbrain "]
                 .iter()
                 .any(|w| line.starts_with(w))
         };

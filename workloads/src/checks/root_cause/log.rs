@@ -106,8 +106,8 @@ impl EventLog {
     fn on_message(&mut self, message: &MessageEvent) {
         if message.kind == MessageEventKind::Send {
             // Updates that pass through a service, or use another sender's name, cannot be traced.
-            let is_direct =
-                Service::from_address(&message.dest).is_none() && message.note.is_none();
+            let is_direct = Service::from_address(&message.dest).is_none()
+                && message.actual_sender() == &*message.src;
             self.is_complete &= is_direct;
             self.bytes += usize::from(message.is_internal) * message.body.get().len();
         }

@@ -4,7 +4,7 @@
 if test -n "$CMAKE_DIR"; then
     # The build stays in place, because the program may link to the project's shared libraries.
     build=${OUT%/*}/cmake-$(echo "$CMAKE_DIR" | cksum | cut -d ' ' -f 1)
-    cmake -S "$CMAKE_DIR" -B "$build" -G 'Unix Makefiles' -DCMAKE_BUILD_TYPE=Release >/dev/null || exit
+    cmake -S "$CMAKE_DIR" -B "$build" -G 'Unix Makefiles' -DCMAKE_BUILD_TYPE=RelWithDebInfo >/dev/null || exit
     info=$(grep -rlF "\"$1\"" --include=DependInfo.cmake "$build" | sort | head -n 1)
     if test -n "$info"; then
         cmake --build "$build" --target "$(basename "${info%/*}" .dir)" >/dev/null || exit
@@ -29,5 +29,5 @@ elif test -n "$MAKE_DIR"; then
 fi
 
 # The second attempt is for an entry point that includes the other source files.
-compile() { CPATH=$HEADERS $COMPILER -O2 -I. -o "$OUT/node" "$@" -lm -pthread; }
+compile() { CPATH=$HEADERS $COMPILER -O2 -g -I. -o "$OUT/node" "$@" -lm -pthread; }
 compile "$@" || { test $# -gt 1 && compile "$1"; }

@@ -39,6 +39,12 @@ pub(crate) mod legacy {
     pub(crate) const SYS_mkdir: i64 = -31;
     pub(crate) const SYS_rmdir: i64 = -32;
     pub(crate) const SYS_symlink: i64 = -33;
+    pub(crate) const SYS_chmod: i64 = -34;
+    pub(crate) const SYS_chown: i64 = -35;
+    pub(crate) const SYS_lchown: i64 = -36;
+    pub(crate) const SYS_mknod: i64 = -37;
+    pub(crate) const SYS_utime: i64 = -38;
+    pub(crate) const SYS_utimes: i64 = -39;
 }
 
 /// No-op on AArch64, where switching between threads with different trap settings costs only one
@@ -68,3 +74,12 @@ pub(crate) fn cpuinfo(cpu: u32, _cpus: u32, mhz: u64) -> String {
          CPU part\t: 0x000\nCPU revision\t: 0\n\n"
     )
 }
+
+/// The description of the registers for gdb.
+pub(crate) type GdbArch = gdbstub_arch::aarch64::AArch64;
+/// The breakpoint instruction.
+pub(crate) const BREAKPOINT: [u8; 4] = [0, 0, 0x20, 0xd4];
+/// The `si_code` of its signal.
+pub(crate) const BREAKPOINT_CODE: i32 = libc::TRAP_BRKPT;
+/// The distance from a breakpoint to the instruction pointer of the thread that has hit it.
+pub(crate) const BREAKPOINT_PC_OFFSET: u64 = 0;

@@ -11,8 +11,11 @@
 .set THREAD_ID, 0x18
 .set TRAPS_READS, 0x1c
 .set OTHERS, 0x1d
+.set CALLS, 0x1e
 .set BASES, 0x40
 .set STEP_NS, 1000
+.set FREE_READS, 900
+.set MONOTONIC, 1
 .set SECOND_NS, 1000000000
 
 .macro page_to_x16
@@ -25,10 +28,20 @@
 .endm
 
 // Advances the local time and returns it in x9. Branches to `else` instead if it would exceed the limit.
-.macro now_to_x9 else
+// `clock` is the register with the clock's ID.
+.macro now_to_x9 else, clock=wzr
     page_to_x16
     ldp x9, x10, [x16, #LOCAL]
-    add x9, x9, #STEP_NS
+    mov x11, #STEP_NS
+    udiv x8, x9, x11
+    msub x8, x8, x11, x9
+    sub x12, x11, x8
+    cmp x8, #FREE_READS
+    csinc x11, x11, xzr, hs
+    mov w8, #MONOTONIC
+    cmp w8, \clock
+    csel x11, x11, x12, eq
+    add x9, x9, x11
     cmp x9, x10
     b.hi \else
     str x9, [x16, #LOCAL]
@@ -57,12 +70,12 @@
     b.eq \else
 .endm
 
-// The vDSO replacements use only caller-saved scratch registers (x8 to x11, x16).
+// The vDSO replacements use only caller-saved scratch registers (x8 to x12, x16).
 
 // clock_gettime(w0: clock, x1: timespec)                                   at 0x00
     known_clock 1f
     cbz x1, 1f
-    now_to_x9 1f
+    now_to_x9 1f, w0
     base_to_x10
     add x9, x9, x10
     split
@@ -73,8 +86,8 @@
     svc #0
     ret
 
-// gettimeofday(x0: timeval or 0, x1: timezone or 0)                        at 0x80
-.org 0x80
+// gettimeofday(x0: timeval or 0, x1: timezone or 0)                        at 0xa0
+.org 0xa0
     cbz x1, 2f
     str xzr, [x1]
 2:  cbz x0, 3f
@@ -125,7 +138,6 @@ free_call:
 .set NO_TIME, 112                       // a zero timespec
 .set STAT, 112                          // 128 bytes, reuses the space of NO_TIME
 
-.set CALL_NS, 200
 .set LOOK_NS, 1000
 .set LOOKS_A_DOUBLING, 3                // log2 of the empty polls per cost doubling
 .set MOST_DOUBLINGS, 7
@@ -160,13 +172,16 @@ free_call:
     b.eq \there
 .endm
 
-// Charges CALL_NS for the call. Traps instead if the time is past the limit, so that others can run.
-.macro take_time
+// Counts the call. Traps past the time limit, and at every 256th call, so that others can run.
+.macro count_call
     ldp x9, x10, [x16, #LOCAL]
     cmp x9, x10
     b.hi trap
-    add x9, x9, #CALL_NS
-    str x9, [x16, #LOCAL]
+    ldrh w9, [x16, #CALLS]
+    add w9, w9, #1
+    strh w9, [x16, #CALLS]
+    tst w9, #0xff
+    b.eq trap
 .endm
 
 .macro trap_unless_no_time timespec
@@ -239,7 +254,7 @@ leave:
 // mask, or if nothing is ready and the timeout is absent or nonzero.
 poll:
     cbnz x3, trap
-    take_time
+    count_call
     mov x11, x2
     add x2, sp, #NO_TIME
     bl free_call
@@ -251,7 +266,7 @@ poll:
 // epoll_pwait(.., w3: timeout, x4: signal mask or 0)
 epoll:
     cbnz x4, trap
-    take_time
+    count_call
     mov w11, w3
     mov w3, #0
     bl free_call
@@ -264,7 +279,7 @@ select:
     cbnz x5, trap
     cbz x4, trap
     trap_unless_no_time x4
-    take_time
+    count_call
     bl free_call
     cbnz x0, found
     b in_vain
@@ -275,7 +290,7 @@ sleep:
 give_way:
     ldrb w9, [x16, #OTHERS]
     cbnz w9, trap
-    take_time
+    count_call
     mov x0, #0
     b in_vain
 
@@ -305,7 +320,7 @@ sleep_until:
 read:
     ldrb w9, [x16, #TRAPS_READS]
     cbnz w9, trap
-    take_time
+    count_call
     mov w11, w0
     mov w9, #POLLIN
     stp w11, w9, [sp, #POLLFD]
@@ -330,8 +345,8 @@ read:
     ldr x2, [sp, #X2_X3]
     mov x8, #READ
     bl free_call
-    cbz x0, in_vain
     when w11, FILE, done
+    cbz x0, in_vain
     b found
 3:  mov w0, w11
     mov x1, #F_GETFL

@@ -76,6 +76,33 @@ impl Registers {
         i64::from(self.syscall_number)
     }
 
+    /// Sets the instruction pointer.
+    pub(crate) fn set_instruction_pointer(&mut self, address: u64) {
+        self.general.pc = address;
+    }
+
+    /// Abandons any system call, and sets up a call of `function` that returns to address 0.
+    pub(crate) fn prepare_call(&mut self, function: u64, _memory: TraceeMemory) {
+        self.prepare_syscall(function, 0);
+        (self.general.sp, self.general.regs[30]) = (self.general.sp & !15, 0);
+    }
+
+    /// Returns these registers and the floating-point ones, as in gdb's `g` packet.
+    pub(crate) fn to_gdb_format(self, floats: &[u8]) -> Vec<u8> {
+        let general = Vec::from_iter(self.values().into_iter().flat_map(u64::to_le_bytes));
+        [
+            &general[..],
+            &(self.general.pstate as u32).to_le_bytes(),
+            &floats[..520],
+        ]
+        .concat()
+    }
+
+    /// Returns the general-purpose registers, the stack pointer and the instruction pointer.
+    pub(crate) fn values(&self) -> Vec<u64> {
+        [&self.general.regs[..], &[self.general.sp, self.general.pc]].concat()
+    }
+
     /// Returns the system call argument at `index`, which must be below 6.
     pub(crate) fn arg(&self, index: usize) -> u64 {
         self.general.regs[index]

@@ -21,9 +21,10 @@ pub(crate) const IS_CODE_COHERENT: bool = true;
 /// Numbers of legacy system calls that newer architectures lack.
 pub(crate) mod legacy {
     pub(crate) use libc::{
-        SYS_access, SYS_alarm, SYS_creat, SYS_epoll_wait, SYS_getpgrp, SYS_link, SYS_lstat,
-        SYS_mkdir, SYS_open, SYS_pause, SYS_poll, SYS_readlink, SYS_rename, SYS_rmdir, SYS_select,
-        SYS_signalfd, SYS_stat, SYS_symlink, SYS_time, SYS_unlink,
+        SYS_access, SYS_alarm, SYS_chmod, SYS_chown, SYS_creat, SYS_epoll_wait, SYS_getpgrp,
+        SYS_lchown, SYS_link, SYS_lstat, SYS_mkdir, SYS_mknod, SYS_open, SYS_pause, SYS_poll,
+        SYS_readlink, SYS_rename, SYS_rmdir, SYS_select, SYS_signalfd, SYS_stat, SYS_symlink,
+        SYS_time, SYS_unlink, SYS_utime, SYS_utimes,
     };
 }
 
@@ -43,3 +44,12 @@ pub(crate) fn cpuinfo(cpu: u32, cpus: u32, mhz: u64) -> String {
         2 * mhz
     )
 }
+
+/// The description of the registers for gdb.
+pub(crate) type GdbArch = gdbstub_arch::x86::X86_64_SSE;
+/// The breakpoint instruction.
+pub(crate) const BREAKPOINT: [u8; 1] = [0xcc];
+/// The `si_code` of its signal.
+pub(crate) const BREAKPOINT_CODE: i32 = libc::SI_KERNEL;
+/// The distance from a breakpoint to the instruction pointer of the thread that has hit it.
+pub(crate) const BREAKPOINT_PC_OFFSET: u64 = 1;

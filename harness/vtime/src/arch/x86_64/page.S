@@ -4,8 +4,8 @@
 # The page is mapped at 0x20000 in every tracee. See image/page.rs for its layout. Only one thread of
 # a world runs at a time, and threads switch only at system calls, so no locks are needed.
 #
-# Each clock read advances the process's local time by one microsecond. Cases that the page does not
-# handle fall back to the real system call, which traps to the tracer. Clock reads also trap once the
+# Each clock read advances the process's local time (see model/clock.rs). Cases that the page does
+# not handle fall back to the real system call, which traps to the tracer. Clock reads also trap once the
 # local time passes LIMIT. Otherwise, a program that only computes and reads clocks could run for
 # seconds while other processes wait.
 #
@@ -19,16 +19,33 @@
 .set THREAD_ID, 0x20018
 .set TRAPS_READS, 0x2001c
 .set OTHERS, 0x2001d
+.set CALLS, 0x2001e
 .set WAKE_SLOT, 0x20020
 .set BASES, 0x20040
 .set STEP_NS, 1000
+.set FREE_READS, 900
+.set MONOTONIC, 1
 .set SECOND_NS, 1000000000
 
 # Advances the local time and returns it in rax. Jumps to `else` instead if it would exceed LIMIT.
-.macro now_to_rax else
-    mov rax, [LOCAL]
-    add rax, STEP_NS
-    cmp rax, [LIMIT]
+# `clock` is the register with the clock's ID, if there is one.
+.macro now_to_rax else, clock
+    mov r8, [LOCAL]
+    mov rax, r8
+    xor edx, edx
+    mov ecx, STEP_NS
+    div rcx
+    lea rax, [r8 + rcx]
+.ifnb \clock
+    cmp \clock, MONOTONIC
+    jne 10f
+    inc r8
+    cmp edx, FREE_READS
+    cmovb rax, r8
+    jmp 11f
+.endif
+10: sub rax, rdx
+11: cmp rax, [LIMIT]
     ja \else
     mov [LOCAL], rax
 .endm
@@ -52,7 +69,7 @@ _start:
     je 1f
     test rsi, rsi
     jz 1f
-    now_to_rax 1f
+    now_to_rax 1f, edi
     mov edi, edi
     add rax, [rdi * 8 + BASES]
     split
@@ -64,8 +81,8 @@ _start:
     syscall
     ret
 
-# gettimeofday(rdi: timeval or 0, rsi: timezone or 0)                       at 0x80
-.org 0x80
+# gettimeofday(rdi: timeval or 0, rsi: timezone or 0)                       at 0xa0
+.org 0xa0
     test rsi, rsi
     jz 2f
     mov qword ptr [rsi], 0
@@ -86,8 +103,8 @@ _start:
     syscall
     ret
 
-# time(rdi: pointer that also receives the result, or 0)                    at 0x100
-.org 0x100
+# time(rdi: pointer that also receives the result, or 0)                    at 0x128
+.org 0x128
     now_to_rax 6f
     add rax, [BASES]
     split
@@ -99,8 +116,8 @@ _start:
     syscall
     ret
 
-# getcpu(rdi: CPU pointer or 0, rsi: NUMA node pointer or 0)                at 0x160
-.org 0x160
+# getcpu(rdi: CPU pointer or 0, rsi: NUMA node pointer or 0)                at 0x180
+.org 0x180
     test rdi, rdi
     jz 7f
     mov dword ptr [rdi], 0
@@ -133,7 +150,6 @@ free_call:
 # address of the next instruction. Of the general-purpose registers, only those that `syscall`
 # clobbers (rax, rcx, r11) change. The caller's 128-byte red zone below rsp is never written.
 
-.set CALL_NS, 200
 .set LOOK_NS, 1000
 .set LOOKS_A_DOUBLING, 3                # log2 of the empty polls per cost doubling
 .set MOST_DOUBLINGS, 7
@@ -174,12 +190,14 @@ free_call:
     je \there
 .endm
 
-# Charges CALL_NS for the call. Traps instead if the time is past LIMIT, so that others can run.
-.macro take_time
+# Counts the call. Traps if the time is past LIMIT, and at every 256th call, so that others can run.
+.macro count_call
     mov rcx, [LOCAL]
     cmp rcx, [LIMIT]
     ja trap
-    add qword ptr [LOCAL], CALL_NS
+    inc word ptr [CALLS]
+    cmp byte ptr [CALLS], 0
+    je trap
 .endm
 
 # Charges virtual time for an empty poll (see model/poll_backoff.rs). Clobbers rax and rcx.
@@ -250,7 +268,7 @@ in_vain:
 # poll(.., edx: timeout): polls without blocking. If nothing is ready, a call with a zero timeout is
 # charged as an empty poll, and any other call traps.
 poll:
-    take_time
+    count_call
     enter
     push rdx
     xor edx, edx
@@ -269,7 +287,7 @@ epoll_masked:
     test r8, r8
     jnz trap
 epoll:
-    take_time
+    count_call
     enter
     push r10
     push rax
@@ -294,7 +312,7 @@ select:
     mov rcx, [r8]
     or rcx, [r8 + 8]
     jnz trap
-    take_time
+    count_call
     enter
     call free_call
     leave_it
@@ -310,7 +328,7 @@ sleep:
 yield:
     cmp byte ptr [OTHERS], 0
     jne trap
-    take_time
+    count_call
     jmp in_vain
 
 # clock_nanosleep(edi: clock, esi: flags, rdx: duration or deadline, ..)
@@ -344,11 +362,11 @@ sleep_until:
     jmp yield
 
 # read(edi: descriptor, ..): handles regular files, and pipes, sockets and eventfds that are readable
-# or non-blocking. Reading a regular file is not a new event, so it does not reset the empty poll count.
+# or non-blocking. Reading a regular file is neither an empty poll nor a successful one.
 read:
     cmp byte ptr [TRAPS_READS], 0
     jne trap
-    take_time
+    count_call
     enter
     push rdi
     push rsi
@@ -384,11 +402,12 @@ read:
     call free_call
     pop rcx
     leave_it
+    cmp ecx, FILE
+    je 5f
     test eax, eax
     jz in_vain
-    cmp ecx, FILE
-    jne found
-    jmp [r11 + 8]
+    jmp found
+5:  jmp [r11 + 8]
 3:  mov esi, F_GETFL
     mov eax, FCNTL
     call free_call

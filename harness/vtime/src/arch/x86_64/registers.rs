@@ -32,6 +32,36 @@ impl Registers {
         unsafe { ptrace(libc::PTRACE_SETREGS, tid, 0, (&raw const self.0) as usize) }
     }
 
+    /// Sets the instruction pointer.
+    pub(crate) fn set_instruction_pointer(&mut self, address: u64) {
+        self.0.rip = address;
+    }
+
+    /// Abandons any system call, and sets up a call of `function` that returns to address 0.
+    pub(crate) fn prepare_call(&mut self, function: u64, memory: TraceeMemory) {
+        self.prepare_syscall(function, 0);
+        // Skip the red zone.
+        self.0.rsp = (self.0.rsp & !15).wrapping_sub(136);
+        memory.write(self.0.rsp, &[0; 8]);
+    }
+
+    /// Returns these registers and the floating-point ones, as in gdb's `g` packet.
+    pub(crate) fn to_gdb_format(self, floats: &[u8]) -> Vec<u8> {
+        let general = Vec::from_iter(self.values().into_iter().flat_map(u64::to_le_bytes));
+        // The segment and x87 registers are left zero.
+        let (flags, xmm, mxcsr) = (self.0.eflags as u32, &floats[160..416], &floats[24..28]);
+        [&general[..], &flags.to_le_bytes(), &[0; 136], xmm, mxcsr].concat()
+    }
+
+    /// Returns the general-purpose registers, the stack pointer and the instruction pointer.
+    pub(crate) fn values(&self) -> Vec<u64> {
+        let r = &self.0;
+        vec![
+            r.rax, r.rbx, r.rcx, r.rdx, r.rsi, r.rdi, r.rbp, r.rsp, r.r8, r.r9, r.r10, r.r11,
+            r.r12, r.r13, r.r14, r.r15, r.rip,
+        ]
+    }
+
     /// Returns the number of the system call that the tracee is entering.
     pub(crate) fn syscall_number(&self) -> i64 {
         self.0.orig_rax.cast_signed()

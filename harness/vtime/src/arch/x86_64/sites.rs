@@ -15,7 +15,7 @@ use crate::arch::SitePatch;
 
 /// Trampoline areas, each within jump range of one kind of code: executables at fixed low
 /// addresses, position-independent executables, and libraries (from the gap below the stack).
-const TRAMPOLINE_AREAS: [u64; 3] = [0x21000, 0x5555_5000_0000, 0x7fff_f900_0000];
+const TRAMPOLINE_AREAS: [u64; 3] = [0x24000, 0x5555_5000_0000, 0x7fff_f900_0000];
 
 /// The number of bytes inspected at a site, including two bytes after the `syscall` instruction.
 pub(crate) const SITE_BYTES: usize = 15;

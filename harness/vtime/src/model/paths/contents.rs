@@ -8,6 +8,10 @@ use super::ProcView;
 use crate::arch::cpuinfo;
 use crate::model::clock::{MONOTONIC_START_NS, WALL_CLOCK_START_NS};
 
+/// The user and group ID of every process and file. `nobody` has it on nearly every system.
+pub(crate) const USER_ID: u32 = 65_534;
+/// The kernel's release, as also reported by `uname`.
+pub(crate) const KERNEL_RELEASE: &str = "5.15.0";
 /// Total memory, as also reported by `sysinfo`.
 pub(crate) const MEMORY_BYTES: u64 = 8 << 30;
 /// Free memory, as also reported by `sysinfo`.
@@ -48,6 +52,8 @@ pub(super) fn proc_stub(parts: &[&str], view: &ProcView) -> Option<String> {
                 .map(|cpu| cpuinfo(cpu, view.cpus.max(1), CPU_FREQUENCY_KHZ / 1000))
                 .collect(),
         ),
+        "version" => Some(format!("Linux version {KERNEL_RELEASE} #1 SMP\n")),
+        "mounts" => process_stub(name, view.process, view),
         "vmstat" => Some(vmstat()),
         _ => None,
     }
@@ -58,6 +64,9 @@ pub(super) fn sysctl_stub(parts: &[&str]) -> Option<String> {
     let text = match parts {
         ["kernel", "random", "boot_id"] => "00000000-0000-4000-8000-000000000000\n",
         ["kernel", "random", "entropy_avail"] => "256\n",
+        ["kernel", "osrelease"] => return Some(format!("{KERNEL_RELEASE}\n")),
+        ["net", "core", "somaxconn"] => "4096\n",
+        ["vm", "overcommit_memory"] => "1\n",
         ["fs", "file-nr"] => "1000\t0\t1000000\n",
         _ => return None,
     };
@@ -149,8 +158,7 @@ pub(super) fn cpu_stub(parts: &[&str], cpus: u32) -> Option<String> {
     }
 }
 
-/// Returns the stub for `/sys/fs/cgroup/<groups>/<name>` if that file reports usage. Limit files
-/// are not stubbed.
+/// Returns the stub for `/sys/fs/cgroup/<groups>/<name>` if that file reports usage or a limit.
 pub(super) fn cgroup_stub(groups: &[&str], name: &str, view: &ProcView) -> Option<String> {
     let is_cgroup_v1 = groups.first().is_some_and(|group| group.starts_with("cpu"));
     let text = match name {
@@ -167,6 +175,8 @@ pub(super) fn cgroup_stub(groups: &[&str], name: &str, view: &ProcView) -> Optio
         "cpuacct.usage" | "cpuacct.usage_user" | "cpuacct.usage_sys" => "0\n".to_owned(),
         "cpuacct.usage_percpu" => "0 ".repeat(view.cpus.max(1) as usize) + "\n",
         "cpuacct.stat" => "user 0\nsystem 0\n".to_owned(),
+        "memory.max" | "memory.high" => "max\n".to_owned(),
+        "cpu.max" => "max 100000\n".to_owned(),
         "pids.current" => "1\n".to_owned(),
         "cpu.pressure" | "memory.pressure" | "io.pressure" => PRESSURE.to_owned(),
         _ => return None,
@@ -186,6 +196,8 @@ pub(super) fn process_stub(name: &str, id: i32, view: &ProcView) -> Option<Strin
         // The JVM reads this file. The time that it takes to do so must not depend on the host or
         // the sandbox.
         "mountinfo" => "1 1 0:1 / / rw - rootfs rootfs rw\n".to_owned(),
+        "mounts" => "rootfs / rootfs rw 0 0\n".to_owned(),
+        "cgroup" => "0::/\n".to_owned(),
         "smaps" | "smaps_rollup" => process_smaps(),
         "schedstat" => "0 0 1\n".to_owned(),
         "sched" => format!(
@@ -259,10 +271,10 @@ fn process_status(id: i32, view: &ProcView) -> String {
     } else {
         format!("0-{}", cpus - 1)
     };
-    let none = "0".repeat(16);
+    let (none, ids) = ("0".repeat(16), format!("\t{USER_ID}").repeat(4));
     format!(
         "Name:\tnode\nUmask:\t0022\nState:\tR (running)\nTgid:\t{group}\nNgid:\t0\nPid:\t{id}\n\
-         PPid:\t{parent}\nTracerPid:\t0\nUid:\t0\t0\t0\t0\nGid:\t0\t0\t0\t0\nFDSize:\t64\n\
+         PPid:\t{parent}\nTracerPid:\t0\nUid:{ids}\nGid:{ids}\nFDSize:\t64\n\
          Groups:\t \nVmPeak:\t{size:>8} kB\nVmSize:\t{size:>8} kB\nVmLck:\t       0 kB\n\
          VmPin:\t       0 kB\nVmHWM:\t{resident:>8} kB\nVmRSS:\t{resident:>8} kB\n\
          RssAnon:\t{resident:>8} kB\nRssFile:\t       0 kB\nRssShmem:\t       0 kB\n\
@@ -273,4 +285,18 @@ fn process_status(id: i32, view: &ProcView) -> String {
          Mems_allowed:\t1\nMems_allowed_list:\t0\nvoluntary_ctxt_switches:\t0\n\
          nonvoluntary_ctxt_switches:\t0\n"
     )
+}
+
+/// Removes the device and inode numbers, and the padding after them, from `/proc/PID/maps`.
+pub(crate) fn anonymize_maps(maps: &str) -> String {
+    let convert = |line: &str| {
+        let fields = Vec::from_iter(line.splitn(6, ' '));
+        let name = fields.get(5).map_or("", |it| it.trim_start());
+        Some(format!(
+            "{} 00:00 {} {name}\n",
+            fields.get(..3)?.join(" "),
+            u8::from(name.starts_with('/'))
+        ))
+    };
+    maps.lines().filter_map(convert).collect()
 }

@@ -5,22 +5,8 @@ use std::path::{Component, Path, PathBuf};
 /// Kernel-provided directories, whose files are not treated as persistent.
 const PSEUDO_FS_DIRS: &[&str] = &["/dev", "/proc", "/sys"];
 
-/// A prefix that refers to the working directory. Paths under it are treated as relative.
-const CWD_PREFIX: &str = "/proc/self/cwd";
-
 /// Returns the lexically normalized path if it is outside `node_dir` and all of `PSEUDO_FS_DIRS`.
-/// `base` supplies the directory against which a relative path is resolved.
-pub(crate) fn external_path(
-    node_dir: &Path,
-    path: &Path,
-    base: impl FnOnce() -> Option<PathBuf>,
-) -> Option<PathBuf> {
-    let path = path.strip_prefix(CWD_PREFIX).unwrap_or(path);
-    let path = if path.is_absolute() {
-        path.to_owned()
-    } else {
-        base()?.join(path)
-    };
+pub(crate) fn external_path(node_dir: &Path, path: &Path) -> Option<PathBuf> {
     let mut normalized = PathBuf::new();
     for part in path.components() {
         match part {
@@ -41,9 +27,7 @@ mod tests {
     use super::*;
 
     fn resolve(path: &str, base: &str) -> Option<String> {
-        let found = external_path(Path::new("/tmp/run/n0"), Path::new(path), || {
-            Some(PathBuf::from(base))
-        });
+        let found = external_path(Path::new("/tmp/run/n0"), &Path::new(base).join(path));
         found.map(|path| path.display().to_string())
     }
 

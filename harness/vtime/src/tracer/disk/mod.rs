@@ -19,14 +19,11 @@ use super::World;
 use crate::command::{LostChange, TimeNs};
 use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use crate::model::entropy::Entropy;
+use crate::model::files::NODE_SHM_DIR;
 use entries::EntryChange;
 
 pub(crate) use blind_spot::BlindSpot;
 use blind_spot::{MAX_MAPPED_BYTES, MAX_MAPPED_FILES};
-
-/// The subdirectory of a node's directory that holds its `/dev/shm`, and is not part of its disk.
-/// It is hidden so that it stays out of ordinary listings.
-pub(crate) const NODE_SHM_DIR: &str = ".shm";
 
 /// The tracer's state for one disk.
 pub(crate) struct TrackedDisk {

@@ -23,16 +23,16 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     }
     let written = match call.number {
         libc::SYS_clock_gettime => {
-            world.read_clock(id);
+            world.read_clock(id, call.int_arg(0));
             memory.write_timespec(second, world.clock_reading_ns(id, call.int_arg(0)))
         }
         libc::SYS_gettimeofday => {
-            world.read_clock(id);
+            world.read_clock(id, libc::CLOCK_REALTIME);
             let now_ns = world.clock_reading_ns(id, libc::CLOCK_REALTIME);
             first == 0 || memory.write_timeval(first, now_ns)
         }
         legacy::SYS_time => {
-            world.read_clock(id);
+            world.read_clock(id, libc::CLOCK_REALTIME);
             let seconds = world.clock_reading_ns(id, libc::CLOCK_REALTIME) / 1_000_000_000;
             if first == 0 || memory.write(first, &seconds.to_le_bytes()) {
                 return SyscallAction::Return(seconds.cast_signed());
@@ -45,7 +45,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
             let mut tms = [0; 32];
             tms[..8].copy_from_slice(&cpu.to_le_bytes());
             if first == 0 || memory.write(first, &tms) {
-                let ticks = world.read_clock(id) / TICK_NS;
+                let ticks = world.read_clock(id, libc::CLOCK_BOOTTIME) / TICK_NS;
                 return SyscallAction::Return(ticks.cast_signed());
             }
             false

@@ -5,6 +5,7 @@ use std::os::fd::OwnedFd;
 use std::rc::Rc;
 
 use libc::c_short;
+use nix::unistd::{Whence, lseek};
 
 use super::{Syscall, SyscallAction, injected_io};
 use crate::arch::legacy;
@@ -66,6 +67,27 @@ impl FdProbe {
             ProbeMethod::Duplicate(None) => true,
             ProbeMethod::Inject => injected_io::is_nonblocking(world, call, self.fd),
         }
+    }
+
+    /// Runs `lseek`, and returns the new offset.
+    pub(super) fn seek(
+        &self,
+        world: &mut World,
+        call: &Syscall,
+        offset: usize,
+        whence: Whence,
+    ) -> Option<usize> {
+        let result = match &self.method {
+            ProbeMethod::Duplicate(descriptor) => {
+                lseek(descriptor.as_ref()?, offset as i64, whence).ok()
+            }
+            ProbeMethod::Inject => world.inject(
+                call.thread,
+                libc::SYS_lseek,
+                [self.fd as u64, offset as u64, whence as u64, 0, 0, 0],
+            ),
+        };
+        result?.try_into().ok()
     }
 
     /// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
@@ -140,7 +162,7 @@ impl FdProbe {
     }
 }
 
-/// Charges virtual time when a process repeatedly looks up the same path, so that polling for a
+/// Charges virtual time when a thread repeatedly looks up the same path, so that polling for a
 /// file advances the clock.
 pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
     let is_lookup = match call.number {
@@ -161,10 +183,7 @@ pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
         .as_ref()
         .filter(|path| is_lookup && !path.is_empty());
     if let Some(path) = path
-        && world
-            .thread_process_mut(call.thread)
-            .poll_backoff
-            .record_lookup(path)
+        && world.thread_mut(call.thread).burst.record_lookup(path)
     {
         world.charge_empty_poll(call.thread);
     }
@@ -173,7 +192,7 @@ pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
 /// Returns the target of a descriptor's `/proc` link: a path, or a name such as `pipe:[123]`.
 pub(super) fn fd_target(call: &Syscall, fd: i32) -> Vec<u8> {
     use std::os::unix::ffi::OsStringExt;
-    let link = std::fs::read_link(format!("/proc/{}/fd/{fd}", call.memory.0));
+    let link = std::fs::read_link(call.fd_link(fd));
     link.map(|path| path.into_os_string().into_vec())
         .unwrap_or_default()
 }
@@ -187,7 +206,7 @@ pub(crate) fn socket_inode(target: &[u8]) -> Option<u64> {
 /// Returns whether the caller's descriptor `fd` refers to a FIFO.
 pub(super) fn is_fifo(call: &Syscall, fd: i32) -> bool {
     use std::os::unix::fs::FileTypeExt;
-    let metadata = std::fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0));
+    let metadata = std::fs::metadata(call.fd_link(fd));
     metadata.is_ok_and(|file| file.file_type().is_fifo())
 }
 

@@ -4,8 +4,6 @@
 //! Instead, the reader opens its end with `O_NONBLOCK` and is suspended until there is a writer.
 //! The writer retries until there is a reader.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
@@ -20,16 +18,8 @@ use crate::tracer::state::{ThreadId, WaitReason};
 /// Directories that are assumed to contain no FIFOs that could block.
 const SYSTEM_DIRS: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
 
-/// The prefix that refers to the tracee's working directory.
-const CWD_PREFIX: &str = "/proc/self/cwd";
-
-/// Returns whether the call is a blocking open of a FIFO.
-pub(super) fn is_blocking_open(call: &Syscall, path: &[u8]) -> bool {
-    let path = Path::new(OsStr::from_bytes(path));
-    let (is_in_cwd, path) = match path.strip_prefix(CWD_PREFIX) {
-        Ok(path) => (true, path),
-        Err(_) => (false, path),
-    };
+/// Returns whether the call is a blocking open of a FIFO at the absolute `path`.
+pub(super) fn is_blocking_open(call: &Syscall, path: &Path) -> bool {
     let flags = flags(call);
     if flags & (O_NONBLOCK | libc::O_PATH) != 0
         || flags & O_ACCMODE == O_RDWR
@@ -37,17 +27,10 @@ pub(super) fn is_blocking_open(call: &Syscall, path: &[u8]) -> bool {
     {
         return false;
     }
-    let tid = call.memory.0;
-    let base = match call.int_arg(0) {
-        fd if !is_in_cwd && call.number == libc::SYS_openat && fd != libc::AT_FDCWD => {
-            format!("/proc/{tid}/fd/{fd}")
-        }
-        _ => format!("/proc/{tid}/cwd"),
-    };
-    let metadata = std::fs::metadata(match path.strip_prefix("/") {
-        Ok(path) => Path::new(&format!("/proc/{tid}/root")).join(path),
-        Err(_) => Path::new(&base).join(path),
-    });
+    let root = format!("/proc/{}/root", call.memory.0);
+    let metadata = Path::new(&root)
+        .join(path.strip_prefix("/").unwrap_or(path))
+        .metadata();
     metadata.is_ok_and(|file| file.file_type().is_fifo())
 }
 

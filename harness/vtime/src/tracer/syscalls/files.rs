@@ -1,19 +1,18 @@
 //! Handles `open` and `readlink`. Paths that would expose host state are redirected to
 //! deterministic stubs.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use super::{Syscall, SyscallAction, fail_with, fifos, pids};
-use crate::arch::{legacy, set_registers};
-use crate::image::page;
+use super::{Syscall, SyscallAction, fifos, host, paths, pids};
+use crate::arch::legacy;
+use crate::image::page::PATH_ADDRESSES;
 use crate::model::addresses::resolver_file;
 use crate::model::entropy::Entropy;
+use crate::model::paths::contents::anonymize_maps;
 use crate::model::paths::external::external_path;
 use crate::model::paths::{ProcView, Replacement, find_replacement};
 use crate::tracer::World;
-use crate::tracer::state::Fixups;
+use crate::tracer::state::{Fixups, Node};
 
 /// Handles `open`, `openat`, `readlink` and `readlinkat`.
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
@@ -26,27 +25,34 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let Some(path) = call.path.as_ref().filter(|_| has_page) else {
         return SyscallAction::PassThrough;
     };
-    if !is_link {
-        record_nondeterministic_open(world, call, path, call.int_arg(index + 1));
-        if fifos::is_blocking_open(call, path) {
+    if is_link && let Some(target) = link_target(path, &proc_view(world, call)) {
+        return call.return_bytes(index + 1, target.as_bytes());
+    }
+    if !is_link && let Some(absolute) = call.absolute_path() {
+        record_open(world, call, &absolute, call.int_arg(index + 1));
+        if fifos::is_blocking_open(call, &absolute) {
             return fifos::handle(world, call);
         }
     }
-    let resolver_file = resolver_file(path, &world.network.hosts);
-    // Fast path: of the other paths, only those under `/proc` and `/sys` are redirected.
-    if resolver_file.is_none() && !path.starts_with(b"/proc") && !path.starts_with(b"/sys") {
-        return SyscallAction::PassThrough;
+    let mut args = call.args;
+    if find_stub(world, call, path, is_link)
+        .is_some_and(|it| paths::write_path(call, PATH_ADDRESSES[0], &it))
+    {
+        args[index] = PATH_ADDRESSES[0];
     }
-    let view = proc_view(world, call);
-    if let Some(target) = link_target(path, &view).filter(|_| is_link) {
-        let [buffer, capacity] = [index + 1, index + 2].map(|index| call.args[index]);
-        let count = target.len().min(capacity as usize);
-        return if call.memory.write(buffer, &target.as_bytes()[..count]) {
-            SyscallAction::Return(count as i64)
-        } else {
-            fail_with(libc::EFAULT)
-        };
+    // `realpath` tries every component of a path, and installed links have no aliased targets.
+    match is_link
+        && (args[index] == PATH_ADDRESSES[0]
+            || path.starts_with(b"/proc")
+            || !path.starts_with(b"/"))
+    {
+        true => paths::readlink(world, call, args),
+        false => call.pass_with_args(world, args, Fixups::default()),
     }
+}
+
+/// Returns the path to use instead of one that would expose the state of the host.
+fn find_stub(world: &mut World, call: &Syscall, path: &[u8], is_link: bool) -> Option<Vec<u8>> {
     let node = world.node_index(call.thread);
     let to_namespace_id = |id| {
         Some(
@@ -55,51 +61,36 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
                 .to_namespace_id(world.ids.resolve_in_node(node, id)?),
         )
     };
-    let replacement = match resolver_file {
-        // Resolvers open `/etc/hosts` for every lookup. A program that could write to a shared file
-        // would reach the other nodes through it.
-        Some(content) if !is_link && world.nodes[node].is_confined => {
-            let path = world.stubs.shared_file(content.as_bytes());
-            path.map_or(Replacement::Keep, Replacement::Path)
-        }
-        Some(content) => Replacement::Content(content.into_bytes()),
-        None => find_replacement(path, &view, to_namespace_id),
+    let read_own = |name: &str| {
+        let bytes = std::fs::read(format!("/proc/{}/{name}", call.memory.0)).ok()?;
+        Some(world.aliases.visible_text(&bytes))
     };
-    let replacement = match replacement {
-        Replacement::Keep => return SyscallAction::PassThrough,
-        Replacement::Path(path) => path,
-        Replacement::Content(_) | Replacement::Uuid if is_link => {
-            return SyscallAction::PassThrough;
-        }
-        Replacement::Content(content) => match world.stubs.create_file(&content) {
-            Some(path) => path,
-            None => return SyscallAction::PassThrough,
-        },
-        Replacement::Uuid => {
-            let uuid = generate_uuid(&mut world.thread_process_mut(call.thread).entropy);
-            match world.stubs.create_file(uuid.as_bytes()) {
-                Some(path) => path,
-                None => return SyscallAction::PassThrough,
+    let content = match path {
+        _ if let Some(content) = resolver_file(path, &world.network.hosts) => {
+            // Resolvers open `/etc/hosts` for every lookup. A program that could write to a shared
+            // file would reach the other nodes through it.
+            if !is_link && world.nodes[node].is_confined {
+                return world.stubs.shared_file(content.as_bytes());
             }
+            content.into()
         }
+        b"/etc/hostname" | b"/proc/sys/kernel/hostname" => {
+            format!("{}\n", host::host_name(world, call)).into()
+        }
+        b"/proc/self/cmdline" => read_own("cmdline")?,
+        b"/proc/self/environ" => read_own("environ")?,
+        b"/proc/self/maps" => anonymize_maps(&String::from_utf8_lossy(&read_own("maps")?)).into(),
+        _ if !path.starts_with(b"/proc") && !path.starts_with(b"/sys") => return None,
+        _ => match find_replacement(path, &proc_view(world, call), to_namespace_id) {
+            Replacement::Keep => return None,
+            Replacement::Path(path) => return Some(path),
+            Replacement::Content(content) => content,
+            Replacement::Uuid => {
+                generate_uuid(&mut world.thread_process_mut(call.thread).entropy).into()
+            }
+        },
     };
-    redirect(world, call, index, &replacement)
-}
-
-/// Passes the call to the kernel with `replacement` as the path in argument `index`.
-fn redirect(world: &World, call: &Syscall, index: usize, replacement: &[u8]) -> SyscallAction {
-    if !call
-        .memory
-        .write(page::SCRATCH, &[replacement, &[0]].concat())
-    {
-        return SyscallAction::PassThrough;
-    }
-    let mut registers = world.thread(call.thread).registers;
-    registers.set_arg(index, page::SCRATCH);
-    set_registers(call.memory.0, &registers);
-    let mut fixups = Fixups::default();
-    fixups.args[index] = Some(call.args[index]);
-    SyscallAction::PassWithFixups(fixups)
+    (!is_link).then(|| world.stubs.create_file(&content))?
 }
 
 /// Returns the virtualized target of a symlink that contains a process or thread ID.
@@ -111,13 +102,17 @@ fn link_target(path: &[u8], view: &ProcView) -> Option<String> {
     }
 }
 
-/// Records opens that may make the run nondeterministic.
-fn record_nondeterministic_open(world: &mut World, call: &Syscall, path: &[u8], flags: i32) {
+/// Records the files that a run depends on, and the opens that may make it nondeterministic.
+fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
+    let node = world.node_index(call.thread);
+    world.nodes[node].has_random_device |= path.as_os_str().as_encoded_bytes().ends_with(b"random");
     if flags & (libc::O_WRONLY | libc::O_RDWR) != 0 {
-        record_external_write(world, call, path);
-    }
-    if flags & libc::O_DIRECTORY != 0 && is_pid_directory(path) {
-        let node = world.node_index(call.thread);
+        record_external_write(&mut world.nodes[node], path);
+    } else if flags & libc::O_DIRECTORY == 0 {
+        if resolver_file(&call.given_path, &world.network.hosts).is_none() {
+            world.record_opened_file(path.to_owned());
+        }
+    } else if is_pid_directory(&call.given_path) {
         let reason = "listed processes or threads, which exposes the host's process ids";
         world.diagnostics.record_nondeterminism(Some(node), reason);
     }
@@ -143,26 +138,11 @@ fn is_pid_directory(path: &[u8]) -> bool {
 
 /// Records a file opened for writing outside the node's directory. It may persist into the next
 /// run.
-fn record_external_write(world: &mut World, call: &Syscall, path: &[u8]) {
-    let tid = call.memory.0;
-    let base = match call.int_arg(0) {
-        fd if call.number == libc::SYS_openat && fd != libc::AT_FDCWD => {
-            format!("/proc/{tid}/fd/{fd}")
-        }
-        _ => format!("/proc/{tid}/cwd"),
-    };
-    let node = world.node_index(call.thread);
-    let node_state = &mut world.nodes[node];
-    let resolve = |link: &[u8]| std::fs::read_link(OsStr::from_bytes(link)).ok();
-    let base = || resolve(base.as_bytes());
-    let outside = external_path(
-        node_state.visible_directory(),
-        Path::new(OsStr::from_bytes(path)),
-        base,
-    );
-    node_state.external_files.extend(outside);
-    if node_state.external_files.len() > PRUNE_THRESHOLD {
-        node_state.external_files.retain(|path| path.exists());
+fn record_external_write(node: &mut Node, path: &Path) {
+    node.external_files
+        .extend(external_path(&node.directory, path));
+    if node.external_files.len() > PRUNE_THRESHOLD {
+        node.external_files.retain(|path| path.exists());
     }
 }
 

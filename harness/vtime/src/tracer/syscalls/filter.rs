@@ -4,7 +4,7 @@
 
 use libc::sock_filter;
 
-use super::fsync;
+use super::{PathArg, fsync, users};
 use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::arch::{AUDIT_ARCH, legacy};
 use crate::image::page::UNTRAPPED_SYSCALL_IP;
@@ -26,6 +26,8 @@ const ARG2_OFFSET: u32 = 32;
 const ARG3_OFFSET: u32 = 40;
 const ARG5_OFFSET: u32 = 56;
 
+/// An upper bound for the numbers of system calls.
+const MAX_SYSCALLS: i64 = 512;
 /// System call numbers at or above this value are invalid or belong to the x32 ABI.
 const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 
@@ -56,7 +58,8 @@ const UNSUPPORTED: &[i64] = &[
     libc::SYS_userfaultfd,
 ];
 
-/// System calls that stop the tracee on entry, most frequent first.
+/// System calls that stop the tracee on entry, most frequent first. So do those with a path or a
+/// user ID, and `mmap` for writable shared mappings of files.
 const TRAPPED: &[i64] = &[
     libc::SYS_futex,
     libc::SYS_read,
@@ -67,10 +70,6 @@ const TRAPPED: &[i64] = &[
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
     libc::SYS_sched_yield,
-    libc::SYS_openat,
-    legacy::SYS_open,
-    legacy::SYS_readlink,
-    libc::SYS_readlinkat,
     libc::SYS_ppoll,
     legacy::SYS_select,
     libc::SYS_pselect6,
@@ -144,23 +143,8 @@ const TRAPPED: &[i64] = &[
     libc::SYS_getsockname,
     libc::SYS_getpeername,
     libc::SYS_getsockopt,
-    libc::SYS_newfstatat,
     libc::SYS_fstat,
-    libc::SYS_statx,
-    legacy::SYS_stat,
-    legacy::SYS_lstat,
-    libc::SYS_statfs,
     libc::SYS_fstatfs,
-    legacy::SYS_access,
-    libc::SYS_faccessat,
-    libc::SYS_faccessat2,
-    legacy::SYS_link,
-    libc::SYS_linkat,
-    legacy::SYS_unlink,
-    libc::SYS_unlinkat,
-    legacy::SYS_rename,
-    libc::SYS_renameat,
-    libc::SYS_renameat2,
     libc::SYS_flock,
     libc::SYS_msgrcv,
     libc::SYS_msgsnd,
@@ -168,18 +152,26 @@ const TRAPPED: &[i64] = &[
     libc::SYS_mq_timedreceive,
     libc::SYS_semop,
     libc::SYS_semtimedop,
-];
-
-/// System calls that are trapped only on a network of hosts, to spare other runs their cost.
-const TRAPPED_ON_NETWORK: &[i64] = &[
-    libc::SYS_writev,
-    libc::SYS_sendmsg,
-    libc::SYS_sendfile,
+    libc::SYS_msgget,
+    libc::SYS_msgctl,
+    libc::SYS_semget,
+    libc::SYS_semctl,
+    libc::SYS_shmget,
+    libc::SYS_shmctl,
+    libc::SYS_shmat,
+    libc::SYS_pread64,
+    libc::SYS_preadv,
+    libc::SYS_preadv2,
+    libc::SYS_getdents64,
+    libc::SYS_getcwd,
     libc::SYS_uname,
 ];
 
-/// System calls that are trapped only if disks are simulated. The filter also traps `mmap` for
-/// writable shared mappings of files. `sync_file_range` is absent, because it guarantees nothing.
+/// System calls that are trapped only on a network of hosts, to spare other runs their cost.
+const TRAPPED_ON_NETWORK: &[i64] = &[libc::SYS_writev, libc::SYS_sendmsg, libc::SYS_sendfile];
+
+/// System calls that are trapped only if disks are simulated. `sync_file_range` is absent, because
+/// it guarantees nothing.
 pub(super) const TRAPPED_ON_DISKS: &[i64] = &[
     libc::SYS_write,
     libc::SYS_pwrite64,
@@ -193,18 +185,10 @@ pub(super) const TRAPPED_ON_DISKS: &[i64] = &[
     libc::SYS_sync,
     libc::SYS_syncfs,
     libc::SYS_ftruncate,
-    libc::SYS_truncate,
     libc::SYS_fallocate,
     libc::SYS_sendfile,
     libc::SYS_splice,
     libc::SYS_copy_file_range,
-    libc::SYS_openat2,
-    legacy::SYS_creat,
-    legacy::SYS_mkdir,
-    libc::SYS_mkdirat,
-    legacy::SYS_rmdir,
-    legacy::SYS_symlink,
-    libc::SYS_symlinkat,
 ];
 
 /// The socket options that change how a real connection behaves, but are not simulated. Each has
@@ -224,6 +208,8 @@ pub(super) const IGNORED_OPTIONS: [(i32, i32, &str); 4] = [
 /// Returns whether a system call is trapped regardless of its arguments.
 pub(crate) fn is_trapped(call: i64, has_hosts: bool, has_disks: bool) -> bool {
     TRAPPED.contains(&call)
+        || !PathArg::of_syscall(call).is_empty()
+        || users::SYSCALLS.contains(&call)
         || has_hosts && TRAPPED_ON_NETWORK.contains(&call)
         || has_disks && TRAPPED_ON_DISKS.contains(&call)
 }
@@ -239,9 +225,13 @@ pub(crate) fn build_program(has_hosts: bool, has_disks: bool) -> Vec<sock_filter
         stmt(BPF_RET, FAIL_ENOSYS),
     ];
     code.extend(allow_page_syscalls());
-    code.extend(has_disks.then(trap_file_mappings).into_iter().flatten());
+    code.extend(trap_file_mappings());
+    let with_paths =
+        Vec::from_iter((0..MAX_SYSCALLS).filter(|it| !PathArg::of_syscall(*it).is_empty()));
     for (calls, action) in [
         (TRAPPED, TRAP),
+        (&with_paths, TRAP),
+        (users::SYSCALLS, TRAP),
         (if has_hosts { TRAPPED_ON_NETWORK } else { &[] }, TRAP),
         (if has_disks { TRAPPED_ON_DISKS } else { &[] }, TRAP),
         (UNSUPPORTED, FAIL_ENOSYS),
@@ -253,8 +243,13 @@ pub(crate) fn build_program(has_hosts: bool, has_disks: bool) -> Vec<sock_filter
             code.push(stmt(BPF_RET, action));
         }
     }
-    // Trap the `fcntl` commands that block on a file lock.
+    // Trap `sendto` with an address, and the `fcntl` commands that block on a file lock.
     code.extend([
+        jump(BPF_JEQ, libc::SYS_sendto as u32, 0, 4),
+        stmt(BPF_LOAD, ARG5_OFFSET),
+        jump(BPF_JEQ, 0, 1, 0),
+        stmt(BPF_RET, TRAP),
+        stmt(BPF_LOAD, NR_OFFSET),
         jump(BPF_JEQ, libc::SYS_fcntl as u32, 0, 4),
         stmt(BPF_LOAD, ARG1_OFFSET),
         jump(BPF_JEQ, libc::F_SETLKW as u32, 1, 0),
@@ -268,11 +263,6 @@ pub(crate) fn build_program(has_hosts: bool, has_disks: bool) -> Vec<sock_filter
         code.extend([
             jump(BPF_JEQ, libc::SYS_sendmmsg as u32, 0, 1),
             stmt(BPF_RET, FAIL_ENOSYS),
-            jump(BPF_JEQ, libc::SYS_sendto as u32, 0, 4),
-            stmt(BPF_LOAD, ARG5_OFFSET),
-            jump(BPF_JEQ, 0, 1, 0),
-            stmt(BPF_RET, TRAP),
-            stmt(BPF_LOAD, NR_OFFSET),
             jump(BPF_JEQ, libc::SYS_ioctl as u32, 0, 4),
             stmt(BPF_LOAD, ARG1_OFFSET),
             jump(BPF_JEQ, libc::SIOCGIFCONF as u32, 0, 1),
@@ -394,6 +384,7 @@ mod tests {
                 BPF_RET => return k,
                 BPF_JEQ => value == k,
                 BPF_JGE => value >= k,
+                BPF_JSET => value & k != 0,
                 _ => panic!("unexpected BPF opcode"),
             };
             pc += usize::from(if is_taken { jt } else { jf });

@@ -55,7 +55,7 @@ fn wait(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
         None => return fail_with(libc::EFAULT),
         Some(actual) if actual != expected as u32 => {
             // Advance the clock, so that a retry loop cannot stall virtual time.
-            world.charge_time(call.thread, crate::model::clock::CLOCK_READ_COST_NS);
+            world.charge_time(call.thread, crate::model::clock::RESOLUTION_NS);
             return fail_with(libc::EAGAIN);
         }
         Some(_) => {}

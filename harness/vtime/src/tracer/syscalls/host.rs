@@ -1,7 +1,7 @@
 //! Virtualizes the host's randomness, CPUs, memory size and name.
 
 use super::{Syscall, SyscallAction, fail_with};
-use crate::model::paths::contents::{FREE_BYTES, MEMORY_BYTES};
+use crate::model::paths::contents::{FREE_BYTES, KERNEL_RELEASE, MEMORY_BYTES};
 use crate::tracer::World;
 
 /// The maximum number of bytes that one `getrandom` call returns.
@@ -71,17 +71,31 @@ fn sched_getaffinity(world: &World, call: &Syscall) -> SyscallAction {
     }
 }
 
-/// Runs `uname`, and replaces the machine's name with that of the node's host.
-fn uname(world: &mut World, call: &Syscall) -> SyscallAction {
-    const FIELD_BYTES: usize = 65;
-    let result = world
-        .inject(call.thread, call.number, call.args)
-        .unwrap_or(0);
-    if let (0, Some(host)) = (result, world.network.host(world.node_index(call.thread))) {
-        let mut name = host.name.clone().into_bytes();
-        name.truncate(FIELD_BYTES - 1);
-        name.resize(FIELD_BYTES, 0);
-        call.memory.write(call.args[0] + FIELD_BYTES as u64, &name);
+/// Returns the name of the caller's host. Without a network, only `localhost` resolves.
+pub(super) fn host_name<'a>(world: &'a World, call: &Syscall) -> &'a str {
+    world
+        .network
+        .host(world.node_index(call.thread))
+        .map_or("localhost", |it| &it.name)
+}
+
+fn uname(world: &World, call: &Syscall) -> SyscallAction {
+    let fields = [
+        "Linux",
+        host_name(world, call),
+        KERNEL_RELEASE,
+        "#1 SMP",
+        std::env::consts::ARCH,
+        "(none)",
+    ];
+    match call.memory.write(
+        call.args[0],
+        fields
+            .map(|it| format!("{it:\0<65.64}"))
+            .concat()
+            .as_bytes(),
+    ) {
+        true => SyscallAction::Return(0),
+        false => fail_with(libc::EFAULT),
     }
-    SyscallAction::Return(result)
 }

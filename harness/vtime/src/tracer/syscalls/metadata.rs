@@ -1,27 +1,34 @@
-//! Virtualizes file metadata: inode numbers, timestamps and free disk space.
+//! Virtualizes file metadata: owners, devices, inode numbers, timestamps and disk space.
 
-use std::ffi::OsStr;
+use std::fs::{self, File};
 use std::mem::offset_of;
+use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use super::{Syscall, SyscallAction};
+use nix::sys::stat::{UtimensatFlags, utimensat};
+use nix::sys::time::TimeSpec;
+
+use super::{PathArg, Syscall, SyscallAction};
+use crate::aliases::PROGRAM_ROOT;
 use crate::arch::legacy;
 use crate::host_time::to_unix_ns;
-use crate::model::files::HostMetadata;
+use crate::model::files::{HostMetadata, VirtualMetadata, Volume, inode_number};
+use crate::model::paths::contents::USER_ID;
 use crate::sys::fd;
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, ThreadId};
 
 const SECOND_NS: i128 = 1_000_000_000;
-const BLOCK_BYTES: u64 = 512;
+const BLOCK_BYTES: u64 = 4096;
+/// The unit of `st_blocks`.
+const SECTOR_BYTES: u64 = 512;
 
 /// The `st_blksize` that files in `/proc` report.
 const PROCFS_BLOCK_BYTES: u64 = 1024;
 
-/// Files changed up to this long before the run started also get virtual metadata. This covers the
-/// node directories, which are created just before the run.
+/// The time by which the timestamp of a file may lag behind the host's clock.
 const START_MARGIN_NS: i128 = SECOND_NS;
 
 /// Field offsets in `struct stat` or `struct statx`.
@@ -29,6 +36,11 @@ struct StatLayout {
     /// The size of the whole structure.
     bytes: usize,
     device: usize,
+    mode: usize,
+    links: usize,
+    /// The user ID, which is followed by the group ID.
+    owner: usize,
+    block_size: usize,
     inode: usize,
     size: usize,
     blocks: usize,
@@ -41,6 +53,10 @@ struct StatLayout {
 const STAT: StatLayout = StatLayout {
     bytes: size_of::<libc::stat>(),
     device: offset_of!(libc::stat, st_dev),
+    mode: offset_of!(libc::stat, st_mode),
+    links: offset_of!(libc::stat, st_nlink),
+    owner: offset_of!(libc::stat, st_uid),
+    block_size: offset_of!(libc::stat, st_blksize),
     inode: offset_of!(libc::stat, st_ino),
     size: offset_of!(libc::stat, st_size),
     blocks: offset_of!(libc::stat, st_blocks),
@@ -53,6 +69,10 @@ const STAT: StatLayout = StatLayout {
 const STATX: StatLayout = StatLayout {
     bytes: 256,
     device: 136,
+    mode: 28,
+    links: 16,
+    owner: 20,
+    block_size: 4,
     inode: 32,
     size: 40,
     blocks: 48,
@@ -74,14 +94,14 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     })
 }
 
-/// Passes a call with rewritten arguments to the kernel. Extends `fixups` to virtualize any file
-/// metadata that the call returns.
-pub(super) fn pass_with_fixups(call: &Syscall, fixups: Fixups) -> SyscallAction {
-    let metadata = matches!(
-        call.number,
-        legacy::SYS_stat | legacy::SYS_lstat | libc::SYS_newfstatat | libc::SYS_statx
-    );
-    SyscallAction::PassWithFixups(Fixups { metadata, ..fixups })
+/// Records the file of an `mmap` call, which the filter traps only if it can change the file.
+pub(super) fn record_mapping(world: &mut World, call: &Syscall) {
+    if let Ok(file) = call.fd_link(call.int_arg(4)).metadata() {
+        world
+            .files
+            .mapped
+            .insert((file.dev(), file.ino(), creation_time_ns(&file)));
+    }
 }
 
 /// Rewrites the output of a completed `stat` or `statfs` call with virtual values.
@@ -95,20 +115,33 @@ pub(crate) fn rewrite_result(world: &mut World, id: ThreadId) {
     }
 }
 
-/// Rewrites a `struct statfs` to report half of the blocks and inodes as free.
+/// Rewrites a `struct statfs` to describe a half-empty ext4 file system of 256 GiB. A file system
+/// without blocks, such as `/proc`, is left as it is.
 fn rewrite_statfs(call: &Syscall) {
-    // Field offsets in `struct statfs`.
-    const F_BLOCKS: u64 = 16;
-    const F_BFREE_AND_BAVAIL: [u64; 2] = [24, 32];
-    const F_FILES: u64 = 40;
-    const F_FFREE: u64 = 48;
-    let address = call.args[1];
-    let half = |offset| call.memory.read_u64(address + offset).unwrap_or(0) / 2;
-    let (blocks, inodes) = (half(F_BLOCKS), half(F_FILES));
-    for offset in F_BFREE_AND_BAVAIL {
-        call.memory.write(address + offset, &blocks.to_le_bytes());
+    const ALL: u64 = 1 << 26;
+    let at = call.args[1];
+    if call
+        .memory
+        .read_u64(at + offset_of!(libc::statfs, f_blocks) as u64)
+        != Some(0)
+    {
+        // These are the fields from `f_type` to `f_flags`, which has only `ST_VALID`.
+        let fields = [
+            libc::EXT4_SUPER_MAGIC as u64,
+            BLOCK_BYTES,
+            ALL,
+            ALL / 2,
+            ALL / 2,
+            ALL,
+            ALL / 2,
+            0,
+            255,
+            BLOCK_BYTES,
+            0x20,
+        ];
+        call.memory
+            .write(at, fields.map(u64::to_le_bytes).as_flattened());
     }
-    call.memory.write(address + F_FFREE, &inodes.to_le_bytes());
 }
 
 /// Emulates a `stat` call with metadata that the tracer reads itself. Returns `None` if the kernel
@@ -130,11 +163,8 @@ fn emulate_stat(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
     if metadata.blksize() == PROCFS_BLOCK_BYTES {
         return None;
     }
-    let owner = world.nodes[world.node_index(call.thread)].file_owner;
-    let mut buffer = encode_stat(&metadata, owner);
-    virtualize(world, call, &mut buffer, &STAT, || {
-        creation_time_ns(&metadata)
-    });
+    let mut buffer = encode_stat(&metadata);
+    virtualize(world, call, &mut buffer, &STAT, Some(metadata));
     let written = call.memory.write(address, &buffer);
     written.then_some(SyscallAction::Return(0))
 }
@@ -156,34 +186,31 @@ impl FileLocation {
     /// Locates the file that a call refers to. Returns `None` for paths that may resolve
     /// differently in the tracer.
     fn from_call(world: &World, call: &Syscall) -> Option<Self> {
-        let (directory, flags) = match call.number {
-            legacy::SYS_stat => (libc::AT_FDCWD, 0),
-            legacy::SYS_lstat => (libc::AT_FDCWD, libc::AT_SYMLINK_NOFOLLOW),
-            libc::SYS_fstat => (call.int_arg(0), libc::AT_EMPTY_PATH),
-            libc::SYS_newfstatat => (call.int_arg(0), call.int_arg(3)),
-            _ => (call.int_arg(0), call.int_arg(2)),
+        let (arg, flags) = match call.number {
+            legacy::SYS_stat => (PathArg::Cwd(0), 0),
+            legacy::SYS_lstat => (PathArg::Cwd(0), libc::AT_SYMLINK_NOFOLLOW),
+            libc::SYS_fstat => (PathArg::At(0), libc::AT_EMPTY_PATH),
+            libc::SYS_newfstatat => (PathArg::At(0), call.int_arg(3)),
+            _ => (PathArg::At(0), call.int_arg(2)),
         };
         let tid = call.memory.0;
-        let base = match directory {
-            libc::AT_FDCWD => format!("/proc/{tid}/cwd"),
-            fd => format!("/proc/{tid}/fd/{fd}"),
-        };
+        let (base, name) = arg.split(call, call.path.as_deref().unwrap_or_default());
         if !has_path(call) {
             let is_descriptor = flags & libc::AT_EMPTY_PATH != 0;
-            return is_descriptor.then(|| Self {
-                path: base.into(),
+            return is_descriptor.then_some(Self {
+                path: base,
                 follow_symlinks: true,
                 root: None,
             });
         }
-        let name = Path::new(OsStr::from_bytes(call.path.as_ref()?));
         let is_pseudo_fs = PSEUDO_FS_DIRS
             .iter()
-            .any(|directory| name.starts_with(directory));
+            .any(|directory| name.starts_with(directory))
+            || name == Path::new("") && flags & libc::AT_SYMLINK_NOFOLLOW != 0;
         let has_root = world.nodes[world.node_index(call.thread)].init.is_some();
         let base = match has_root && name.is_relative() {
-            true => std::fs::read_link(base).ok()?,
-            false => base.into(),
+            true => fs::read_link(base).ok()?,
+            false => base,
         };
         (!is_pseudo_fs).then(|| Self {
             path: base.join(name),
@@ -192,13 +219,29 @@ impl FileLocation {
         })
     }
 
-    fn metadata(&self) -> std::io::Result<std::fs::Metadata> {
+    /// Sets the modification time of the file, if it is below `dir`.
+    fn set_modified(&self, dir: &Path, ns: i128) -> Option<()> {
+        let handle = match &self.root {
+            Some(root) => fd::open_in_root(root, &self.path, true).ok()?,
+            None => File::options()
+                .read(true)
+                .custom_flags(libc::O_PATH)
+                .open(&self.path)
+                .ok()?,
+        };
+        let link = format!("/proc/self/fd/{}", handle.as_raw_fd());
+        fs::read_link(&link).ok().filter(|it| it.starts_with(dir))?;
+        let time = TimeSpec::new((ns / SECOND_NS) as i64, (ns % SECOND_NS) as i64);
+        utimensat(&handle, &*link, &time, &time, UtimensatFlags::FollowSymlink).ok()
+    }
+
+    fn metadata(&self) -> std::io::Result<fs::Metadata> {
         if let Some(root) = &self.root {
             fd::open_in_root(root, &self.path, self.follow_symlinks)?.metadata()
         } else if self.follow_symlinks {
-            std::fs::metadata(&self.path)
+            fs::metadata(&self.path)
         } else {
-            std::fs::symlink_metadata(&self.path)
+            fs::symlink_metadata(&self.path)
         }
     }
 }
@@ -207,21 +250,18 @@ impl FileLocation {
 const PSEUDO_FS_DIRS: [&str; 3] = ["/proc", "/dev", "/sys"];
 
 /// Returns a file's real creation time in nanoseconds since the Unix epoch, or 0 if unavailable.
-fn creation_time_ns(metadata: &std::fs::Metadata) -> i128 {
+fn creation_time_ns(metadata: &fs::Metadata) -> i128 {
     metadata.created().map_or(0, to_unix_ns)
 }
 
-/// Encodes metadata as a `struct stat`. `owner` replaces the user and group IDs.
-fn encode_stat(metadata: &std::fs::Metadata, owner: Option<u32>) -> [u8; STAT.bytes] {
+/// Encodes the fields of a `struct stat` that [`virtualize`] reads or keeps.
+fn encode_stat(metadata: &fs::Metadata) -> [u8; STAT.bytes] {
     let mut buffer = [0; STAT.bytes];
     let u64_fields = [
         (STAT.device, metadata.dev()),
         (STAT.inode, metadata.ino()),
         (offset_of!(libc::stat, st_rdev), metadata.rdev()),
         (STAT.size, metadata.size()),
-        (STAT.blocks, metadata.blocks()),
-        (STAT.atime, metadata.atime().cast_unsigned()),
-        (STAT.atime + 8, metadata.atime_nsec().cast_unsigned()),
         (STAT.mtime, metadata.mtime().cast_unsigned()),
         (STAT.mtime + 8, metadata.mtime_nsec().cast_unsigned()),
         (STAT.ctime, metadata.ctime().cast_unsigned()),
@@ -231,72 +271,132 @@ fn encode_stat(metadata: &std::fs::Metadata, owner: Option<u32>) -> [u8; STAT.by
         write_u64(&mut buffer, at, word);
     }
     // These values are 32 bits wide in the kernel, even where the field has 64 bits.
-    let u32_fields = [
-        (offset_of!(libc::stat, st_nlink), metadata.nlink() as u32),
-        (offset_of!(libc::stat, st_mode), metadata.mode()),
-        (
-            offset_of!(libc::stat, st_uid),
-            owner.unwrap_or(metadata.uid()),
-        ),
-        (
-            offset_of!(libc::stat, st_gid),
-            owner.unwrap_or(metadata.gid()),
-        ),
-        (
-            offset_of!(libc::stat, st_blksize),
-            metadata.blksize() as u32,
-        ),
-    ];
-    for (at, value) in u32_fields {
-        buffer[at..at + 4].copy_from_slice(&value.to_le_bytes());
-    }
+    write_u32(&mut buffer, STAT.links, metadata.nlink() as u32);
+    write_u32(&mut buffer, STAT.mode, metadata.mode());
     buffer
 }
 
 fn rewrite_stat(world: &mut World, call: &Syscall, address: u64, layout: &StatLayout) {
     if let Some(mut buffer) = call.memory.read_vec(address, layout.bytes) {
-        // Only `statx` reports the creation time, so look it up separately.
-        let location = FileLocation::from_call(world, call);
-        let read_metadata = || location.and_then(|location| location.metadata().ok());
-        virtualize(world, call, &mut buffer, layout, || {
-            read_metadata().as_ref().map_or(0, creation_time_ns)
-        });
+        virtualize(world, call, &mut buffer, layout, None);
         call.memory.write(address, &buffer);
     }
 }
 
-/// Replaces the real metadata in `buffer` with the virtual values that the tracee sees.
+/// Replaces the real metadata in `buffer` with the virtual values that the tracee sees. `metadata`
+/// is that of the same file, if the tracer has already read it.
 fn virtualize(
     world: &mut World,
     call: &Syscall,
     buffer: &mut [u8],
     layout: &StatLayout,
-    get_creation_time_ns: impl FnOnce() -> i128,
+    metadata: Option<fs::Metadata>,
 ) {
-    let start_ns = world.created_at_ns - START_MARGIN_NS;
-    let modified_ns = read_time_ns(buffer, layout.mtime);
-    write_time_ns(buffer, layout.atime, modified_ns);
-    if read_time_ns(buffer, layout.ctime) >= start_ns {
-        let real = HostMetadata {
-            device: read_u64(buffer, layout.device),
-            inode: read_u64(buffer, layout.inode),
-            created_ns: get_creation_time_ns(),
-            size: read_u64(buffer, layout.size),
-            modified_ns,
-        };
-        let now_ns = world.clock_reading_ns(call.thread, libc::CLOCK_REALTIME);
-        let node = world.node_index(call.thread);
-        let virtualized = world.nodes[node].files.virtualize(real, start_ns, now_ns);
-        write_u64(buffer, layout.inode, virtualized.inode);
-        let blocks = real.size.div_ceil(4096) * 4096 / BLOCK_BYTES;
-        write_u64(buffer, layout.blocks, blocks);
-        for time in [layout.atime, layout.mtime, layout.ctime] {
-            write_time_ns(buffer, time, virtualized.modified_ns);
-        }
-        if let Some(btime) = layout.btime {
-            write_time_ns(buffer, btime, virtualized.created_ns);
-        }
+    let (start_ns, is_statx) = (
+        world.created_at_ns - START_MARGIN_NS,
+        layout.btime.is_some(),
+    );
+    let (mode, device) = (
+        read_u64(buffer, layout.mode) as u32,
+        read_u64(buffer, layout.device),
+    );
+    if mode & libc::S_IFMT == libc::S_IFDIR {
+        // One link means that the file system does not count subdirectories.
+        write_u32(buffer, layout.links, 1);
+        write_u64(buffer, layout.size, BLOCK_BYTES);
     }
+    let read_metadata =
+        || metadata.or_else(|| FileLocation::from_call(world, call)?.metadata().ok());
+    let new_file = (read_time_ns(buffer, layout.ctime) >= start_ns)
+        .then(read_metadata)
+        .flatten();
+    let modified_ns = read_time_ns(buffer, layout.mtime);
+    let real = HostMetadata {
+        key: (
+            if is_statx {
+                libc::makedev(device as u32, (device >> 32) as u32)
+            } else {
+                device
+            },
+            read_u64(buffer, layout.inode),
+            new_file
+                .as_ref()
+                .map(creation_time_ns)
+                .filter(|it| *it >= start_ns)
+                .unwrap_or(0),
+        ),
+        kind: mode & libc::S_IFMT,
+        size: read_u64(buffer, layout.size),
+        modified_ns,
+        is_recent: modified_ns >= start_ns,
+    };
+    let seen = observe(world, call, real);
+    write_u64(
+        buffer,
+        layout.device,
+        (seen.volume as u64) << if is_statx { 32 } else { 0 },
+    );
+    write_u64(buffer, layout.inode, seen.inode);
+    write_u64(
+        buffer,
+        layout.blocks,
+        real.size.next_multiple_of(BLOCK_BYTES) / SECTOR_BYTES,
+    );
+    write_u32(buffer, layout.block_size, BLOCK_BYTES as u32);
+    write_u32(buffer, layout.owner, USER_ID);
+    write_u32(buffer, layout.owner + 4, USER_ID);
+    if seen.volume == Volume::Program {
+        // These bits depend on the umask of the checkout.
+        write_u32(buffer, layout.mode, mode & !0o022);
+    }
+    for time in [layout.atime, layout.mtime, layout.ctime] {
+        write_time_ns(buffer, time, seen.modified_ns);
+    }
+    if let Some(btime) = layout.btime {
+        write_time_ns(buffer, btime, seen.created_ns);
+        // The fields after the device, such as the mount ID, are reported as absent.
+        write_u32(buffer, 0, libc::STATX_BASIC_STATS | libc::STATX_BTIME);
+        buffer[layout.device + 8..].fill(0);
+    }
+}
+
+/// Looks up the file of a call in the table of observed files.
+fn observe(world: &mut World, call: &Syscall, mut real: HostMetadata) -> VirtualMetadata {
+    let now_ns = world.clock_reading_ns(call.thread, libc::CLOCK_REALTIME);
+    let given = String::from_utf8_lossy(&call.given_path);
+    let real_path = || match has_path(call) {
+        true => call.absolute_path().map(|it| it.components().collect()),
+        false => fs::read_link(call.fd_link(call.int_arg(0))).ok(),
+    };
+    // An ancestor of a program's directory can be any directory, including `/` and `/tmp`.
+    let is_ancestor = real.kind == libc::S_IFDIR
+        && given.starts_with(PROGRAM_ROOT)
+        && call
+            .path
+            .as_ref()
+            .is_some_and(|it| world.aliases.visible_path(it).is_none());
+    if is_ancestor {
+        real.key = (u64::MAX, inode_number(&given, 0), 0);
+    }
+    if !world.files.contains(real.key) {
+        let name = match given.starts_with(PROGRAM_ROOT) {
+            true => given.into_owned(),
+            false => world.visible_name(real_path().unwrap_or_default().as_os_str().as_bytes()),
+        };
+        world.files.insert(real, &name, now_ns);
+    }
+    let seen = world.files.observe(real, now_ns);
+    // Before Linux 6.13, two writes within a few milliseconds can get the same timestamp. The
+    // virtual time is years ago, so the next write is certain to change it.
+    if real.is_recent && seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK {
+        let dir = &world.nodes[world.node_index(call.thread)].directory;
+        FileLocation::from_call(world, call).and_then(|it| it.set_modified(dir, seen.modified_ns));
+    }
+    seen
+}
+
+fn write_u32(bytes: &mut [u8], at: usize, value: u32) {
+    bytes[at..at + 4].copy_from_slice(&value.to_le_bytes());
 }
 
 fn read_u64(bytes: &[u8], at: usize) -> u64 {

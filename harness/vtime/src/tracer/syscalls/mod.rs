@@ -5,6 +5,7 @@
 //! decides which thread wakes.
 
 mod clocks;
+mod directories;
 mod disk;
 pub(crate) mod fd_probe;
 mod fifos;
@@ -14,27 +15,32 @@ mod fsync;
 mod futexes;
 mod host;
 pub(crate) mod injected_io;
+mod ipc;
 pub(crate) mod metadata;
 pub(crate) mod multiplex;
 mod net;
 pub(crate) mod nonblocking;
+mod paths;
 mod pids;
 mod process_groups;
 mod reads;
-mod shm;
 mod signals;
 mod sleeps;
 mod timers;
+mod users;
 pub(crate) mod wait;
 mod writes;
 
+use std::path::PathBuf;
+
 use syscalls::Sysno;
 
-use crate::arch::legacy;
+use crate::arch::{self, legacy};
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, ThreadId, WaitReason};
+use paths::PathArg;
 
 /// The action to take for a trapped system call.
 #[derive(Debug)]
@@ -65,12 +71,15 @@ pub(crate) fn fail_with(errno: i32) -> SyscallAction {
 pub(crate) struct Syscall {
     pub(crate) thread: ThreadId,
     pub(crate) number: i64,
+    /// The arguments, with the real paths and IDs of IPC objects.
     pub(crate) args: [u64; 6],
     pub(crate) memory: TraceeMemory,
     /// Whether the thread has already blocked in this call.
     pub(crate) is_retry: bool,
-    /// The call's first path argument, if any.
+    /// The real form of the call's first path argument, if any.
     pub(crate) path: Option<Vec<u8>>,
+    /// That argument as the program gave it.
+    given_path: Vec<u8>,
 }
 
 impl Syscall {
@@ -78,15 +87,63 @@ impl Syscall {
         let thread = world.thread(id);
         let (number, memory) = (thread.registers.syscall_number(), TraceeMemory(thread.tid));
         let args = std::array::from_fn(|index| thread.registers.arg(index));
-        let path_index = shm::path_arg_indices(number).first().copied();
-        Self {
+        let mut call = Self {
             thread: id,
             number,
             args,
             memory,
             is_retry,
-            path: path_index.and_then(|index| memory.read_c_string(args[index])),
+            path: None,
+            given_path: Vec::new(),
+        };
+        paths::translate(world, &mut call);
+        ipc::translate_id(world, &mut call);
+        call
+    }
+
+    /// Returns the link in `/proc` to one of the caller's descriptors, or to `AT_FDCWD`.
+    fn fd_link(&self, fd: i32) -> PathBuf {
+        match fd {
+            libc::AT_FDCWD => format!("/proc/{}/cwd", self.memory.0).into(),
+            _ => format!("/proc/{}/fd/{fd}", self.memory.0).into(),
         }
+    }
+
+    /// Returns the real, absolute form of the first path argument.
+    fn absolute_path(&self) -> Option<PathBuf> {
+        PathArg::of_syscall(self.number)
+            .first()?
+            .resolve(self, self.path.as_ref()?)
+    }
+
+    /// Copies `bytes` to the buffer in argument `index`, up to the capacity in the next argument,
+    /// and returns their number.
+    fn return_bytes(&self, index: usize, bytes: &[u8]) -> SyscallAction {
+        let count = bytes.len().min(self.args[index + 1] as u32 as usize);
+        match self.memory.write(self.args[index], &bytes[..count]) {
+            true => SyscallAction::Return(count as i64),
+            false => fail_with(libc::EFAULT),
+        }
+    }
+
+    /// Passes the call to the kernel with `args`. The tracee's own are restored afterwards.
+    fn pass_with_args(&self, world: &World, args: [u64; 6], mut fixups: Fixups) -> SyscallAction {
+        let given = world.thread(self.thread).registers;
+        let mut changed = (0..args.len())
+            .filter(|it| args[*it] != given.arg(*it))
+            .peekable();
+        // An injected call may have rewound the thread, so the saved registers are not current.
+        if let Some(mut registers) = changed
+            .peek()
+            .and_then(|_| arch::get_registers(self.memory.0))
+        {
+            for index in changed {
+                registers.set_arg(index, args[index]);
+                fixups.args[index] = Some(given.arg(index));
+            }
+            arch::set_registers(self.memory.0, &registers);
+        }
+        SyscallAction::PassWithFixups(fixups)
     }
 
     /// Returns argument `index` as a C `int`.
@@ -103,6 +160,9 @@ impl Syscall {
 pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> SyscallAction {
     let call = Syscall::from_thread(world, id, is_retry);
     let (node, time_ns) = (world.node_index(id), world.now_ns);
+    if let Some(count) = super::debug::pdb::handle(world, &call) {
+        return SyscallAction::Return(count);
+    }
     let action = dispatch_call(world, &call);
     tracing::trace!(
         node,
@@ -114,16 +174,25 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
         ?action,
         "system call"
     );
-    action
+    // The call may have killed the thread.
+    if !world.is_running(id) {
+        return action;
+    }
+    world.count_syscall(id, &call.given_path);
+    match action {
+        SyscallAction::PassThrough => call.pass_with_args(world, call.args, Fixups::default()),
+        SyscallAction::PassWithFixups(fixups) => call.pass_with_args(world, call.args, fixups),
+        _ => action,
+    }
 }
 
 fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
     fd_probe::charge_repeated_lookup(world, call);
+    if call.number == libc::SYS_mmap {
+        metadata::record_mapping(world, call);
+    }
     if let Some(action) = disk::observe(world, call) {
         return action;
-    }
-    if let Some(redirected) = shm::redirect(world, call) {
-        return metadata::pass_with_fixups(call, redirected);
     }
     match call.number {
         libc::SYS_clock_gettime
@@ -222,16 +291,14 @@ fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
         | libc::SYS_mq_timedreceive
         | libc::SYS_semop
         | libc::SYS_semtimedop => nonblocking::handle(world, call),
-        legacy::SYS_access
-        | libc::SYS_faccessat
-        | libc::SYS_faccessat2
-        | legacy::SYS_link
-        | libc::SYS_linkat
-        | legacy::SYS_unlink
-        | libc::SYS_unlinkat
-        | legacy::SYS_rename
-        | libc::SYS_renameat
-        | libc::SYS_renameat2 => SyscallAction::PassThrough,
+        libc::SYS_pread64 | libc::SYS_preadv | libc::SYS_preadv2 => reads::pread(world, call),
+        libc::SYS_getdents64 => directories::handle(world, call),
+        libc::SYS_getcwd => paths::getcwd(world, call),
+        libc::SYS_shmget | libc::SYS_semget | libc::SYS_msgget => ipc::get(world, call),
+        libc::SYS_shmctl | libc::SYS_semctl | libc::SYS_msgctl => ipc::control(world, call),
+        libc::SYS_shmat | libc::SYS_mmap => SyscallAction::PassThrough,
+        number if !PathArg::of_syscall(number).is_empty() => SyscallAction::PassThrough,
+        number if users::SYSCALLS.contains(&number) => users::handle(call),
         legacy::SYS_getpgrp
         | libc::SYS_getpgid
         | libc::SYS_setpgid

@@ -1,7 +1,6 @@
 //! Virtual process and thread IDs. Tracees see small, deterministic numbers.
 
 use super::{Syscall, SyscallAction, fail_with};
-use crate::arch::set_registers;
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, Process};
 
@@ -48,10 +47,7 @@ fn translate_pid_arg(world: &World, call: &Syscall, index: usize) -> SyscallActi
     else {
         return fail_with(libc::ESRCH);
     };
-    let mut registers = world.thread(call.thread).registers;
-    registers.set_arg(index, world.ids.to_namespace_id(real) as u64);
-    set_registers(call.memory.0, &registers);
-    let mut fixups = Fixups::default();
-    fixups.args[index] = Some(call.args[index]);
-    SyscallAction::PassWithFixups(fixups)
+    let mut args = call.args;
+    args[index] = world.ids.to_namespace_id(real) as u64;
+    call.pass_with_args(world, args, Fixups::default())
 }

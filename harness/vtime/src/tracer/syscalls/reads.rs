@@ -17,11 +17,10 @@ const MAX_RANDOM_BYTES: usize = 1 << 16;
 /// unless the call is non-blocking.
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
-    if fd != STDIN {
+    if fd != STDIN || !call.is_retry && world.nodes[world.node_index(call.thread)].has_random_device
+    {
         let target = fd_probe::fd_target(call, fd);
-        if matches!(&target[..], b"/dev/urandom" | b"/dev/random")
-            && matches!(call.number, libc::SYS_read | libc::SYS_readv)
-        {
+        if is_random_device(&target) && matches!(call.number, libc::SYS_read | libc::SYS_readv) {
             return read_random(world, call);
         }
         // Regular files never block for long, but FIFOs do.
@@ -30,8 +29,12 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
         }
     }
     let probe = FdProbe::new(world, call, fd);
-    if probe.poll(world, call, POLLIN) != 0 {
-        world.thread_process_mut(call.thread).poll_backoff.reset();
+    if let events @ 1.. = probe.poll(world, call, POLLIN) {
+        match events {
+            // The end of a pipe counts as it does in the clock page.
+            libc::POLLHUP => world.charge_empty_poll(call.thread),
+            _ => world.thread_process_mut(call.thread).poll_backoff.reset(),
+        }
         if waits_for_all(call)
             && !probe.is_nonblocking(world, call)
             && probe.socket_type(world, call) == libc::SOCK_STREAM
@@ -45,6 +48,19 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
         return SyscallAction::PassThrough;
     }
     probe.block(world, call, POLLIN)
+}
+
+/// Handles `pread` and its variants, which never block.
+pub(super) fn pread(world: &mut World, call: &Syscall) -> SyscallAction {
+    let may_be_random = world.nodes[world.node_index(call.thread)].has_random_device;
+    match may_be_random && is_random_device(&fd_probe::fd_target(call, call.int_arg(0))) {
+        true => read_random(world, call),
+        false => SyscallAction::PassThrough,
+    }
+}
+
+fn is_random_device(path: &[u8]) -> bool {
+    matches!(path, b"/dev/urandom" | b"/dev/random")
 }
 
 fn waits_for_all(call: &Syscall) -> bool {
@@ -133,11 +149,11 @@ fn has_dontwait_flag(call: &Syscall) -> bool {
     flags & libc::MSG_DONTWAIT != 0
 }
 
-/// Emulates `read` or `readv` on a random device with the process's seeded byte stream.
+/// Emulates a read from a random device with the process's seeded byte stream.
 fn read_random(world: &mut World, call: &Syscall) -> SyscallAction {
     let [_, address, count, ..] = call.args;
     let buffers = match call.number {
-        libc::SYS_read => Some(vec![(address, count)]),
+        libc::SYS_read | libc::SYS_pread64 => Some(vec![(address, count)]),
         _ if count > libc::UIO_MAXIOV as u64 => return fail_with(libc::EINVAL),
         _ => (0..count)
             .map(|index| read_iovec(call, address, index))

@@ -2,6 +2,7 @@
 #include "observe.h"
 
 int main(void) {
+    usleep(1); /* Ends at a multiple of the timer slack, however long the loader took. */
     struct timespec t = timespec_of(250 * MS);
     LASTED("nanosleep", nanosleep(&t, NULL));
     LASTED("clock_nanosleep", clock_nanosleep(CLOCK_MONOTONIC, 0, &t, NULL));

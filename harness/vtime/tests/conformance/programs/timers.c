@@ -31,6 +31,7 @@ static long wait_for(int signal, int *value) {
 }
 
 int main(void) {
+    usleep(1); /* Ends at a multiple of the timer slack, however long the loader took. */
     int fd = timerfd_create(CLOCK_MONOTONIC, 0);
     struct itimerspec every = {{0, 10 * MS}, {0, 20 * MS}};
     timerfd_settime(fd, 0, &every, NULL);

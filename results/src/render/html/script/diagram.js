@@ -31,7 +31,7 @@ class Diagram {
     const { run, state, box } = this;
     const height = box.clientHeight;
     this.top = box.scrollTop;
-    this.width = Math.max(box.clientWidth, MARGIN_PX + run.columns.length * COLUMN_PX);
+    this.width = Math.max(box.clientWidth, MARGIN_PX + run.columns.length * Math.max(COLUMN_PX, ...run.columns.map((name) => 6 * name.length)));
     const steps = state.rows.steps.slice(Math.floor(this.top / ROW_PX), Math.ceil((this.top + height) / ROW_PX));
     const open = steps.filter((step) => !state.rows.folds.has(step));
     const messages = [...new Set(open.map((step) => messageAt(run, step)))].filter((message) => message >= 0);

@@ -8,7 +8,7 @@ async function unpack(base64) {
   const stream = new Response(bytes).body.pipeThrough(new DecompressionStream("gzip"));
   const lines = (await new Response(stream).text()).split("\n");
   const run = { ...JSON.parse(lines[0]), body: lines.slice(1) };
-  for (const name of ["id", "time", "about", "line", "endLine", "begin", "request", "response"]) {
+  for (const name of ["id", "time", "about", "line", "endLine", "begin", "request", "response", "logTime"]) {
     const column = run[name];
     for (let at = 1; at < column.length; at++) column[at] += column[at - 1];
   }
@@ -72,7 +72,7 @@ function gist(run, message) {
     return parts.filter(Boolean).join(" ");
   }
   for (const head of ["type", "msg_id", "in_reply_to"]) fields.delete(head);
-  if (run.kind(message) === "data" && fields.has("connection")) fields.delete("hash");
+  if (run.kind(message) === "data" && fields.has("connection")) return fields.get("text")?.replace(/^"|"$|\\[rnt]?/g, " ").trim() || `${fields.get("bytes")} bytes`;
   return [run.kind(message), ...[...fields].map((field) => field.join("="))].join(" ");
 }
 

@@ -53,16 +53,18 @@ function drawStep(run, step, actions) {
     html("button", { class: "line", onclick: () => actions.op(first + at) },
       html("span", { class: "soft" }, `${seconds(run.begin[first + at])} ${opName(run, first + at)}: `), text));
   section("nearby", ops.length > 0 && [html("h2", {}, "Operations around this time"), ops]);
-  section("log", [...new Set(parties)].map((node) => log(run, node, time)));
+  drawLog(run, time, parties.map((party) => run.names[party]));
 }
 
-/** Renders a node's stderr lines around `time`. Lines written after `time` are dimmed. */
-function log(run, node, time) {
-  const lines = run.logs[node] ?? [];
-  const next = rank(lines.map(([at]) => at), time + 1);
-  const near = lines.slice(Math.max(0, next - LOG_LINES), next + LOG_LINES);
-  const drawn = near.map(([at, text]) => html("div", { class: at > time ? "soft" : "" }, `${seconds(at)} ${text}`));
-  return near.length > 0 && [html("h2", {}, `Stderr of ${run.names[node]}`), html("pre", { tabindex: 0 }, drawn)];
+/** Renders the output of all processes around `time`, with the last lines of `parties`. Later lines are dimmed. */
+function drawLog(run, time, parties) {
+  const next = rank(run.logTime, time + 1);
+  const own = parties.map((name) => run.log.findLastIndex(([process], at) => at < next && process === name));
+  const near = Array.from({ length: 2 * LOG_LINES }, (_, at) => next - LOG_LINES + at);
+  const shown = [...new Set([...own, ...near])].filter((at) => run.log[at]).sort((a, b) => a - b);
+  const lines = shown.map((at) => html("div", { class: at < next ? "" : "soft" },
+    `${seconds(run.logTime[at])} `, html("b", {}, run.log[at][0]), ` ${run.log[at][1]}`));
+  section("log", lines.length > 0 && [html("h2", {}, "Log"), html("pre", { tabindex: 0 }, lines)]);
 }
 
 function drawOp(run, op, actions) {
@@ -74,5 +76,5 @@ function drawOp(run, op, actions) {
     run.state(op) && html("p", {}, "State after: ", html("code", {}, run.state(op))),
     request !== undefined && html("button", { onclick: () => actions.around(run.sent[request]) }, "Show messages"));
   section("nearby");
-  section("log");
+  drawLog(run, run.begin[op] + run.latency[op], []);
 }

@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 
 use super::{Syscall, SyscallAction, filter};
 use crate::model::disk::SyncScope;
+use crate::model::files::NODE_SHM_DIR;
 use crate::tracer::World;
-use crate::tracer::disk::{BlindSpot, NODE_SHM_DIR};
+use crate::tracer::disk::BlindSpot;
 use crate::tracer::state::WaitReason;
 
 /// The unit to which `msync` rounds up its length, on any architecture.
@@ -94,7 +95,7 @@ fn has_handler(world: &World, call: &Syscall) -> bool {
 fn wait_for_sync(world: &mut World, call: &Syscall, scope: SyncScope) -> SyscallAction {
     let (node, now_ns) = (
         world.node_index(call.thread),
-        world.thread_process(call.thread).local_ns,
+        world.thread_process(call.thread).event_time_ns(),
     );
     let end_ns = world.disk(node).begin_sync(scope, now_ns);
     world.nodes[node].started_syncs.push(end_ns);
@@ -112,7 +113,7 @@ struct OpenFile {
 
 impl OpenFile {
     fn find(world: &World, call: &Syscall, fd: i32) -> Option<Self> {
-        let link = PathBuf::from(format!("/proc/{}/fd/{fd}", call.memory.0));
+        let link = call.fd_link(fd);
         let path = path_on_disk(world, call, &fs::read_link(&link).ok()?)?;
         let metadata = fs::metadata(&link).ok()?;
         Some(Self {
@@ -123,9 +124,9 @@ impl OpenFile {
     }
 }
 
-/// Converts a canonical path, as the tracee sees it, to a path relative to the node's disk.
+/// Converts a canonical path to a path relative to the node's disk.
 fn path_on_disk(world: &World, call: &Syscall, path: &Path) -> Option<PathBuf> {
     let node = &world.nodes[world.node_index(call.thread)];
-    let relative = path.strip_prefix(node.visible_directory()).ok()?;
+    let relative = path.strip_prefix(&node.directory).ok()?;
     (!relative.starts_with(NODE_SHM_DIR)).then(|| relative.to_owned())
 }

@@ -1,10 +1,8 @@
 //! System calls that create, remove, rename or truncate a file by its path.
 
-use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::AsRawFd;
-use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -13,16 +11,7 @@ use crate::arch::legacy;
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
 use crate::tracer::disk::entries::{EntryChange, RemovedEntry, exists};
-use crate::tracer::syscalls::Syscall;
-
-/// The position of a path among the arguments of a system call.
-#[derive(Clone, Copy)]
-enum PathArg {
-    /// The index of a path that is relative to the working directory.
-    Cwd(usize),
-    /// The index of a directory descriptor, which is followed by the path.
-    At(usize),
-}
+use crate::tracer::syscalls::{PathArg, Syscall};
 
 /// Records the change that the call requests, if it affects the node's disk.
 pub(super) fn observe(world: &mut World, call: &Syscall) {
@@ -124,20 +113,15 @@ impl Request<'_> {
         path_on_disk(self.world, self.call, &path).filter(|it| it.file_name().is_some())
     }
 
-    /// Returns an argument as an absolute path in the tracee's view.
+    /// Returns an argument as an absolute path.
     fn read_path(&self, path: PathArg) -> Option<PathBuf> {
-        let (directory, index) = match path {
-            PathArg::Cwd(index) => (libc::AT_FDCWD, index),
-            PathArg::At(index) => (self.call.int_arg(index), index + 1),
-        };
-        let (memory, tid) = (self.call.memory, self.call.memory.0);
-        let path = OsString::from_vec(memory.read_c_string(self.call.args[index])?);
-        let base = match directory {
-            _ if Path::new(&path).is_absolute() => return Some(path.into()),
-            libc::AT_FDCWD => format!("/proc/{tid}/cwd"),
-            fd => format!("/proc/{tid}/fd/{fd}"),
-        };
-        Some(fs::read_link(base).ok()?.join(path))
+        path.resolve(
+            self.call,
+            &self
+                .call
+                .memory
+                .read_c_string(self.call.args[path.index()])?,
+        )
     }
 
     /// Resolves all symlinks in an absolute path, as the tracee would.

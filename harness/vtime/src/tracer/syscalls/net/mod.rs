@@ -145,7 +145,10 @@ fn socket(world: &mut World, call: &Syscall) -> NetResult {
     let is_tcp = [0, libc::IPPROTO_TCP].contains(&call.int_arg(2));
     let has_hosts = !world.network.hosts.is_empty();
     let feature = match (family, kind & TYPE_MASK) {
-        (libc::AF_UNIX, _) if world.nodes[node].forbids_unix_sockets => {
+        // Without a network, `sendmsg` is not trapped, so a datagram could go anywhere.
+        (libc::AF_UNIX, libc::SOCK_DGRAM | libc::SOCK_RAW)
+            if world.nodes[node].forbids_unix_sockets && !has_hosts =>
+        {
             return Err(libc::EAFNOSUPPORT);
         }
         (libc::AF_UNIX, _) => return Ok(SyscallAction::PassThrough),

@@ -1,31 +1,41 @@
 //! Handles calls on a program's own Unix sockets, which the kernel implements.
 //!
 //! The hosts of a network can read each other's directories. To keep traffic from bypassing the
-//! network, a program may only reach a name that was bound on its own host.
+//! network, a program may only reach a name that was bound on its own host. The same rule protects
+//! the services of the real host if the sandbox cannot.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
 
-use super::{inject, report_unsupported};
+use super::{NetResult, inject, report_unsupported};
+use crate::model::paths::contents::USER_ID;
+use crate::sys::fd::open_in_root;
 use crate::tracer::World;
-use crate::tracer::syscalls::{Syscall, SyscallAction, fail_with, reads};
+use crate::tracer::syscalls::{PathArg, Syscall, SyscallAction, fail_with, reads};
 
 /// Size of `struct sockaddr_un`.
 const SOCKADDR_UN_BYTES: usize = 110;
 
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let host = world.network.host_index(world.node_index(call.thread));
+    let shares_names = world.nodes[world.node_index(call.thread)].forbids_unix_sockets;
     let address = (call.args[1], call.args[2] as u32);
     match call.number {
         libc::SYS_accept | libc::SYS_accept4 => reads::handle(world, call),
         // Kernels differ in whether a Unix socket accepts the trapped options.
         libc::SYS_setsockopt => SyscallAction::Return(0),
-        _ if world.network.hosts.is_empty() => SyscallAction::PassThrough,
+        libc::SYS_getsockopt
+            if (call.int_arg(1), call.int_arg(2)) == (libc::SOL_SOCKET, libc::SO_PEERCRED) =>
+        {
+            peer_credentials(world, call).unwrap_or_else(fail_with)
+        }
+        _ if world.network.hosts.is_empty() && !shares_names => SyscallAction::PassThrough,
         libc::SYS_bind => {
             let result = inject(world, call, call.number, &call.args);
             let name = identify(call, address).filter(|_| result.is_ok());
+            world
+                .network
+                .unix_names
+                .retain(|it| !shares_names || Some(&it.1) != name.as_ref());
             world
                 .network
                 .unix_names
@@ -36,6 +46,19 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
             .map_or_else(fail_with, |()| SyscallAction::PassThrough),
         _ => SyscallAction::PassThrough,
     }
+}
+
+/// Handles `SO_PEERCRED`, by which PostgreSQL and MariaDB authenticate local clients.
+fn peer_credentials(world: &mut World, call: &Syscall) -> NetResult {
+    inject(world, call, call.number, &call.args)?;
+    if call.memory.read_u32(call.args[4]) == Some(size_of::<libc::ucred>() as u32) {
+        // The process ID is 0, as for a peer in another PID namespace.
+        call.memory.write(
+            call.args[3],
+            [0, USER_ID, USER_ID].map(u32::to_le_bytes).as_flattened(),
+        );
+    }
+    Ok(SyscallAction::Return(0))
 }
 
 /// Returns an errno unless the socket at `address`, given as (pointer, length), was bound on the
@@ -69,15 +92,15 @@ fn identify(call: &Syscall, (pointer, length): (u64, u32)) -> Option<Vec<u8>> {
     if *name.first()? == 0 {
         return Some(name.to_vec());
     }
-    let path = Path::new(OsStr::from_bytes(name.split(|byte| *byte == 0).next()?));
-    let (base, rest) = match (path.strip_prefix("/proc/self"), path.strip_prefix("/")) {
-        (Ok(rest), _) => ("", rest),
-        (_, Ok(rest)) => ("root", rest),
-        _ => ("cwd", path),
-    };
-    let file = Path::new(&format!("/proc/{}/{base}", call.memory.0))
-        .join(rest)
-        .metadata()
-        .ok()?;
+    let path = PathArg::Cwd(1).resolve(call, name.split(|byte| *byte == 0).next()?)?;
+    // This refuses the links in `/proc/self`, which lead elsewhere for the tracer.
+    let file = open_in_root(
+        format!("/proc/{}/root", call.memory.0).as_ref(),
+        &path,
+        true,
+    )
+    .ok()?
+    .metadata()
+    .ok()?;
     Some(format!("{}:{}", file.dev(), file.ino()).into_bytes())
 }

@@ -1,0 +1,156 @@
+//! Takes the stack traces of a node, from its runtime or with gdb.
+
+use std::io::{self, Read, Seek};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use results::document::NodeStacks;
+use results::quote::escape_and_truncate_middle;
+use vtime::{Debuggee, Runtime};
+
+use super::backend::VirtualBackend;
+use crate::supervisor::sandbox_policy::is_installed;
+use crate::supervisor::{find_in_path, parse_stack_dump};
+
+/// The time for which gdb may be silent while it unwinds, and the limit on its CPU time.
+const UNWIND_TIMEOUT_S: u64 = 30;
+const MAX_OUTPUT_BYTES: u64 = 4 << 20;
+
+/// Returns a command that runs gdb, and the stub's end of its connection. The socket has no name,
+/// so nobody else can connect. `prefix` is shell code that runs first.
+pub(super) fn gdb_command(debuggee: &Debuggee, prefix: &str) -> io::Result<(Command, UnixStream)> {
+    let gdb = find_in_path("gdb".as_ref(), Path::new("/"))
+        .ok_or_else(|| io::Error::other("gdb is not installed"))?;
+    let ((ours, theirs), mut command) = (UnixStream::pair()?, Command::new("/bin/sh"));
+    let script = format!(r#"{prefix} SHELL=/bin/sh exec "$0" "$@" 3<&2 2>&1"#);
+    command
+        .args(["-c", &script])
+        .arg(gdb)
+        .arg("-q")
+        .arg(&debuggee.executable)
+        .stderr(OwnedFd::from(theirs));
+    for setting in [
+        "sysroot /",
+        "displaced-stepping off",
+        "can-use-hw-watchpoints 0",
+        "may-call-functions off",
+        "print thread-events off",
+        "confirm off",
+        "print symbol-loading off",
+    ] {
+        command.args(["-iex", &format!("set {setting}")]);
+    }
+    command.args(["-ex", "target remote | cat <&3 & cat >&3; kill $! 2>&-"]);
+    Ok((command, ours))
+}
+
+/// Returns the first anomaly that shows that a node was silent for too long.
+pub(crate) fn find_hang(checks: &[CheckResult]) -> Option<&Anomaly> {
+    use AnomalyKind::{
+        EndlessLoop, NeverReady, NoAnswer, NoInitOk, NoSetupOk, Stuck, TimedOut, Unavailable,
+    };
+    checks
+        .iter()
+        .flat_map(|it| &it.anomalies)
+        .find(|it| match it.kind {
+            // These are also reported for responses with an error.
+            NoAnswer | Unavailable => it.messages.len() < 2 * it.ops.len(),
+            kind => [
+                Stuck,
+                EndlessLoop,
+                NoInitOk,
+                NoSetupOk,
+                NeverReady,
+                TimedOut,
+            ]
+            .contains(&kind),
+        })
+}
+
+impl VirtualBackend<'_> {
+    /// Returns the stacks of a node, or `None` if it is down. This may kill it, unless it has just
+    /// crashed. gdb takes a while, so code without line numbers is unwound only if `is_thorough`.
+    pub(super) fn take_stacks(&mut self, node: usize, is_thorough: bool) -> Option<NodeStacks> {
+        let (debuggee, time) = (self.world.focus(node)?, self.world.now_ns());
+        let runtime = if self.world.crashed_node() == Some(node) {
+            Runtime::Native
+        } else {
+            debuggee.runtime
+        };
+        let lacks_lines = runtime == Runtime::Native && !debuggee.has_lines;
+        let text = match runtime {
+            _ if lacks_lines && !is_thorough => {
+                let is_own = !is_installed(&debuggee.executable)
+                    && !debuggee.executable.ends_with("splitbrain");
+                Ok(is_own.then(String::new)?)
+            }
+            Runtime::Native => self.unwind(node, &debuggee),
+            _ => Ok(self.world.dump_stacks(runtime)),
+        };
+        let threads = parse_stack_dump(text.as_deref().unwrap_or(""), runtime, &debuggee.threads);
+        let note = match text {
+            Err(error) => Some(format!("Native code could not be unwound: {error}.")),
+            _ if lacks_lines => {
+                Some("The executable has no debug information. Compile it with -g.".to_owned())
+            }
+            _ if !threads.is_empty() => None,
+            _ if runtime == Runtime::Node => Some(
+                "Node.js printed no stack. It has none while it awaits a promise or input."
+                    .to_owned(),
+            ),
+            Ok(text) if runtime == Runtime::Native => Some(format!(
+                "gdb printed no stacks: {}",
+                escape_and_truncate_middle(text.trim(), 200)
+            )),
+            _ => Some("The runtime printed no stacks.".to_owned()),
+        };
+        Some(NodeStacks {
+            node: self.layout.ids[node].clone(),
+            time,
+            threads,
+            note,
+        })
+    }
+
+    /// Runs gdb in a sandbox like the node's, because it parses the node's files and memory.
+    fn unwind(&mut self, node: usize, debuggee: &Debuggee) -> io::Result<String> {
+        let (mut command, socket) =
+            gdb_command(debuggee, &format!("ulimit -t {UNWIND_TIMEOUT_S};"))?;
+        command.args(["-nx", "-batch", "-iex", "set auto-load off"]);
+        for line in [
+            "set print frame-arguments presence",
+            "set filename-display absolute",
+            "thread apply all -c backtrace 60",
+            // This flushes the output.
+            "echo \\n",
+        ] {
+            command.args(["-ex", line]);
+        }
+        let mut output = tempfile::tempfile()?;
+        command
+            .env_clear()
+            .env("PATH", "/usr/bin:/bin")
+            .stdin(Stdio::null())
+            .stdout(output.try_clone()?)
+            .process_group(0);
+        let dir = self.work_dirs.directory(self.layout.processes[node].host);
+        if let Some(sandbox) = self.sandboxes[node].without_tracer().create(dir)? {
+            sandbox.wrap_command(&mut command);
+        }
+        socket.set_read_timeout(Some(Duration::from_secs(UNWIND_TIMEOUT_S)))?;
+        let mut child = { command }.spawn()?;
+        self.world.attach_gdb(socket);
+        // gdb has printed everything before it detaches, and may have exited.
+        let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
+        child.wait()?;
+        output.rewind()?;
+        io::read_to_string(output.take(MAX_OUTPUT_BYTES))
+    }
+}

@@ -1,0 +1,61 @@
+//! Nearby schedules: plans with the same faults and clients, but with other timing.
+//!
+//! An odd variation stays close. It shifts the workload by microseconds, as a small change to the
+//! program can, and draws another order of the threads. An even one also draws other latencies, and
+//! other random bytes for the programs.
+
+use workloads::random::Seed;
+
+use super::Plan;
+
+const MAX_START_DELAY_NS: u64 = 200_000;
+
+impl Plan {
+    /// Returns the `n`-th schedule after this one.
+    #[must_use]
+    pub fn nearby(&self, n: u32) -> Self {
+        Self {
+            variation: self.variation.wrapping_add(n),
+            ..self.clone()
+        }
+    }
+
+    fn variation_seed(&self) -> Option<Seed> {
+        (self.variation > 0).then(|| {
+            Seed(
+                self.seed
+                    .stream(&format!("variation/{}", self.variation))
+                    .next_u64(),
+            )
+        })
+    }
+
+    /// Returns the seed of the network, and of the programs' random bytes.
+    pub(crate) fn environment_seed(&self) -> Seed {
+        self.variation_seed()
+            .filter(|_| self.variation.is_multiple_of(2))
+            .unwrap_or(self.seed)
+    }
+
+    /// Returns the time by which the workload and its faults are shifted.
+    pub(crate) fn start_delay_ns(&self) -> u64 {
+        self.variation_seed()
+            .map_or(0, |it| it.0 % MAX_START_DELAY_NS)
+    }
+
+    /// Returns the thread scheduling policy for virtual time.
+    #[must_use]
+    pub fn thread_schedule(&self) -> vtime::SchedulingPolicy {
+        match self.options.explore {
+            None => vtime::SchedulingPolicy::Fair,
+            Some(yield_one_in) => vtime::SchedulingPolicy::Explore {
+                seed: self
+                    .variation_seed()
+                    .unwrap_or(self.seed)
+                    .stream("schedule")
+                    .next_u64(),
+                yield_one_in,
+            },
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Replays failures after the program has changed or moved, and as regression tests.
+
+use crate::support::is_nightly;
+use crate::support::test_env::TestEnv;
+
+const ECHO: &str = "splitbrain -q test -w echo --node-count 1 --time-limit 1 --seed 1";
+
+/// Records the failure of `app/main.py` in `app/run`. The mistake is in a module.
+fn failed_run() -> Option<TestEnv> {
+    let env = TestEnv::with_exact_replay()?;
+    env.assert_prints(&format!("cp -r $ROOT/harness/tests/replay/programs app; cd app; {ECHO} --out run --bin $PWD/main.py"), "FAIL");
+    Some(env)
+}
+
+#[test]
+fn fix_in_a_module_of_a_copied_checkout_is_recognized() {
+    let Some(env) = failed_run() else { return };
+    env.assert_prints(
+        "cp -r app copy; cd copy; splitbrain shrink run --max-runs 2",
+        "Shrunk",
+    );
+    env.assert_prints("cd copy; splitbrain blame run --max-runs 2", "Plot:");
+    env.assert_prints(
+        "cd copy; sed -i s/wrong/echo/ logic.py; splitbrain replay run --max-runs 3 && ls 2*",
+        "the failure is gone\nTried 2 nearby schedules\n1 source file changed: logic.py\nReport:\nreport.html",
+    );
+}
+
+#[test]
+fn committed_plans_are_regression_tests() {
+    let Some(env) = failed_run() else { return };
+    let replay = "splitbrain replay --max-runs 2 plans";
+    for (line, expected) in [
+        ("mkdir plans; {}", "contains no plan\nexit 4"),
+        (
+            "mv run/plan.json plans/a.json; rm -r run; {}",
+            "FAIL plans/a.json\nReport:\nexit 1",
+        ),
+        (
+            "XDG_STATE_HOME=$PWD/state {}",
+            "not recorded by you\n--trust\nexit 2",
+        ),
+        (
+            "sed s/main.py/gone.py/ plans/a.json >b.json; {} b.json",
+            "not recorded by you\nexit 2",
+        ),
+        (
+            "{} b.json --trust",
+            "b.json needs ...gone.py, which does not exist\nexit 66",
+        ),
+        (
+            "head -c 200 plans/a.json >b.json; {} b.json",
+            "b.json\nexit 65",
+        ),
+        (
+            "echo '{ }' >b.json; {} b.json",
+            "b.json\nunsupported format\nexit 65",
+        ),
+        (
+            "sed -i s/wrong/echo/ logic.py; {} plans/a.json",
+            "Tried 1 nearby\n2 of 2 plans passed.\nexit 0",
+        ),
+    ] {
+        env.assert_prints(
+            &format!("cd app; {}; echo exit $?", line.replace("{}", replay)),
+            expected,
+        );
+    }
+}
+
+#[test]
+fn logging_and_lookups_do_not_move_a_run() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    env.write(
+        "node.py",
+        include_str!("../verdicts/programs/echo_after.py"),
+    );
+    let noise = "'import decimal' 'print(open(__file__).read(), os.stat(\".\"), file=sys.stderr)'";
+    for flags in ["", "--explore 2"] {
+        let line = format!(
+            "{ECHO} {flags} --out run --bin node.py -- 0 0
+             splitbrain replay run --out noisy --bin node.py -- {noise}"
+        );
+        env.assert_prints(&line, "the arguments changed");
+        env.assert_prints("diff run/history.jsonl noisy/history.jsonl", "");
+    }
+}
+
+#[test]
+fn race_survives_logging() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    let program = include_str!("programs/counter.py");
+    env.write("quiet.py", program);
+    env.write("noisy.py", &program.replace("# print", "print"));
+    let fails = |seed: &u32| {
+        let run = env.run_json(&format!(
+            "test -w g-counter --node-count 1 --concurrency 8 --rate 3000 --time-limit 0.02 \
+             --recovery 1 --explore 4 --seed {seed} --out run --bin quiet.py"
+        ));
+        run["verdict"] == "invalid"
+    };
+    let count = if is_nightly() { 100 } else { 3 };
+    let replays = (1..20 * count)
+        .filter(fails)
+        .take(count as usize)
+        .map(|_| env.stdout("splitbrain replay run --bin noisy.py"));
+    let kept = replays
+        .filter(|it| it.contains("the failure is still there"))
+        .count() as u32;
+    assert!(100 * kept >= 95 * count, "{kept} of {count}");
+}
+
+#[test]
+fn only_a_thread_that_waits_is_preempted() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    env.write(
+        "node.py",
+        include_str!("../verdicts/programs/echo_after.py"),
+    );
+    for (code, level) in [
+        ("sum(range(60_000_000))", "exact"),
+        ("while not done: pass", "virtual"),
+    ] {
+        let start = format!("done = []; threading.Timer(0.01, done.append, [1]).start()\n{code}");
+        env.assert_prints(
+            &format!("{ECHO} --format json --bin node.py -- '{start}'"),
+            &format!("\"verdict\": \"valid\"\n\"level\": \"{level}\""),
+        );
+    }
+}
+
+#[test]
+fn replay_recreates_large_files() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
+        "node",
+        "#!/bin/sh\nhead -c 9000000 /dev/zero >log; exec splitbrain node echo",
+    );
+    env.assert_prints(
+        &format!("{ECHO} --out run --bin ./node; test -e run/nodes/n0/log || cat run/removed.txt"),
+        "n0/log",
+    );
+    env.assert_prints(
+        "splitbrain replay run --out all; wc -c all/nodes/n0/log",
+        "9000000",
+    );
+    env.assert_prints(&format!("{ECHO} --out run --bin ./node"), "PASS");
+}

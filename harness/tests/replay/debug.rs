@@ -1,0 +1,192 @@
+//! Stack traces in reports, and `splitbrain debug` with the real gdb and pdb.
+//!
+//! In the programs in `faulty/`, a comment marks the line of each fault.
+
+use crate::support::test_env::TestEnv;
+use crate::support::{host, is_nightly};
+
+pub(super) const ECHO: &str =
+    "splitbrain test -w echo --node-count 1 --concurrency 1 --time-limit 2 --seed 1 --out run";
+
+pub(super) fn with_program(file: &str, tools: &[&str]) -> Option<TestEnv> {
+    let env = host::require_exact_replay().then(|| TestEnv::with_tools(tools))??;
+    env.assert_prints(
+        &format!(
+            "cp $ROOT/harness/tests/replay/faulty/{} {file}",
+            file.replace(".cpp", ".c")
+        ),
+        "",
+    );
+    Some(env)
+}
+
+fn place_of(env: &TestEnv, file: &str, fault: &str) -> String {
+    let line = env.stdout(&format!("sed -n '/[/#] {fault}$/=' {file}"));
+    format!(
+        "{file}:{}",
+        line.trim().parse::<u32>().expect("one marked line")
+    )
+}
+
+/// An endless loop takes seconds to detect, so most are left to the nightly run.
+fn assert_names_lines(file: &str, tools: &[&str], more_faults: &[&str]) {
+    let Some(env) = with_program(file, tools) else {
+        return;
+    };
+    for fault in ["crash", "deadlock"]
+        .iter()
+        .chain(more_faults)
+        .chain(is_nightly().then_some(&"loop"))
+    {
+        let state = match *fault {
+            "crash" => "",
+            "loop" => "Running:",
+            _ => "Blocked on a lock",
+        };
+        env.assert_prints(
+            &format!("{ECHO} --timeout 500 --bin {file} -- {fault}"),
+            &format!("FAIL\n{state}...{}", place_of(&env, file, fault)),
+        );
+    }
+}
+
+#[test]
+fn reports_name_lines_in_scripts() {
+    assert_names_lines("faulty.py", &[], &["task", "loop"]);
+    assert_names_lines("faulty.js", &["node"], &[]);
+}
+
+#[test]
+fn reports_name_lines_in_go_and_java() {
+    assert_names_lines("faulty.go", &["go"], &[]);
+    assert_names_lines("Faulty.java", &["javac"], &[]);
+}
+
+#[test]
+fn reports_name_lines_in_native_code() {
+    assert_names_lines("faulty.cpp", &["gdb", "c++"], &[]);
+    assert_names_lines("faulty.rs", &["gdb", "rustc"], &[]);
+}
+
+#[test]
+fn reports_name_the_line_or_what_is_missing() {
+    let Some(env) = with_program("segfault.c", &["gdb"]) else {
+        return;
+    };
+    for (line, expected) in [
+        (
+            "cp $ROOT/harness/tests/replay/faulty/deadlock.py .; {} deadlock.py",
+            "Blocked on a lock\ndeadlock.py:10",
+        ),
+        ("{} segfault.c", "Crashed: segfault.c:7 in main"),
+        ("cc segfault.c; {} ./a.out", "Compile it with -g"),
+        (
+            "cc -g segfault.c; PATH=${PATH%%:*} {} ./a.out",
+            "gdb is not installed",
+        ),
+        (
+            "PATH=${PATH%%:*} splitbrain debug run",
+            "gdb is not installed",
+        ),
+        (
+            "splitbrain grade counter --item cluster --bin ./a.out --out g; cat g/report.html",
+            "segfault.c:7\n<!DOCTYPE\nsegfault.c:7",
+        ),
+    ] {
+        env.assert_prints(&line.replace("{}", &format!("{ECHO} --bin")), expected);
+    }
+}
+
+/// The pause at the prompt is longer than the timeout of the request.
+fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
+    let Some(env) = with_program(file, tools) else {
+        return;
+    };
+    let run = env.run_json(&format!(
+        "{} --timeout 100 --bin {file} -- wrong",
+        ECHO.trim_start_matches("splitbrain ")
+    ));
+    let (place, summary) = (
+        place_of(&env, file, "wrong"),
+        run["summary"].as_str().expect("text"),
+    );
+    let wait = if tools.is_empty() {
+        "p sum(range(20_000_000))"
+    } else {
+        "shell sleep 0.2"
+    };
+    env.write(
+        "input",
+        &format!("tbreak {place}\ncontinue\n{command}\n{wait}\nnext\ncontinue\n"),
+    );
+    env.assert_prints(
+        "splitbrain debug run <input",
+        &format!("Stopped at\nDebugging n0\n{value}\nThe replay ended. FAIL: {summary}"),
+    );
+    env.assert_prints(
+        "echo quit | splitbrain debug run >out 2>&1 && ! grep -e diverged -e FAIL out",
+        "",
+    );
+    env.assert_prints("! grep -ls \"$PWD\" /proc/[0-9]*/maps | grep .", "");
+}
+
+#[test]
+fn gdb_stops_at_the_failing_request() {
+    assert_debugs("faulty.c", &["gdb"], ["print id", "$1 = 3"]);
+}
+
+#[test]
+fn pdb_stops_in_the_handler() {
+    assert_debugs("faulty.py", &[], ["p 'id', body['msg_id']", "('id', 3)"]);
+}
+
+#[test]
+fn other_points_tools_and_mistakes() {
+    let Some(env) = with_program("faulty.py", &[]) else {
+        return;
+    };
+    env.assert_prints(&format!("sed -i '2s/$/; open(\"state\", \"w\").write(\"saved\")/' faulty.py; {ECHO} --bin faulty.py -- crash"), "FAIL");
+    for (line, expected) in [
+        ("printf 'c\\np fault\\n' | {}", "Uncaught KeyError\n'crash'"),
+        ("echo args | {} --op 1", "(Pdb)\n'msg_id': 1"),
+        ("{} --message 2 --with stacks", "Stacks of n0\nfaulty.py:25"),
+        ("echo cat state | SHELL=sh {} --op 1 --with shell", "saved"),
+        ("{} --node n7", "no node `n7`. It has n0."),
+        (
+            "{} --at 99",
+            "after the end of the run, which lasts from 0 to",
+        ),
+        ("{} --op 2", "no op 2\nthe nearest are 1, 3"),
+        ("{} --message 99", "It has messages 0 to"),
+        (
+            "sed -i 's/print(\"handling.*/breakpoint()/' faulty.py; echo 'p body' | {}",
+            "'type': 'init'",
+        ),
+        (
+            "splitbrain replay run --out again",
+            "the failure is still there",
+        ),
+        (
+            "sed -i 's/breakpoint()/body[\"echo\"] = 1/' faulty.py; {} --op 3 --with stacks",
+            "the replay diverged",
+        ),
+    ] {
+        env.assert_prints(&line.replace("{}", "splitbrain debug run"), expected);
+    }
+}
+
+#[test]
+fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
+    let Some(env) = with_program("faulty.go", &["go", "gdb"]) else {
+        return;
+    };
+    env.assert_prints(
+        &format!("{ECHO} --bin faulty.go -- crash; printf 'c\\nbt\\n' | splitbrain debug run"),
+        "Breakpoint 1,\nin main.handle",
+    );
+    env.assert_prints(
+        &format!(r"{ECHO} --nemesis kill --nemesis-interval 0.3 --bin faulty.go -- none
+                   at=$(splitbrain log run --type node | awk '/killed/ {{ print $1 + 0.001; exit }}')
+                   printf 'b main.main\nc\n' | splitbrain debug run --at $at"),
+        "n0 is down at\nBreakpoint 3, main.main");
+}

@@ -1,0 +1,78 @@
+//! `splitbrain log`, packet captures, and the traffic of a stuck node.
+
+use serde_json::Value;
+
+use super::debug::{ECHO, with_program};
+use crate::support::test_env::TestEnv;
+
+#[test]
+fn log_merges_and_filters_events() {
+    let Some(env) = with_program("faulty.py", &[]) else {
+        return;
+    };
+    env.assert_prints(
+        &format!("{ECHO} --bin faulty.py -- wrong"),
+        "splitbrain log run --op 5",
+    );
+    let kinds = |flags: &str| {
+        let text = env.stdout(&format!("splitbrain log run --format json {flags}"));
+        let lines = Vec::from_iter(text.lines().map(|it| it.parse::<Value>().expect("JSON")));
+        assert!(lines.is_sorted_by_key(|it| it["time"].as_u64().expect("a time") / 1000));
+        Vec::from_iter(lines.iter().filter_map(|it| it["event"].as_str())).join(" ")
+    };
+    assert_eq!(kinds("--op 5"), "op send deliver stderr send deliver op");
+    assert_eq!(kinds("--type init,init_ok --node n0"), "deliver send");
+    assert_eq!(kinds("--type init,echo --to 0"), "send deliver");
+    for (flags, expected) in [
+        ("--op 5 --type stderr", "n0 stderr: handling 3"),
+        ("--type ehco", "no line matches\necho_ok"),
+        ("--node n1", "It has n0, c1"),
+        ("--from 99", "after the end"),
+    ] {
+        env.assert_prints(&format!("splitbrain log run {flags}"), expected);
+    }
+    env.assert_prints(
+        "splitbrain blame run",
+        "likely from the start\nsplitbrain debug run\nRan 8 continuations",
+    );
+}
+
+#[test]
+fn server_run_has_named_processes_logs_and_packets() {
+    let Some(env) = TestEnv::with_tools(&["redis-server", "tshark"]) else {
+        return;
+    };
+    for (line, expected) in [
+        (
+            "splitbrain test redis-sentinel --seed 1 --out run; grep -o '[0-9] nodes' run/report.html",
+            "3 nodes",
+        ),
+        (
+            "splitbrain log run --node n1.sentinel",
+            "n1.sentinel sends\nn1.sentinel stdout:\n+switch-master",
+        ),
+        ("splitbrain replay run --pcap run.pcapng", ""),
+        (
+            "tshark -r run.pcapng -N n -Y 'resp && ip.dst_host == n0'",
+            "n0 RESP\nSADD",
+        ),
+    ] {
+        env.assert_prints(line, expected);
+    }
+}
+
+#[test]
+fn stuck_node_gets_a_traffic_summary_and_shrinks() {
+    let Some(env) = with_program("stuck.py", &[]) else {
+        return;
+    };
+    env.assert_prints(
+        "splitbrain test -w echo --bin stuck.py --node-count 2 --time-limit 4 --timeout 100 \
+         --nemesis partition --nemesis-interval 1 --seed 2 --out run",
+        "Messages of n1 since its last success\nthe healthy n0\nping\npong",
+    );
+    env.assert_prints(
+        "splitbrain shrink run --max-runs 20",
+        "to (...1 fault\nUnavailable",
+    );
+}

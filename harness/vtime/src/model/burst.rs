@@ -1,0 +1,83 @@
+//! Decides when the system calls of a thread cost virtual time.
+//!
+//! Ordinary work is free, so that one more `stat` or log line moves nothing. Time must pass only
+//! for a thread that waits for something without blocking.
+
+use std::collections::BTreeSet;
+
+use crate::command::TimeNs;
+
+/// The number of system calls that are free. Starting an interpreter takes a few thousand.
+const FREE_CALLS: u64 = 10_000;
+/// The length of a time slice, in futex calls or in other calls that are not free.
+const SLICE_CALLS: u64 = 200;
+/// The initial cost of a call that is not free. It doubles after every [`FREE_CALLS`] calls.
+const CALL_COST_NS: TimeNs = 200;
+const MAX_DOUBLINGS: u64 = 5;
+/// The number of consecutive lookups of known paths after which a thread is polling for a file.
+const FREE_REPEATS: u32 = 100;
+/// The maximum number of known paths. Adding one more clears the set.
+const MAX_PATHS: usize = 64;
+
+/// The work of a thread since it last blocked while time passed.
+#[derive(Debug, Default)]
+pub(crate) struct Burst {
+    /// The number of system calls.
+    pub(crate) calls: u64,
+    /// The number of futex calls in the current time slice. Another thread may need the lock.
+    pub(crate) futex_calls: u64,
+    /// The CPU time of long computations, in ticks of 10 ms.
+    pub(crate) compute_ticks: u64,
+    charged_calls: u64,
+    paths: BTreeSet<Vec<u8>>,
+    repeats: u32,
+}
+
+impl Burst {
+    /// Returns the cost of the current time slice if it is used up, and starts another.
+    pub(crate) fn end_slice(&mut self) -> Option<TimeNs> {
+        let due = self.calls.saturating_sub(FREE_CALLS + self.charged_calls);
+        let calls = Some(due.max(self.futex_calls)).filter(|it| *it >= SLICE_CALLS)?;
+        let doublings = (self.charged_calls / FREE_CALLS).min(MAX_DOUBLINGS);
+        (self.charged_calls, self.futex_calls) = (self.charged_calls + due, 0);
+        Some((calls * CALL_COST_NS) << doublings)
+    }
+
+    /// Records a lookup of `path`, and returns whether it counts as an empty poll.
+    pub(crate) fn record_lookup(&mut self, path: &[u8]) -> bool {
+        if self.paths.contains(path) {
+            self.repeats = self.repeats.saturating_add(1);
+        } else {
+            if self.paths.len() >= MAX_PATHS {
+                self.paths.clear();
+            }
+            self.paths.insert(path.to_owned());
+            self.repeats = 0;
+        }
+        self.repeats > FREE_REPEATS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_endless_work_costs_time() {
+        let mut burst = Burst {
+            calls: FREE_CALLS,
+            ..Burst::default()
+        };
+        assert_eq!(burst.end_slice(), None);
+        burst.calls += SLICE_CALLS;
+        assert_eq!([burst.end_slice(), burst.end_slice()], [Some(40_000), None]);
+
+        for module in 0..1000_u32 {
+            assert!(!burst.record_lookup(b"lib") && !burst.record_lookup(&module.to_le_bytes()));
+        }
+        assert_eq!(
+            (0..1000).position(|_| burst.record_lookup(b"done")),
+            Some(101)
+        );
+    }
+}

@@ -1,0 +1,155 @@
+"""Starts pdb for `splitbrain debug`. The other side is pdb.rs.
+
+Until the first stop, this loads no module and traces nothing, so the replay stays the same.
+"""
+import _signal, _thread, os, sys
+
+CONSOLE_FD, STOP_SIGNAL = 0x70646200, 57
+FETCH, FREEZE, THAW, WRITE, READ, QUIT = range(6)
+LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<", "maelstrom.py", "sitecustomize.py")
+
+debuggers, breakpoints, callbacks = {}, {}, []
+# The body of the awaited message, whether a stop is still due, and whether the body has been parsed.
+body, is_due, is_parsed = None, False, False
+
+
+def call(request, data=b"\0"):
+    buffer = bytearray(data)
+    return buffer[: os.preadv(CONSOLE_FD, [buffer], request)].decode(errors="replace")
+
+
+def frozen(function):
+    """Makes a function take no virtual time."""
+
+    def wrapper(*args):
+        call(FREEZE)
+        try:
+            return function(*args)
+        finally:
+            call(THAW)
+
+    return wrapper
+
+
+class Terminal:
+    encoding = "utf-8"
+
+    def write(self, text):
+        call(WRITE, text.encode(errors="replace"))
+
+    def readline(self):
+        return call(READ, 1 << 16)
+
+    def flush(self):
+        pass
+
+
+@frozen
+def debugger():
+    """Returns the debugger of this thread. All of them share their breakpoints."""
+    import pdb
+
+    class Debugger(pdb.Pdb):
+        interaction = frozen(pdb.Pdb.interaction)
+
+        def do_quit(self, _):
+            call(QUIT)
+            os._exit(0)
+
+        do_q = do_exit = do_EOF = do_quit
+
+    new = Debugger(stdin=Terminal(), stdout=Terminal(), nosigint=True, readrc=False, skip=[__name__])
+    new.breaks = breakpoints
+    return debuggers.setdefault(_thread.get_ident(), new)
+
+
+def holds_message(value, depth=2):
+    """Runs none of the program's code, such as properties."""
+    if type(value) is not dict:
+        try:
+            value = object.__getattribute__(value, "__dict__")
+        except AttributeError:
+            return False
+    return value == body or depth > 1 and any(holds_message(it, 1) for it in list(value.values())[:20])
+
+
+def watch(frame, event, argument, is_new=False):
+    """Traces a thread until it reaches the handler or a breakpoint."""
+    global is_due, is_parsed
+    file = frame.f_code.co_filename
+    is_own = not any(part in file for part in LIBRARIES)
+    if event == "call":
+        if is_due and is_parsed and is_own:
+            return lambda *args: watch(*args, is_new=True)
+        return watch if is_due or file in breakpoints else None
+    has_message = is_due and (body is None or any(map(holds_message, list(frame.f_locals.values()))))
+    is_parsed |= has_message and file != __file__
+    is_handler = is_due and is_own and (has_message or is_new)
+    if event != "line" or not (is_handler or frame.f_lineno in breakpoints.get(file, ())):
+        return watch
+    is_due &= not is_handler
+    it = debugger()
+    it.set_trace(frame)
+    it.set_step() if is_handler else it.set_continue()
+    return it.trace_dispatch(frame, event, argument)
+
+
+def trace_all_threads():
+    threading, frames = sys.modules.get("threading"), sys._current_frames()
+    for frame in frames.values():
+        while frame:
+            frame.f_trace, frame = watch, frame.f_back
+    if hasattr(threading, "settrace_all_threads"):
+        return threading.settrace_all_threads(watch)
+    if threading:
+        threading.settrace(watch)
+    if len(frames) > 1 and sys.version_info >= (3, 9):
+        from ctypes import PYFUNCTYPE, c_int, c_void_p, py_object, pythonapi as api
+
+        @PYFUNCTYPE(c_int, c_void_p, py_object, c_int, c_void_p)
+        def start(_, frame, event, __):
+            sys.settrace(watch)
+            frame.f_trace = watch(frame, {0: "call", 2: "line"}.get(event), None)
+            return 0
+
+        callbacks.append(start)
+        for function in (api.PyInterpreterState_Get, api.PyInterpreterState_ThreadHead, api.PyThreadState_Next):
+            function.restype = c_void_p
+        thread = api.PyInterpreterState_ThreadHead(c_void_p(api.PyInterpreterState_Get()))
+        while thread:
+            api._PyEval_SetTrace(c_void_p(thread), start, None)
+            thread = api.PyThreadState_Next(c_void_p(thread))
+    sys.settrace(watch)
+
+
+@frozen
+def fetch_request(*_):
+    global body, is_due
+    text = call(FETCH, 1 << 16)
+    if text:
+        import json
+
+        body = json.loads(text) if len(text.encode()) < 1 << 16 else None
+        trace_all_threads()
+        is_due = True
+
+
+def post_mortem(kind, error, traceback):
+    Terminal().write(f"Uncaught {error!r}\n")
+    it = debugger()
+    it.reset()
+    it.interaction(None, traceback)
+    sys.__excepthook__(kind, error, traceback)
+
+
+sys.breakpointhook = lambda *_, **__: debugger().set_trace(sys._getframe(1))
+sys.excepthook = post_mortem
+_signal.signal(STOP_SIGNAL, fetch_request)
+
+sys.path[:] = [it for it in sys.path if it != os.path.dirname(__file__)]
+fetch_request()
+
+# Run the module that this one hides, if there is one. An import would read the clock.
+hidden = sys.modules["_frozen_importlib_external"].PathFinder.find_spec(__name__)
+if hidden and hidden.loader:
+    exec(hidden.loader.get_code(__name__), {"__name__": __name__, "__file__": hidden.origin})

@@ -1,0 +1,90 @@
+//! Private keys and IDs for System V shared memory, semaphores and message queues.
+//!
+//! Every object is created without a key, and a node can name only its own. This isolates the nodes
+//! even where the sandbox cannot create an IPC namespace.
+
+use libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, SYS_msgctl, SYS_semctl, SYS_shmctl};
+
+use super::{Syscall, SyscallAction, fail_with};
+use crate::tracer::World;
+use crate::tracer::state::IpcObject;
+
+/// The maximum number of objects of one node. The host allows 4,096 segments by default.
+const MAX_OBJECTS: usize = 512;
+
+/// Handles `shmget`, `semget` and `msgget`.
+pub(super) fn get(world: &mut World, call: &Syscall) -> SyscallAction {
+    let (control_call, flags) = match call.number {
+        libc::SYS_shmget => (SYS_shmctl, call.int_arg(2)),
+        libc::SYS_semget => (SYS_semctl, call.int_arg(2)),
+        _ => (SYS_msgctl, call.int_arg(1)),
+    };
+    let (node, key) = (world.node_index(call.thread), call.int_arg(0));
+    let objects = &world.nodes[node].ipc_objects;
+    let known = objects
+        .iter()
+        .position(|it| (it.control_call, it.key) == (control_call, Some(key)));
+    match known {
+        _ if key == IPC_PRIVATE => {}
+        Some(_) if !flags & (IPC_CREAT | IPC_EXCL) == 0 => return fail_with(libc::EEXIST),
+        Some(index) => return SyscallAction::Return(index as i64),
+        None if flags & IPC_CREAT == 0 => return fail_with(libc::ENOENT),
+        None => {}
+    }
+    if objects.iter().flat_map(|it| it.key).count() >= MAX_OBJECTS {
+        return fail_with(libc::ENOSPC);
+    }
+    let (index, mut args) = (objects.len(), call.args);
+    args[0] = IPC_PRIVATE as u64;
+    match world.inject(call.thread, call.number, args) {
+        Some(id @ 0..) => {
+            world.nodes[node].ipc_objects.push(IpcObject {
+                control_call,
+                key: Some(key),
+                id,
+            });
+            SyscallAction::Return(index as i64)
+        }
+        error => error.map_or(fail_with(libc::EIO), SyscallAction::Return),
+    }
+}
+
+/// Replaces the ID of an object with the kernel's, or with an invalid one.
+pub(super) fn translate_id(world: &World, call: &mut Syscall) {
+    let control_call = match call.number {
+        libc::SYS_shmat | libc::SYS_shmctl => SYS_shmctl,
+        libc::SYS_semop | libc::SYS_semtimedop | libc::SYS_semctl => SYS_semctl,
+        libc::SYS_msgsnd | libc::SYS_msgrcv | libc::SYS_msgctl => SYS_msgctl,
+        _ => return,
+    };
+    let object = world.nodes[world.node_index(call.thread)]
+        .ipc_objects
+        .get(call.int_arg(0) as usize);
+    call.args[0] = object
+        .filter(|it| it.control_call == control_call)
+        .map_or(-1, |it| it.id)
+        .cast_unsigned();
+}
+
+/// Handles `shmctl`, `semctl` and `msgctl`. Refuses the commands that list the host's objects.
+pub(super) fn control(world: &mut World, call: &Syscall) -> SyscallAction {
+    let (is_semaphore, node) = (call.number == SYS_semctl, world.node_index(call.thread));
+    match call.int_arg(1 + usize::from(is_semaphore)) {
+        libc::IPC_RMID => {
+            let is_named = |it: &&mut IpcObject| {
+                (it.control_call, it.id) == (call.number, call.int_arg(0).into())
+            };
+            world.nodes[node]
+                .ipc_objects
+                .iter_mut()
+                .filter(is_named)
+                .for_each(|it| it.key = None);
+        }
+        libc::IPC_STAT => {}
+        libc::GETPID..=libc::SETALL if is_semaphore => {}
+        // Permissions have no effect, because there is only one user.
+        libc::IPC_SET => return SyscallAction::Return(0),
+        _ => return fail_with(libc::EINVAL),
+    }
+    SyscallAction::PassThrough
+}
