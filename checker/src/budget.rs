@@ -15,6 +15,8 @@ pub struct Budget<'a> {
     pub memory_bytes: usize,
     /// A callback that returns `true` once the time limit is reached. It is polled regularly.
     pub is_timed_out: &'a (dyn Fn() -> bool + Sync),
+    /// A callback that gets a description of the progress of a search. It is called very often.
+    pub on_progress: &'a (dyn Fn(std::fmt::Arguments<'_>) + Sync),
     /// Remaining steps, if there is a limit.
     pub(crate) steps: Option<&'a StepCounter<'a>>,
 }
@@ -67,6 +69,7 @@ impl<'a> Budget<'a> {
         Self {
             memory_bytes,
             is_timed_out,
+            on_progress: &|_| {},
             steps: None,
         }
     }

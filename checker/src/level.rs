@@ -65,7 +65,9 @@ levels! {
     CONSISTENCY {
         #[default]
         Linearizable = "linearizable" {
-            implies: [Sequential, Regular, Eventual, Bounded, AtLeastOnce, Balanced, Unique],
+            implies: [
+                Sequential, Regular, Eventual, Bounded, AtLeastOnce, Balanced, Ordered, Unique
+            ],
             description: "the system behaves like a single copy, and reads return the latest \
                 state",
             definition: "Every operation appears to take effect atomically at some point between \
@@ -251,8 +253,46 @@ levels! {
             definition: "Read committed, plus session order: each transaction must be ordered \
                 after all earlier transactions from the same client.",
         }
+        TxnReadYourWrites = "txn-read-your-writes" {
+            implies: [StrongSessionReadCommitted],
+            description: "a transaction sees the earlier writes of its session",
+            definition: "Strong session read committed, with one more rule: a transaction reads \
+                the writes of its session's earlier transactions, or newer ones (Terry et al., \
+                1994).",
+        }
+        TxnMonotonicReads = "txn-monotonic-reads" {
+            implies: [StrongSessionReadCommitted],
+            description: "a transaction sees the transactions that its session saw before",
+            definition: "Strong session read committed, with one more rule: once a session has \
+                read from a transaction, its later transactions read that one's writes, or newer \
+                ones.",
+        }
+        TxnMonotonicWrites = "txn-monotonic-writes" {
+            implies: [StrongSessionReadCommitted],
+            description: "a transaction that sees a write also sees the writer's earlier \
+                transactions",
+            definition: "Strong session read committed, with one more rule: a transaction that \
+                reads from a session also reads that session's earlier writes, or newer ones.",
+        }
+        TxnWritesFollowReads = "txn-writes-follow-reads" {
+            implies: [StrongSessionReadCommitted],
+            description: "a transaction that sees a write also sees what the writer had seen",
+            definition: "Strong session read committed, with one more rule: a transaction that \
+                reads from a session also sees the transactions from which that session had \
+                read.",
+        }
+        TxnCausal = "txn-causal" {
+            implies: [
+                ReadAtomic, TxnReadYourWrites, TxnMonotonicReads, TxnMonotonicWrites,
+                TxnWritesFollowReads
+            ],
+            description: "no transaction sees an effect without its causes",
+            definition: "A transaction sees every transaction that precedes it through any \
+                chain of reads and sessions, and all agree on the order of writes. Lost updates \
+                and long forks are allowed (Biswas and Enea, 2019).",
+        }
         StrongSessionSnapshotIsolation = "strong-session-snapshot-isolation" {
-            implies: [SnapshotIsolation, StrongSessionReadCommitted],
+            implies: [SnapshotIsolation, TxnCausal],
             description: "snapshot isolation, respecting the order within each session",
             definition: "Snapshot isolation, plus session order: a transaction's snapshot \
                 includes all earlier transactions from the same client (Daudjee and Salem, 2006).",
@@ -320,6 +360,14 @@ levels! {
                 overdraw an account. Snapshot isolation guarantees this, and read committed does \
                 not. This is Jepsen's bank checker.",
         }
+        Ordered = "ordered" {
+            adjective: "a consistent log",
+            implies: [],
+            description: "every message has one offset, and polls return messages in order",
+            definition: "Each acknowledged message has exactly one offset, and is eventually \
+                polled. A consumer neither skips messages nor goes back. This is the part of \
+                Jepsen's Kafka checker that concerns a single log.",
+        }
         Unique = "unique" {
             adjective: "free of duplicates",
             implies: [],
@@ -355,6 +403,16 @@ impl Level {
     pub fn is_isolation(self) -> bool {
         Self::ISOLATION.contains(&self)
     }
+
+    /// The consistency levels that stand for an isolation level when applied to transactions.
+    pub(crate) const FOR_TRANSACTIONS: [(Self, Self); 6] = [
+        (Self::Linearizable, Self::StrictSerializable),
+        (Self::Causal, Self::TxnCausal),
+        (Self::ReadYourWrites, Self::TxnReadYourWrites),
+        (Self::MonotonicReads, Self::TxnMonotonicReads),
+        (Self::MonotonicWrites, Self::TxnMonotonicWrites),
+        (Self::WritesFollowReads, Self::TxnWritesFollowReads),
+    ];
 
     /// Returns the name used in reports, such as `read-your-writes`.
     #[must_use]

@@ -24,6 +24,9 @@ use crate::report::Report;
 
 /// The budget that one request costs. It takes about as long as this many steps of a search.
 const STEPS_PER_REQUEST: u64 = 1_000;
+/// The number of requests that are sent without waiting for a response.
+const MAX_BATCH: usize = 32;
+
 /// The length at which a request or response is cut off in an error message.
 const MAX_QUOTED_CHARS: usize = 200;
 
@@ -36,6 +39,10 @@ pub trait ModelChannel: Send {
     /// Returns a description, phrased to follow "the model", if the program exits or does not
     /// respond.
     fn request(&mut self, line: &str) -> Result<String, String>;
+
+    /// Announces the line of a future request. Announced lines are requested next, in the same
+    /// order, so they can be sent at once.
+    fn announce(&mut self, _line: &str) {}
 }
 
 /// A state, as canonical JSON.
@@ -54,6 +61,8 @@ struct Connection {
     transitions: FxHashMap<(State, Arc<str>), Vec<State>>,
     /// The approximate size of `transitions`.
     bytes: usize,
+    /// The number of announced requests that have not been made yet.
+    announced: usize,
 }
 
 /// The response to `init`.
@@ -111,6 +120,7 @@ impl ProgramModel {
                 channel,
                 transitions: FxHashMap::default(),
                 bytes: 0,
+                announced: 0,
             }),
             error: OnceLock::new(),
         })
@@ -170,6 +180,12 @@ pub(crate) struct ProgramOp {
     role: Role,
 }
 
+impl ProgramOp {
+    fn request(&self, state: &State) -> String {
+        format!(r#"{{"type":"step","state":{state},{}}}"#, self.fields)
+    }
+}
+
 /// The use of a model by one check.
 pub(crate) struct Session<'a> {
     model: &'a ProgramModel,
@@ -189,8 +205,13 @@ impl<'a> Session<'a> {
         }
     }
 
-    fn try_step(&self, state: &State, op: &ProgramOp) -> Option<Vec<State>> {
-        let (mut connection, key) = (self.model.lock(), (state.clone(), op.fields.clone()));
+    fn try_step(
+        &self,
+        connection: &mut Connection,
+        state: &State,
+        op: &ProgramOp,
+    ) -> Option<Vec<State>> {
+        let key = (state.clone(), op.fields.clone());
         if let Some(known) = connection.transitions.get(&key) {
             return Some(known.clone());
         }
@@ -199,9 +220,11 @@ impl<'a> Session<'a> {
         }
         if let Some(resource) = self.budget.spend(STEPS_PER_REQUEST, connection.bytes) {
             self.exhausted.get_or_init(|| resource);
-            return None;
+            // The response to an announced request must still be read.
+            (connection.announced > 0).then_some(())?;
         }
-        let request = format!(r#"{{"type":"step","state":{state},{}}}"#, op.fields);
+        connection.announced = connection.announced.saturating_sub(1);
+        let request = op.request(state);
         let response = exchange(&mut *connection.channel, &request, r#"{"states": [1]}"#);
         let next = response.and_then(|Successors { states }| {
             let next: Vec<State> = states.iter().map(|it| canonical_json(it).into()).collect();
@@ -230,9 +253,30 @@ impl Model for Session<'_> {
     }
 
     fn step(&self, state: &State, op: &ProgramOp) -> Vec<State> {
-        let next = self.try_step(state, op);
+        let next = self.try_step(&mut self.model.lock(), state, op);
         self.is_stopped.fetch_or(next.is_none(), Relaxed);
         next.unwrap_or_default()
+    }
+
+    fn prefetch(&self, state: &State, ops: &mut dyn Iterator<Item = &ProgramOp>) {
+        let (mut connection, mut batch) = (self.model.lock(), Vec::new());
+        for op in ops
+            .take(MAX_BATCH)
+            .filter(|_| self.exhausted.get().is_none() && self.model.error.get().is_none())
+        {
+            if !connection
+                .transitions
+                .contains_key(&(state.clone(), op.fields.clone()))
+                && batch.iter().all(|it: &&ProgramOp| it.fields != op.fields)
+            {
+                connection.channel.announce(&op.request(state));
+                batch.push(op);
+            }
+        }
+        connection.announced = batch.len();
+        batch
+            .into_iter()
+            .for_each(|op| _ = self.try_step(&mut connection, state, op));
     }
 
     fn role(&self, op: &ProgramOp) -> Role {

@@ -72,6 +72,9 @@ fn detect_object(history: &History) -> Option<ModelKind> {
         ["add", "read"] => ModelKind::Counter,
         ["read", "transfer"] => ModelKind::Bank,
         ["acquire", "release"] => ModelKind::Mutex,
+        ref all if all.contains(&"poll") && (all.contains(&"send") || all.contains(&"txn")) => {
+            ModelKind::Kafka
+        }
         ["generate"] => ModelKind::UniqueIds,
         _ => return None,
     })

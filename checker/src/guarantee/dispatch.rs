@@ -12,7 +12,7 @@ use crate::linearizability::states::format_states;
 use crate::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
     LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets, bank,
-    parse_changed_flag, unique_ids,
+    kafka, parse_changed_flag, unique_ids,
 };
 use crate::report::{Report, UnsupportedOp, Verdict};
 use crate::txn;
@@ -43,7 +43,7 @@ impl ModelKind {
             Self::CountingSemaphore => {
                 visitor.visit_object(CountingSemaphores::new(settings.permits))
             }
-            Self::ListAppend | Self::RwRegister | Self::Bank | Self::UniqueIds => {
+            Self::ListAppend | Self::RwRegister | Self::Bank | Self::Kafka | Self::UniqueIds => {
                 visitor.visit_whole_history(self, settings)
             }
         }
@@ -163,6 +163,7 @@ impl ModelVisitor for LinearizabilityCheck<'_> {
     fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> Self::Output {
         let level = model.default_level();
         let report = match model {
+            ModelKind::Kafka => kafka::jepsen::check(self.0),
             ModelKind::Bank => check_each_key(self.0, |part| bank::check(part, settings)),
             ModelKind::UniqueIds => check_each_key(self.0, unique_ids::check),
             _ => txn::check((model, level), settings, self.0, self.1),

@@ -30,12 +30,14 @@ use crate::txn;
 /// convergence.
 const MAX_CONVERGENCE_STEPS: u64 = 10_000_000;
 
-/// The levels that transactional models support. For them, `Linearizable` means strict
-/// serializable.
-const TRANSACTION_LEVELS: [Level; Level::ISOLATION.len() + 1] = {
-    let (mut all, mut at) = ([Level::Linearizable; Level::ISOLATION.len() + 1], 0);
-    while at < Level::ISOLATION.len() {
-        all[at] = Level::ISOLATION[at];
+/// The levels that transactional models support.
+const TRANSACTION_LEVELS: [Level; Level::ISOLATION.len() + Level::FOR_TRANSACTIONS.len()] = {
+    let (mut all, mut at) = ([Level::Linearizable; _], 0);
+    while at < all.len() {
+        all[at] = match at.checked_sub(Level::ISOLATION.len()) {
+            None => Level::ISOLATION[at],
+            Some(rest) => Level::FOR_TRANSACTIONS[rest].0,
+        };
         at += 1;
     }
     all
@@ -83,6 +85,7 @@ impl Guarantee {
             model if model.is_transactional() => &TRANSACTION_LEVELS,
             ModelKind::Counter => &[Level::Linearizable, Level::Bounded, Level::Eventual],
             ModelKind::Queue | ModelKind::FifoQueue => &[Level::Linearizable, Level::AtLeastOnce],
+            ModelKind::Kafka => &[Level::Ordered],
             ModelKind::Bank => &[Level::Balanced],
             ModelKind::UniqueIds => &[Level::Unique],
             ModelKind::GSet
@@ -149,16 +152,26 @@ impl Guarantee {
                     ..Report::default()
                 }
             }
-            (model, level) if model.is_transactional() && level.is_isolation() => {
-                txn::check((model, level), settings, history, budget)?
+            (model, level) if model.is_transactional() => {
+                let alias = Level::FOR_TRANSACTIONS.iter().find(|it| it.0 == level);
+                return txn::check(
+                    (model, alias.map_or(level, |it| it.1)),
+                    settings,
+                    history,
+                    budget,
+                );
             }
             (model, Level::Linearizable) => return model.check(settings, history, budget),
-            (model @ (ModelKind::Bank | ModelKind::UniqueIds), _) => {
+            (model @ (ModelKind::Bank | ModelKind::Kafka | ModelKind::UniqueIds), _) => {
                 model.check(settings, history, budget)?
             }
-            (_, Level::Bounded) => check_each_key(history, counter::bounds::check)?,
+            (_, Level::Bounded) => {
+                counter::with_adds(check_each_key(history, counter::bounds::check)?, history)
+            }
             (_, Level::AtLeastOnce) => check_each_key(history, container::at_least_once::check)?,
-            (ModelKind::Counter, _) => check_each_key(history, counter::eventual::check)?,
+            (ModelKind::Counter, _) => {
+                counter::with_adds(check_each_key(history, counter::eventual::check)?, history)
+            }
             (ModelKind::GSet, _) if settings.is_complete && !has_final_reads() => {
                 check_each_key(history, grow_set::eventual::check_stability)?
             }

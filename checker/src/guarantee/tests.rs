@@ -87,3 +87,28 @@ proptest! {
         }
     }
 }
+
+/// The search cannot finish the first key.
+#[test]
+fn hard_key_does_not_delay_a_violation() {
+    let event = |process: u32, kind: &str, key: u32, rest: &str| {
+        format!("{{:process {process} :type :{kind} :key {key} {rest}}}\n")
+    };
+    let pushes = (2..40).map(|it| event(it, "invoke", 0, &format!(":f :push_back :value {it}")));
+    let pops = [0, 0, 1]
+        .into_iter()
+        .flat_map(|key| ["invoke", "ok"].map(|kind| event(0, kind, key, ":f :pop_back :value 2")));
+    let (history, _) = crate::history::read_edn(String::from_iter(pushes.chain(pops)).as_bytes());
+    let report = ModelKind::Deque
+        .check(&Settings::default(), &history, &Budget::DEFAULT)
+        .expect("supported");
+    assert_eq!(
+        (
+            report.violations.len(),
+            report.undecided.len(),
+            report.notes.len()
+        ),
+        (1, 0, 1),
+        "{report}"
+    );
+}

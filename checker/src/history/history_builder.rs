@@ -184,6 +184,10 @@ impl HistoryBuilder {
             op.ret = self.position;
             op.response = event.value;
             self.history.pending.record(false);
+        } else if self.history.values.list_items(event.value).is_some() {
+            self.history
+                .partial_results
+                .insert((process, op.argument), event.value);
         }
         if event.origin.is_final
             || event.origin.is_unavailable

@@ -130,8 +130,13 @@ impl ValueTable {
             Decoded::Response(range) => micro_ops.extend(self.micro_ops.get(range)),
             _ => {
                 for triple in self.collection_items(value)? {
-                    let [function, key, value] = self.list_items(*triple)?.try_into().ok()?;
+                    let (function, key, value) = match *self.list_items(*triple)? {
+                        [function, key] => (function, key, None),
+                        [function, key, value] => (function, key, Some(value)),
+                        _ => return None,
+                    };
                     let function = MicroFunction::from_json(self.json_text(function)?)?;
+                    let value = value.or((function == MicroFunction::Read).then_some(Val::NULL))?;
                     micro_ops.push(MicroOp {
                         function,
                         key,

@@ -24,6 +24,7 @@ mod keys;
 mod list_arena;
 mod live;
 mod micro_op;
+mod numbering;
 mod op_error;
 mod operation;
 mod origin;
@@ -31,6 +32,8 @@ mod surrogates;
 mod time_order;
 mod timed_op;
 mod value;
+
+use rustc_hash::FxHashMap;
 
 pub use canonical::{canonical_json, json_integer};
 pub use event_kind::EventKind;
@@ -45,6 +48,7 @@ pub use history_builder::{Event, EventError, HistoryBuilder};
 pub(crate) use intern::Interner;
 pub(crate) use keys::{KeyGroups, KeyIndex};
 pub(crate) use micro_op::{MicroFunction, MicroOp};
+pub use numbering::Numbering;
 pub use op_error::{EndReason, ErrorCause, OpError};
 pub use operation::{Completion, HistoryLine, Invocation, Operation};
 pub use origin::Origin;
@@ -72,6 +76,10 @@ pub struct History {
     pub processes: Vec<Val>,
     /// The intervals in which faults were active.
     pub faults: FaultIntervals,
+    /// The `index` fields of the events.
+    pub numbering: Numbering,
+    /// The lists that `info` completions returned, by process and argument.
+    pub(crate) partial_results: FxHashMap<(u32, Val), Val>,
     /// For each operation, the node that it was sent to and whether it is a final read. Trailing
     /// entries that have the default value may be omitted, so this can be shorter than `ops`.
     pub(crate) origins: Vec<Origin>,
@@ -160,6 +168,8 @@ impl History {
             functions: self.functions.clone(),
             processes: self.processes.clone(),
             faults: self.faults.clone(),
+            numbering: self.numbering.clone(),
+            partial_results: self.partial_results.clone(),
             has_untimed_events: self.has_untimed_events,
             has_only_completions: self.has_only_completions,
             ..Self::default()

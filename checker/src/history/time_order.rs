@@ -57,9 +57,13 @@ impl History {
             events.extend((op.ret_line > 0).then_some((op.ret_ns, true, index, true)));
         }
         events.sort_unstable();
+        let numbers = std::mem::take(&mut self.numbering);
         let mut order = Vec::with_capacity(self.ops.len());
         for (position, (.., index, is_completion)) in (0..).zip(&events) {
             let op = &mut self.ops[*index];
+            if let Some(number) = numbers.get(if *is_completion { op.ret } else { op.call }) {
+                self.numbering.push(position, number);
+            }
             if *is_completion {
                 op.ret = if op.is_indeterminate() {
                     NEVER

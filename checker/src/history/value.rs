@@ -23,10 +23,21 @@ pub(super) const TOO_DEEP: &str = "recursion limit exceeded";
 const MAX_DISPLAY_CHARS: usize = 60;
 /// The number of steps of a transaction that are displayed.
 const MAX_DISPLAY_MICRO_OPS: usize = 16;
+/// The number of steps up to which a transaction is always displayed in full.
+const SHORT_MICRO_OPS: usize = 5;
+/// The number of elements that are displayed on each side of the relevant one.
+const CONTEXT_ITEMS: usize = 3;
 /// The number of leading characters kept when a value is truncated.
 const HEAD_CHARS: usize = 24;
 /// The number of trailing characters kept when a value is truncated.
 const TAIL_CHARS: usize = 8;
+
+/// Joins `parts`, with `...` in place of each run of missing ones.
+fn join_with_gaps(parts: impl Iterator<Item = Option<String>>, separator: &str) -> String {
+    let mut parts = Vec::from_iter(parts);
+    parts.dedup_by(|one, other| one.is_none() && other.is_none());
+    Vec::from_iter(parts.iter().map(|it| it.as_deref().unwrap_or("..."))).join(separator)
+}
 
 /// A table of interned values. Integers of up to 63 bits are stored inline and need no entry.
 #[derive(Debug, Clone)]
@@ -200,20 +211,44 @@ impl ValueTable {
         }
     }
 
+    /// Like [`Self::display`], but a long list keeps the elements around the index `at`.
+    pub(crate) fn display_near(&self, value: Val, at: usize) -> String {
+        let Some(items) = self
+            .list_items(value)
+            .filter(|_| self.to_json(value).len() > MAX_DISPLAY_CHARS)
+        else {
+            return self.display(value);
+        };
+        let at = at.min(items.len());
+        let parts = (0..items.len())
+            .map(|it| (it.abs_diff(at) <= CONTEXT_ITEMS).then(|| self.display(items[it])));
+        format!("[{}] ({} values)", join_with_gaps(parts, ","), items.len())
+    }
+
     /// Formats the argument or result of an operation for reports. Unlike [`Self::display`], this
-    /// shows every step of a transaction, as in `[r 1 [3], append 1 4]`.
+    /// shows the steps of a transaction, as in `[r 1 [3], append 1 4]`. A long one keeps only the
+    /// steps on `keys`, if it has any.
     #[must_use]
-    pub fn display_payload(&self, value: Val) -> String {
+    pub fn display_payload(&self, value: Val, keys: &[Val]) -> String {
         let mut micro_ops = Vec::new();
         if self.read_micro_ops(value, &mut micro_ops).is_none() || micro_ops.is_empty() {
             return self.display(value);
         }
-        let steps = micro_ops.iter().take(MAX_DISPLAY_MICRO_OPS).map(|op| {
-            let [key, value] = [op.key, op.value].map(|part| self.display(part));
-            format!("{} {key} {value}", op.function.as_str())
+        let is_filtered =
+            micro_ops.len() > SHORT_MICRO_OPS && micro_ops.iter().any(|op| keys.contains(&op.key));
+        let mut quota = 0..MAX_DISPLAY_MICRO_OPS;
+        let steps = micro_ops.iter().map(|op| {
+            let is_shown = (!is_filtered || keys.contains(&op.key)) && quota.next().is_some();
+            is_shown.then(|| {
+                format!(
+                    "{} {} {}",
+                    op.function.as_str(),
+                    self.display(op.key),
+                    self.display_near(op.value, usize::MAX)
+                )
+            })
         });
-        let more = (micro_ops.len() > MAX_DISPLAY_MICRO_OPS).then(|| "...".to_owned());
-        format!("[{}]", steps.chain(more).collect::<Vec<_>>().join(", "))
+        format!("[{}]", join_with_gaps(steps, ", "))
     }
 
     /// Formats `value` as JSON, without truncation.

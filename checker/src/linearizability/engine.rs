@@ -11,7 +11,8 @@ use super::minimize::minimize;
 use super::object::{Object, ObjectOp};
 use super::subhistory::Subhistory;
 use super::window;
-use crate::budget::Budget;
+use crate::budget::{Budget, Exhausted};
+use crate::formatting::pluralize;
 use crate::history::{History, Val};
 use crate::linearizability::by_key::{OpsByKey, parse_parts};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
@@ -24,12 +25,18 @@ const MAX_EXPLAIN_STEPS: u64 = 50_000_000;
 /// get a useful witness.
 const MIN_EXPLAIN_STEPS: u64 = MAX_EXPLAIN_STEPS / 10;
 
+/// The step limit of each object in the first round: a fixed part, and one for each operation.
+const FIRST_STEPS: [u64; 2] = [1_000_000, 2_000];
+
+/// The factor by which the step limit grows in each round.
+const GROWTH: u64 = 16;
+
 /// Checks that every object in a history is linearizable. Objects are checked in parallel. If
 /// `with_linearizations` is set, the report includes a linearization of each valid object.
 ///
-/// Uses the object's fast path if one applies, and a search bounded by `budget` otherwise. An
-/// object that exhausts its budget is reported as undecided, without affecting the verdicts of the
-/// others.
+/// Uses the object's fast path if one applies, and a search bounded by `budget` otherwise. The
+/// searches take turns with growing step limits, so that a hard object cannot starve the others.
+/// The check ends after the first round that finds a violation.
 ///
 /// # Errors
 ///
@@ -44,7 +51,7 @@ pub fn check_linearizability<O: Object>(
     let keys = by_key.groups();
     // Split the steps evenly, so that thread scheduling cannot change which objects are decided.
     let steps_per_key = budget.remaining_steps() / (keys.len() as u64).max(1);
-    let check_key = |key: usize| {
+    let check_key = |key: usize, factor: u64| {
         let parts = Arc::new(parse_parts(object, history, keys[key])?.all);
         let steps_per_part = steps_per_key / (parts.len() as u64).max(1);
         // Split the memory among the searches that can run concurrently.
@@ -56,7 +63,11 @@ pub fn check_linearizability<O: Object>(
         let check_part = |at: usize| {
             let part = &parts[at];
             let run = |budget: &Budget<'_>| decide(object, part, budget, with_linearizations);
-            let (method, decision) = budget.with_step_limit(steps_per_part, run);
+            let steps =
+                (FIRST_STEPS[0] + FIRST_STEPS[1] * part.ops.len() as u64).saturating_mul(factor);
+            let (method, decision) = budget.with_step_limit(steps.min(steps_per_part), run);
+            let wants_more = steps < steps_per_part
+                && matches!(decision, Decision::Undecided(it) if it.exhausted == Exhausted::Steps);
             let outcome = match decision {
                 Decision::Linearizable(order) => {
                     let numbers = order.iter().map(|op| part.op_indices[*op as usize]);
@@ -77,6 +88,7 @@ pub fn check_linearizability<O: Object>(
             };
             PartResult {
                 method,
+                wants_more,
                 checked_ops: part.ops.len(),
                 coverage: Coverage::from_ops(object.model(), &part.ops),
                 outcome,
@@ -84,13 +96,42 @@ pub fn check_linearizability<O: Object>(
         };
         Ok(par_map(parts.len(), &check_part))
     };
-    let results = par_map(keys.len(), &check_key);
+    let results = check_in_rounds(keys.len(), &check_key);
     let report = Report {
         noun: object.type_name(),
         coverage: Coverage::from_history(history),
         ..Report::default()
     };
     report.with_results(results, budget)
+}
+
+type KeyResult<'a> = Result<Vec<PartResult<'a>>, UnsupportedOp>;
+
+/// Calls `check_key` with each key and a factor for its step limit, until no key wants more.
+fn check_in_rounds<'a>(
+    count: usize,
+    check_key: &(dyn Fn(usize, u64) -> KeyResult<'a> + Sync),
+) -> Vec<KeyResult<'a>> {
+    let mut results = Vec::from_iter((0..count).map(|_| Ok(Vec::new())));
+    let (mut open, mut factor) = (Vec::from_iter(0..count), 1);
+    while !open.is_empty() {
+        factor = if open.len() == 1 { u64::MAX } else { factor };
+        for (key, result) in open
+            .iter()
+            .zip(par_map(open.len(), &|at| check_key(open[at], factor)))
+        {
+            results[*key] = result;
+        }
+        let is_over = results.iter().any(Result::is_err)
+            || results
+                .iter()
+                .flatten()
+                .flatten()
+                .any(|it| matches!(it.outcome, PartOutcome::NotLinearizable(_)));
+        open.retain(|key| !is_over && results[*key].iter().flatten().any(|it| it.wants_more));
+        factor = factor.saturating_mul(GROWTH);
+    }
+    results
 }
 
 /// Calls `f` on each index in `0..count` in parallel. Takes a trait object, so that the rayon code
@@ -103,6 +144,8 @@ fn par_map<T: Send>(count: usize, f: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
 /// decided it.
 struct PartResult<'a> {
     method: &'static str,
+    /// Whether the search stopped only because its round was over.
+    wants_more: bool,
     checked_ops: usize,
     coverage: Coverage,
     outcome: PartOutcome<'a>,
@@ -123,10 +166,22 @@ impl Report {
     /// Adds the results of all keys to the report, and explains their violations.
     fn with_results(
         mut self,
-        results: Vec<Result<Vec<PartResult<'_>>, UnsupportedOp>>,
+        results: Vec<KeyResult<'_>>,
         budget: &Budget<'_>,
     ) -> Result<Self, UnsupportedOp> {
         let (mut errors, mut violations) = (Vec::new(), Vec::new());
+        let skipped = results
+            .iter()
+            .flatten()
+            .flatten()
+            .filter(|it| it.wants_more)
+            .count();
+        self.notes.extend((skipped > 0).then(|| {
+            format!(
+                "The search stopped early for {}.",
+                pluralize(skipped, "other object")
+            )
+        }));
         for results in results {
             match results {
                 Ok(results) => {
@@ -157,6 +212,7 @@ impl Report {
         match result.outcome {
             PartOutcome::Linearizable(order) => self.linearizations.extend(order),
             PartOutcome::NotLinearizable(explain) => return Some(explain),
+            PartOutcome::Undecided(_) if result.wants_more => {}
             PartOutcome::Undecided(undecided) => self.undecided.push(undecided),
         }
         None

@@ -22,6 +22,9 @@ use crate::linearizability::model::{Model, Role};
 /// Maximum window size for removing operations one by one. Larger windows take too long to search.
 const MAX_OPS: usize = 60;
 
+/// The step limit for [`minimize_custom`]. A step of a custom model can be slow.
+const MAX_CUSTOM_STEPS: u64 = 2_000_000;
+
 /// A window over the states and operations of the object type `O`.
 pub(super) type ObjectWindow<O> = Window<ObjectState<O>, ObjectOp<O>>;
 
@@ -33,6 +36,13 @@ pub(super) fn minimize<O: Object>(
     stuck: u32,
     budget: &Budget<'_>,
 ) -> ObjectWindow<O> {
+    if object.is_custom()
+        && let Some(small) = budget.with_step_limit(MAX_CUSTOM_STEPS, |it| {
+            minimize_custom(object, window, stuck, it)
+        })
+    {
+        return small;
+    }
     let fails = |window: &ObjectWindow<O>| {
         budget.run_trial(|budget| is_non_linearizable(object.model(), window, budget))
     };
@@ -77,6 +87,51 @@ pub(super) fn minimize<O: Object>(
         fails(&with_removed)
     });
     only(&kept)
+}
+
+/// Removes operations outright, because a search with many indeterminate ones is too slow. The
+/// rest must fail in the same way: only because of `stuck`, and only because of its timing if that
+/// was so before. Returns `None` if the removed operations turn out to explain the result.
+fn minimize_custom<O: Object>(
+    object: &O,
+    window: &ObjectWindow<O>,
+    stuck: u32,
+    budget: &Budget<'_>,
+) -> Option<ObjectWindow<O>> {
+    let only =
+        |kept: &[u32]| window.filter(|at| kept.binary_search(&window.op_indices[at]).is_ok());
+    let decide = |window: &ObjectWindow<O>| {
+        budget.run_trial(|it| window.is_linearizable(object.model(), it))
+    };
+    let symptoms = |kept: &[u32]| {
+        let (mut rest, at) = (only(kept), kept.binary_search(&stuck).ok()?);
+        decide(&rest).filter(|it| !it)?;
+        rest.timed_ops[at].call = 0;
+        Some([decide(&rest)?, decide(&rest.filter(|it| it != at))?])
+    };
+    // Keep only the indeterminate operations that the others need.
+    let is_needed = |kept: &[u32], at: usize| {
+        !window.timed_ops[at].is_indeterminate()
+            || kept.binary_search(&window.op_indices[at]).is_ok()
+    };
+    let optional = window.filter(|at| !is_needed(&[], at)).op_indices;
+    let optional = delta_debug(optional, budget, |kept| {
+        decide(&window.filter(|at| is_needed(kept, at) && window.op_indices[at] != stuck))
+            == Some(true)
+    });
+    let start = window.filter(|at| is_needed(&optional, at)).op_indices;
+    let expected = Some(symptoms(&start)?);
+    let kept = delta_debug(start, budget, |kept| symptoms(kept) == expected);
+    let mut relaxed = window.filter(|_| true);
+    for (_, timed) in window
+        .op_indices
+        .iter()
+        .zip(&mut relaxed.timed_ops)
+        .filter(|it| !kept.contains(it.0))
+    {
+        timed.ret = NEVER;
+    }
+    (decide(&relaxed) != Some(true)).then(|| only(&kept))
 }
 
 /// Removes reads, and whole groups of operations on one value, for as long as `fails` holds. Keeps

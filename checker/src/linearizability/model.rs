@@ -48,6 +48,10 @@ pub trait Model {
     /// there.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Self::Next;
 
+    /// Announces steps that are about to be taken, so that a remote model can batch them.
+    #[doc(hidden)]
+    fn prefetch(&self, _state: &Self::State, _ops: &mut dyn Iterator<Item = &Self::Op>) {}
+
     /// Classifies an operation. The default, `Update`, is always correct. The other roles let the
     /// search prune more.
     fn role(&self, op: &Self::Op) -> Role {

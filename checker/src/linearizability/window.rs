@@ -39,6 +39,29 @@ pub(super) struct Window<S, O> {
 }
 
 impl<S: Clone, O: Clone> Window<S, O> {
+    /// Returns whether the window is linearizable from some start state, or `None` if the budget
+    /// runs out.
+    pub(super) fn is_linearizable<M: Model<State = S, Op = O>>(
+        &self,
+        model: &M,
+        budget: &Budget<'_>,
+    ) -> Option<bool> {
+        let result = match &self.start_states[..] {
+            [] => search(model, &self.timed_ops, budget, false),
+            starts => search(
+                &MultiStartModel { model, starts },
+                &self.timed_ops,
+                budget,
+                false,
+            ),
+        };
+        match result {
+            SearchResult::Linearizable(_) => Some(true),
+            SearchResult::NotLinearizable { .. } => Some(false),
+            SearchResult::Undecided(_) => None,
+        }
+    }
+
     /// Returns a copy with only the operations whose index in the window satisfies `is_kept`.
     pub(super) fn filter(&self, is_kept: impl Fn(usize) -> bool) -> Self {
         let kept: Vec<usize> = (0..self.op_indices.len())
@@ -145,18 +168,10 @@ fn extract_range<M: Model>(
 /// if it is linearizable or the budget runs out.
 pub(super) fn is_non_linearizable<M: Model>(
     model: &M,
-    Window {
-        timed_ops: witness,
-        start_states: starts,
-        ..
-    }: &Window<M::State, M::Op>,
+    window: &Window<M::State, M::Op>,
     budget: &Budget<'_>,
 ) -> bool {
-    let result = match &starts[..] {
-        [] => search(model, witness, budget, false),
-        starts => search(&MultiStartModel { model, starts }, witness, budget, false),
-    };
-    matches!(result, SearchResult::NotLinearizable { .. })
+    window.is_linearizable(model, budget) == Some(false)
 }
 
 /// Returns a superset of the states that `ops` can produce, or `None` if there are too many.

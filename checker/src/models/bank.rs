@@ -149,16 +149,24 @@ struct Bank<'a> {
 }
 
 impl Bank<'_> {
-    /// Returns the first read with the most common total.
+    /// Returns the first read with a trustworthy total: one that no transfer can have changed,
+    /// or else the first that was seen twice. After a lost update, most totals are wrong.
     fn typical_read(&self) -> Option<&(u32, Balances)> {
         let mut counts = BTreeMap::<i128, usize>::new();
         for (_, balances) in &self.reads {
             *counts.entry(total(balances)).or_default() += 1;
         }
-        self.reads
-            .iter()
-            .rev()
-            .max_by_key(|(_, balances)| counts[&total(balances)])
+        let is_untouched = |op: u32| {
+            self.transfers
+                .first()
+                .is_some_and(|it| self.history.ops[op as usize].ret < it.op.call)
+        };
+        let mut reads = self.reads.iter();
+        reads
+            .find(|(op, balances)| {
+                counts[&total(balances)] > 1 || is_untouched(*op) && total(balances) != 0
+            })
+            .or(self.reads.first())
     }
 
     fn violation(&self, kind: AnomalyKind, ops: &[u32], problem: &str) -> Anomaly<u32> {

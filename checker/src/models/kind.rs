@@ -68,6 +68,8 @@ pub enum ModelKind {
     RwRegister,
     /// Accounts with transfers, and reads of all balances.
     Bank,
+    /// Logs with sends and polls, as in Jepsen's Kafka workload.
+    Kafka,
     /// A generator of unique IDs.
     UniqueIds,
 }
@@ -141,6 +143,7 @@ impl ModelKind {
     pub fn default_level(self) -> Level {
         match self {
             Self::ListAppend | Self::RwRegister => Level::StrictSerializable,
+            Self::Kafka => Level::Ordered,
             Self::Bank => Level::Balanced,
             Self::UniqueIds => Level::Unique,
             _ => Level::Linearizable,
@@ -179,6 +182,7 @@ impl ModelKind {
             Self::CountingSemaphore => "A semaphore that any process can release",
             Self::ListAppend => "Transactions that append to lists and read them",
             Self::RwRegister => "Transactions that write and read registers",
+            Self::Kafka => "Logs with sends and polls, as in Jepsen's Kafka workload",
             Self::Bank => "Accounts with transfers, and reads of all balances",
             Self::UniqueIds => "A generator that never returns the same ID twice",
         }

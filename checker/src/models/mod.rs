@@ -1,7 +1,7 @@
 //! The built-in data types. [`ModelKind`] selects one by name.
 //!
 //! The data types are `register`, `counter`, `grow_set`, `set`, `container`, `lock`, `log`,
-//! `versioned`, `string`, `bank` and `unique_ids`. Most have a folder with these modules:
+//! `versioned`, `string`, `bank`, `kafka` and `unique_ids`. Most have these modules:
 //!
 //! - `spec`: the sequential specification, a [`Model`](crate::Model) such as [`Register`].
 //! - `object`: an [`Object`] such as [`Registers`], which parses recorded operations and explains
@@ -13,6 +13,7 @@ pub(crate) mod bank;
 pub(crate) mod container;
 pub(crate) mod counter;
 pub(crate) mod grow_set;
+pub mod kafka;
 mod kind;
 mod lock;
 mod log;

@@ -38,6 +38,9 @@ pub struct Anomaly<Id = u64> {
     /// they depend on. Present if the history was checked against a model.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witness: Vec<Id>,
+    /// The keys that the explanation is about, if the operations are transactions.
+    #[serde(skip)]
+    pub txn_keys: Vec<Val>,
     /// The ids of the messages involved.
     pub messages: Vec<u64>,
     /// The nodes involved.
@@ -137,6 +140,7 @@ impl<Id> Anomaly<Id> {
             steps: Vec::new(),
             ops: Vec::new(),
             witness: Vec::new(),
+            txn_keys: Vec::new(),
             messages: Vec::new(),
             nodes: Vec::new(),
         }
@@ -157,6 +161,7 @@ impl<Id> Anomaly<Id> {
             steps: steps.collect(),
             ops: self.ops.into_iter().map(&convert).collect(),
             witness: self.witness.into_iter().map(&convert).collect(),
+            txn_keys: self.txn_keys,
             messages: self.messages,
             nodes: self.nodes,
         }

@@ -6,31 +6,42 @@
 
 use std::borrow::Cow;
 
-use super::atomic::find_fractured_read;
 use super::cycle::{Class, Cycle, Shape};
 use super::cycle_search::{Found, find_any_cycle, find_cycle, find_g_single};
 use super::explain::Explanation;
 use super::findings::{Findings, implies};
 use super::graph::DependencyGraph;
 use super::order::NodeOrder;
+use super::proof::Claim;
 use super::solver::{Failure, solve};
 use super::transactions::Transactions;
 use super::versions::VersionOrder;
 use super::view::{Isolation, Precedence, Rules, View};
+use super::visibility::{RULES, Rule, find_missed_write};
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 use crate::report::AnomalyKind;
 
-/// The fixed part of the step limit for a level that was not requested.
-const BASE_STEPS: u64 = 5_000_000;
-/// The steps added to `BASE_STEPS` for each transaction.
-const STEPS_PER_TXN: u64 = 50;
+/// The step limit for the first attempt at each level, which decides most small histories.
+const FIRST_STEPS: u64 = 2_000_000;
+/// The steps per transaction that it takes to start a search.
+const SETUP_STEPS: u64 = 30;
+/// The factor by which the step limit grows between attempts.
+const GROWTH: u64 = 8;
 
 /// The step limit for one cycle search. It allows trying every start in all but huge graphs.
 const CYCLE_STEPS: u64 = 1_000_000;
 
 const STRICT: Rules = Rules(Isolation::Serializable, Precedence::RealTime);
 const COMMITTED: Rules = Rules(Isolation::Committed, Precedence::None);
+
+/// Returns the levels that need the solver, strongest first, with their views.
+fn searches() -> impl Iterator<Item = (Rules, Level)> {
+    let strong = Rules::all().rev().filter(|it| it.0 >= Isolation::Snapshot);
+    strong
+        .map(|it| (it, it.level()))
+        .chain([Level::ConsistentView, Level::CursorStability].map(|it| (COMMITTED, it)))
+}
 
 /// The state of the decision for all levels.
 pub(super) struct Analysis<'a> {
@@ -53,6 +64,8 @@ struct Progress {
     examined: Vec<(Rules, bool)>,
     /// The levels whose cycles are ruled out. They hold unless they forbid a direct anomaly.
     proven: Vec<Level>,
+    /// The levels whose search has ended, even if it did not decide them.
+    finished: Vec<Level>,
     /// The levels whose check ran out of a resource.
     exhausted: Vec<(Level, Exhausted)>,
 }
@@ -93,12 +106,50 @@ impl<'a> Analysis<'a> {
             self.order.is_committed_order,
         );
         Rules::all().for_each(|rules| self.search_cycles(rules));
-        for rules in Rules::all().rev().filter(|it| it.0 >= Isolation::Snapshot) {
-            self.solve(rules, rules.level());
+        self.try_all_levels(FIRST_STEPS);
+        let steps = 2 * (FIRST_STEPS + SETUP_STEPS * u64::from(self.txns.len()));
+        if self.requested.len() > 1 {
+            self.try_all_levels(steps);
         }
-        self.solve(COMMITTED, Level::CursorStability);
-        self.search_fractured_reads(Level::MonotonicAtomicView);
-        self.search_fractured_reads(Level::ReadAtomic);
+        self.requested
+            .iter()
+            .rev()
+            .for_each(|level| self.decide(*level, steps));
+        // The weakest violated level says most about a bug.
+        if self.requested.iter().any(|it| self.findings.violates(*it)) {
+            self.try_all_levels(steps);
+        }
+    }
+
+    fn try_all_levels(&mut self, steps: u64) {
+        searches().for_each(|search| self.solve(search, steps));
+        RULES
+            .into_iter()
+            .for_each(|rule| self.search_missed_writes(rule, steps));
+    }
+
+    /// Spends the budget on one level. A stronger level leaves fewer orders to try, and is often
+    /// much faster to prove, so those get most of each round.
+    fn decide(&mut self, level: Level, mut steps: u64) {
+        for rule in RULES.into_iter().filter(|it| it.0 == level) {
+            self.search_missed_writes(rule, u64::MAX);
+        }
+        while self.is_open(level) && self.budget.try_spend(1) {
+            let open = Vec::from_iter(
+                searches().filter(|it| implies(it.1, level) && self.is_solvable(*it)),
+            );
+            steps = if open.len() > 1 {
+                steps.saturating_mul(GROWTH)
+            } else {
+                u64::MAX
+            };
+            for (at, search) in open.into_iter().enumerate() {
+                self.solve(search, if at == 0 { steps } else { steps / GROWTH });
+            }
+            if steps == u64::MAX {
+                break;
+            }
+        }
     }
 
     /// Returns whether `level` holds.
@@ -116,6 +167,9 @@ impl<'a> Analysis<'a> {
         }
         if self.is_proven(level) {
             return Ok(true);
+        }
+        if !self.txns.ambiguous_reads.is_empty() && self.state.finished.contains(&level) {
+            return Err("it is not known which reads observed which deletes");
         }
         let mut exhausted = self.state.exhausted.iter().rev();
         let resource = exhausted.find(|(other, _)| implies(*other, level));
@@ -168,14 +222,27 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// Runs `work` with the whole budget if `level` is requested, and with a small part otherwise.
-    fn with_budget<T>(&self, level: Level, work: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let is_same = |it: &Level| implies(*it, level) && implies(level, *it);
-        let steps = match self.requested.iter().any(is_same) {
-            true => u64::MAX,
-            false => BASE_STEPS + STEPS_PER_TXN * u64::from(self.txns.len()),
-        };
-        self.budget.with_step_limit(steps, work)
+    /// Returns whether a search with this step limit is worth starting, and records it if not.
+    fn can_afford(&mut self, level: Level, steps: u64) -> bool {
+        let setup = SETUP_STEPS * u64::from(self.txns.len());
+        let exhausted = self.budget.with_step_limit(steps, |it| it.spend(setup, 0));
+        self.state.exhausted.extend(exhausted.map(|it| (level, it)));
+        exhausted.is_none()
+    }
+
+    /// Records that a search found no violation. Those for weak levels ignore ambiguous reads.
+    fn record_success(&mut self, level: Level) {
+        self.state.finished.push(level);
+        if self.txns.ambiguous_reads.is_empty() || level.implies(Level::SnapshotIsolation) {
+            self.state.proven.push(level);
+        }
+    }
+
+    fn is_solvable(&self, (rules, level): (Rules, Level)) -> bool {
+        self.is_open(level)
+            && self.is_acyclic(rules) == Some(true)
+            && !self.state.finished.contains(&level)
+            && !self.state.exhausted.contains(&(level, Exhausted::Memory))
     }
 
     /// Decides whether a view is acyclic, and reports a shortest cycle unless a weaker view has
@@ -256,7 +323,7 @@ impl<'a> Analysis<'a> {
             .budget
             .with_step_limit(steps, |it| find_g_single(view, &order, it));
         if found.cycle.is_none() && found.is_exhaustive && self.versions.is_total() {
-            self.state.proven.push(Level::ConsistentView);
+            self.record_success(Level::ConsistentView);
         }
         found.cycle
     }
@@ -269,31 +336,40 @@ impl<'a> Analysis<'a> {
     }
 
     /// Searches for a version order under which the view of `level` is acyclic.
-    fn solve(&mut self, rules: Rules, level: Level) {
-        // Snapshot isolation is the only way to prove consistent view, which allows more direct
-        // anomalies.
-        let proves_more = level == Level::SnapshotIsolation && self.is_open(Level::ConsistentView);
-        if !(self.is_open(level) || proves_more) || self.is_acyclic(rules) != Some(true) {
+    fn solve(&mut self, (rules, level): (Rules, Level), steps: u64) {
+        if !self.is_solvable((rules, level)) || !self.can_afford(level, steps) {
             return;
         }
         let (view, txns) = (self.view(rules), self.txns);
-        let start = (
-            view,
-            if rules == STRICT {
-                self.order.clone()
-            } else {
-                NodeOrder::new(view)
-            },
-        );
-        let proof = match self.with_budget(level, |it| solve(txns, self.versions, start, it)) {
-            Ok(()) => return self.state.proven.push(level),
+        let order = if rules == STRICT {
+            self.order.clone()
+        } else {
+            NodeOrder::new(view)
+        };
+        let proof = match self.budget.with_step_limit(steps, |it| {
+            solve(txns, self.versions, (level, view, order), it)
+        }) {
+            Ok(()) => return self.record_success(level),
             Err(Failure::Exhausted(resource)) => {
                 return self.state.exhausted.push((level, resource));
             }
             Err(Failure::Contradiction(proof)) => proof,
         };
+        self.state.finished.push(level);
         // The solver relies on chains, and a version order that breaks one has a G-single cycle.
-        let class = proof.class().join(Class(Shape::GSingle, Precedence::None));
+        // Real-time order rules out deletes without any cycle.
+        let has_deletes = proof
+            .claims
+            .iter()
+            .any(|it| matches!(it, Claim::Misses { .. }));
+        let class = proof.class().join(Class(
+            Shape::GSingle,
+            if has_deletes {
+                rules.1
+            } else {
+                Precedence::None
+            },
+        ));
         let (kind, weakest) = match level {
             Level::CursorStability if !self.versions.has_late_reads => {
                 (AnomalyKind::LostUpdate, level)
@@ -307,21 +383,29 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    fn search_fractured_reads(&mut self, level: Level) {
-        if !self.is_open(level) || self.is_acyclic(COMMITTED) != Some(true) {
+    fn search_missed_writes(&mut self, (level, rule): (Level, Rule), steps: u64) {
+        let (kind, precedence) = match Level::ReadAtomic.implies(level) {
+            true => (AnomalyKind::FracturedRead, Precedence::None),
+            false => (AnomalyKind::StaleRead, Precedence::Process),
+        };
+        let rules = Rules(Isolation::Committed, precedence);
+        if !self.is_solvable((rules, level)) || !self.can_afford(level, steps) {
             return;
         }
-        let (order, txns) = (self.committed_order(Precedence::None), self.txns);
-        let (start, is_monotonic) = ((self.view(COMMITTED), &*order), level != Level::ReadAtomic);
-        match self.with_budget(level, |it| {
-            find_fractured_read(txns, start, is_monotonic, it)
+        let (start, txns) = (
+            (
+                self.view(rules),
+                self.committed_order(precedence).into_owned(),
+            ),
+            self.txns,
+        );
+        match self.budget.with_step_limit(steps, |it| {
+            find_missed_write(txns, start, (level, rule), it)
         }) {
-            Ok(None) => self.state.proven.push(level),
-            Ok(Some(found)) => {
-                let explain = || Explanation::of_fractured_read(txns, &found);
-                self.findings
-                    .push_with(AnomalyKind::FracturedRead, level, explain);
-            }
+            Ok(None) => self.record_success(level),
+            Ok(Some(found)) => self.findings.push_with(kind, level, || {
+                Explanation::of_missed_write(txns, kind, &found)
+            }),
             Err(resource) => self.state.exhausted.push((level, resource)),
         }
     }

@@ -37,6 +37,11 @@ pub(super) fn resolve_reads(txns: &mut Transactions<'_>, findings: &mut Findings
         }
     }
     scanner.lists.finish(scanner.txns, scanner.findings);
+    // An indeterminate delete may have been observed. If it was not, it can come last.
+    for write in &txns.writes {
+        txns.is_committed[write.txn as usize] |=
+            txns.is_delete(write.value) && txns.op(write.txn).outcome == EventKind::Info;
+    }
 }
 
 struct Scanner<'s, 'a> {
@@ -104,7 +109,10 @@ impl Scanner<'_, '_> {
                 false => state.writes.last(),
             };
             if let (Some(written), Some((read, is_read_first))) = (written, state.base.take()) {
-                let write = self.txns.find_write(read.key, *written).unwrap_or(NONE);
+                let write = self
+                    .txns
+                    .find_own_write(txn, read.key, *written)
+                    .unwrap_or(NONE);
                 self.txns.updates.push(Update {
                     read,
                     write,
@@ -127,6 +135,9 @@ impl Scanner<'_, '_> {
         self.check_internal(read, elements);
         let state = &mut self.states[read.key as usize];
         state.last_result = Some((result, state.writes.len()));
+        if self.txns.is_delete(result) && self.scan_deleted(read) {
+            return;
+        }
         let (external_len, version) = self.skip_own_writes(read, elements);
         if self.txns.is_list_append {
             let list = self.values.collection_items(result).unwrap_or_default();
@@ -155,6 +166,18 @@ impl Scanner<'_, '_> {
         if state.writes.is_empty() || state.base.is_none() {
             state.base = Some((read, state.writes.is_empty()));
         }
+    }
+
+    /// Returns whether a read of the initial value may have observed a delete, and records that.
+    fn scan_deleted(&mut self, read: Read) -> bool {
+        let state = &mut self.states[read.key as usize];
+        let is_own = state.writes.contains(&self.txns.initial);
+        let is_ambiguous = !is_own && self.txns.possible_deletes(read).next().is_some();
+        if is_ambiguous {
+            state.base.take_if(|_| state.writes.is_empty());
+            self.txns.ambiguous_reads.push(read);
+        }
+        is_own || is_ambiguous
     }
 
     /// Returns the number of elements before the reader's own trailing writes, and the version that
@@ -190,7 +213,13 @@ impl Scanner<'_, '_> {
     /// Checks that the version that a read observed had been written, and is a final write of a
     /// transaction that did not fail.
     fn check_writer(&mut self, read: Read) {
-        let write = *self.txns.write(read.version);
+        let mut write = *self.txns.write(read.version);
+        if self.txns.op(write.txn).call > self.txns.op(read.txn).ret {
+            write.txn = self
+                .txns
+                .failed_twin(read.version, read.txn)
+                .unwrap_or(write.txn);
+        }
         let writer = self.txns.op(write.txn);
         self.txns.is_committed[write.txn as usize] = writer.outcome != EventKind::Fail;
         let (kind, problem) = if writer.call > self.txns.op(read.txn).ret {
@@ -221,7 +250,7 @@ impl Scanner<'_, '_> {
                 returned.ends_with(new_writes),
                 returned.strip_suffix(new_writes),
             ),
-            (false, Some(last)) => (returned == [*last], None),
+            (false, Some(last)) => (Some(returned) == elements(txns, last), None),
             (false, None) => (true, Some(returned)),
         };
         let subject = (AnomalyKind::Internal, read);

@@ -1,16 +1,17 @@
 //! Turns cycles into anomalies, with one sentence per edge.
 
-use super::atomic::FracturedRead;
 use super::cycle::{Class, Cycle, Dependency, Shape};
 use super::findings::new_anomaly;
 use super::graph::Link;
+use super::proof::{Claim, Contradiction, Lemma};
 use super::reasons::Reason;
-use super::solver::{Assumption, Contradiction};
-use super::transactions::{INITIAL, Transactions, TxnId};
+use super::transactions::{Transactions, TxnId};
+use super::versions::Chain;
+use super::visibility::MissedWrite;
 use crate::formatting::{format_list, format_truncated_list};
 use crate::history::Val;
 use crate::linearizability::explainer::capitalize;
-use crate::report::{Anomaly, AnomalyKind, Edge, Step};
+use crate::report::{Anomaly, AnomalyKind, Edge, Relation, Step};
 
 /// The number of edges that are explained. The rest of a longer cycle is only counted.
 const MAX_EDGES: usize = 100;
@@ -20,97 +21,115 @@ const MAX_LISTED: usize = 5;
 /// Collects the steps and the transactions of one explanation.
 pub(super) struct Explanation<'a> {
     txns: &'a Transactions<'a>,
-    assumptions: &'a [Assumption],
+    claims: &'a [Claim],
     steps: Vec<Step<u32>>,
     /// The transactions that the steps rely on.
     evidence: Vec<TxnId>,
+    keys: Vec<Val>,
+    /// The number of the case that the next step belongs to, or 0 if it is a fact.
+    case: usize,
+    case_count: usize,
 }
 
 impl<'a> Explanation<'a> {
-    fn new(txns: &'a Transactions<'a>, assumptions: &'a [Assumption]) -> Self {
-        let (steps, evidence) = (Vec::new(), Vec::new());
+    fn new(txns: &'a Transactions<'a>, claims: &'a [Claim]) -> Self {
         Self {
             txns,
-            assumptions,
-            steps,
-            evidence,
+            claims,
+            steps: Vec::new(),
+            evidence: Vec::new(),
+            keys: Vec::new(),
+            case: 0,
+            case_count: 0,
         }
     }
 
     /// Explains a cycle that exists under every version order.
     pub(super) fn of_cycle(txns: &'a Transactions<'a>, cycle: &Cycle) -> Anomaly<u32> {
-        let kind = cycle.class().kind();
-        Self::new(txns, &[]).explain_cycle(kind, &shorten(txns, cycle), "")
+        Self::new(txns, &[]).explain_cycle(cycle.class().kind(), &shorten(txns, cycle))
     }
 
     /// Explains why every version order has a cycle.
     pub(super) fn of_contradiction(
         txns: &'a Transactions<'a>,
         kind: AnomalyKind,
-        proof: &'a Contradiction,
+        found: &'a Contradiction,
     ) -> Anomaly<u32> {
-        let mut explanation = Self::new(txns, &proof.assumptions);
-        let cycles = proof.cycles();
-        for edge in cycles.iter().flat_map(|cycle| &cycle.0) {
-            let reason = explanation.reason(*edge);
-            explanation
-                .evidence
-                .extend(reason.evidence.into_iter().chain([edge.from]));
+        let mut this = Self::new(txns, &found.claims);
+        if let Some(proof) = found.prove() {
+            proof.lemmas.iter().for_each(|lemma| this.push_lemma(lemma));
+            return this.explain_cycle(kind, &shorten(txns, proof.cycle));
         }
-        let suffix = if cycles.len() > 1 {
-            " Any other order of the writes has a cycle too."
-        } else {
-            ""
-        };
-        explanation.explain_cycle(kind, &shorten(txns, &proof.cycle), suffix)
+        found
+            .cycles
+            .iter()
+            .for_each(|cycle| _ = this.describe_path(&cycle.0));
+        let summary = format!(
+            "every order of the writes has one of {} cycles, which are too many to list.",
+            found.cycles.len()
+        );
+        let ops = this.evidence.clone();
+        this.steps.clear();
+        this.finish(kind, &ops, summary)
     }
 
-    pub(super) fn of_fractured_read(
+    pub(super) fn of_missed_write(
         txns: &'a Transactions<'a>,
-        found: &FracturedRead,
+        kind: AnomalyKind,
+        found: &MissedWrite,
     ) -> Anomaly<u32> {
-        let mut explanation = Self::new(txns, &[]);
-        let (read, write) = (found.broken.read, found.broken.write);
-        let (reader, writer) = (read.txn, txns.write(write).txn);
-        let edge = |from, link, to| Dependency {
-            from,
-            link,
-            to,
-            assumption: None,
-        };
-        let seen = edge(writer, Link::WriteRead, reader);
-        explanation.push_step(seen, explanation.reason(seen));
-        let missed = txns.describe_read_write(read, write);
-        explanation.push_step(edge(reader, Link::ReadWrite, writer), missed);
-        let clauses = found.path.iter().map(|edge| {
-            explanation.evidence.push(edge.from);
-            let Some(other) = edge.assumption.map(|id| found.obligations[id as usize]) else {
-                return explanation.reason(*edge).clause;
+        let (mut this, mut clauses) = (Self::new(txns, &[]), Vec::new());
+        for edge in &found.path {
+            let Some(other) = edge.assumption.map(|id| &found.obligations[id as usize]) else {
+                clauses.push(this.describe(*edge));
+                continue;
             };
-            explanation.evidence.push(other.read.txn);
-            let order = txns.describe_write_write(other.write, other.read.version);
-            format!(
-                "{order} ({} saw both transactions)",
-                txns.label(other.read.txn)
-            )
-        });
-        let clauses: Vec<String> = clauses.collect();
-        if !clauses.is_empty() {
-            let [older, newer] = [read.version, write].map(|it| txns.format_write(it));
-            let text = format!("{older} is older than {newer}, because {}.", join(clauses));
-            explanation.steps.push(text.into());
+            let order = this.cite(txns.describe_write_write(other.write, other.read.version));
+            let (read, path) = (
+                this.cite(txns.describe_write_read(other.read, other.read.version)),
+                this.describe_path(&other.path),
+            );
+            this.push(&format!("{order}, because {read}, although {path}"), None);
+            clauses.push(order);
         }
-        let (one, other) = (txns.label(reader), txns.label(writer));
-        let summary = format!("{one} saw one write of {other}, but missed another.");
-        explanation.finish(AnomalyKind::FracturedRead, &[reader, writer], summary)
+        let (read, write, path) = (found.broken.read, found.broken.write, &found.broken.path);
+        if !clauses.is_empty() {
+            let order = this.cite(txns.describe_write_write(read.version, write));
+            if clauses != [order.as_str()] {
+                this.push(&format!("{order}, because {}", join(clauses)), None);
+            }
+        }
+        this.push_edges(path);
+        let (missed, from, to) = (
+            this.cite(txns.describe_read_write(read, write)),
+            read.txn,
+            txns.write(write).txn,
+        );
+        this.push(
+            &missed,
+            Some(Edge {
+                from,
+                relation: Relation::ReadWrite,
+                to,
+            }),
+        );
+        let (one, other) = (txns.label(from), txns.label(to));
+        let summary = match kind {
+            AnomalyKind::FracturedRead => {
+                format!("{one} saw one write of {other}, but missed another.")
+            }
+            _ => format!("{one} missed a write of {other}, which causally precedes it."),
+        };
+        this.finish(
+            kind,
+            &Vec::from_iter(path.iter().map(|it| it.from).chain([from])),
+            summary,
+        )
     }
 
-    fn explain_cycle(mut self, kind: AnomalyKind, cycle: &Cycle, suffix: &str) -> Anomaly<u32> {
+    fn explain_cycle(mut self, kind: AnomalyKind, cycle: &Cycle) -> Anomaly<u32> {
         let shown = &cycle.0[..cycle.0.len().min(MAX_EDGES)];
-        for edge in shown {
-            self.push_step(*edge, self.reason(*edge));
-            self.steps.extend(self.premise(*edge).map(Step::from));
-        }
+        self.push_edges(shown);
         if let Some(next) = cycle.0.get(MAX_EDGES) {
             let (count, [from, to]) = (
                 cycle.0.len() - MAX_EDGES,
@@ -122,9 +141,9 @@ impl<'a> Explanation<'a> {
         self.evidence.extend(cycle.0.iter().map(|edge| edge.from));
         let labels = cycle.0.iter().map(|edge| self.txns.label(edge.from));
         let summary = match &labels.clone().take(3).collect::<Vec<_>>()[..] {
-            [one, other] => format!("{one} and {other} must each come before the other.{suffix}"),
+            [one, other] => format!("{one} and {other} must each come before the other."),
             _ => format!(
-                "{} form a cycle in which each must come before the next.{suffix}",
+                "{} form a cycle in which each must come before the next.",
                 format_truncated_list(labels, MAX_LISTED)
             ),
         };
@@ -132,80 +151,171 @@ impl<'a> Explanation<'a> {
         self.finish(kind, &ops, summary)
     }
 
-    fn push_step(&mut self, edge: Dependency, reason: Reason) {
-        let Dependency { from, to, .. } = edge;
-        self.steps.push(Step {
-            text: capitalize(&reason.clause) + ".",
-            edge: edge
-                .link
-                .relation()
-                .map(|relation| Edge { from, relation, to }),
+    fn push(&mut self, clause: &str, edge: Option<Edge<u32>>) {
+        self.steps.push(match self.case {
+            0 => Step {
+                text: capitalize(clause) + ".",
+                edge,
+            },
+            case => format!("In case {case}, {clause}.").into(),
         });
-        self.evidence.extend(reason.evidence);
     }
 
-    fn reason(&self, edge: Dependency) -> Reason {
+    fn push_edges(&mut self, edges: &[Dependency]) {
+        for edge @ &Dependency { from, to, link, .. } in edges {
+            let clause = self.describe(*edge);
+            self.push(
+                &clause,
+                link.relation().map(|relation| Edge { from, relation, to }),
+            );
+        }
+    }
+
+    fn cite(&mut self, reason: Reason) -> String {
+        reason.chain.into_iter().for_each(|it| self.push_chain(it));
+        self.evidence.extend(reason.evidence);
+        self.keys
+            .extend(reason.key.map(|it| self.txns.keys[it as usize]));
+        reason.clause
+    }
+
+    fn describe(&mut self, edge: Dependency) -> String {
         let txns = self.txns;
-        let assumed = edge.assumption.and_then(|id| {
-            let Assumption { earlier, later, .. } = self.assumptions[id as usize];
-            if edge.link == Link::ReadWrite {
+        self.evidence.extend([edge.from, edge.to]);
+        let reason = match edge.assumption.map(|id| self.claims[id as usize]) {
+            None => txns.find_reason(edge),
+            Some(Claim::Order(earlier, later)) => {
+                self.evidence
+                    .extend(txns.chain_writers(earlier).chain(txns.chain_writers(later)));
                 let read = txns
                     .reads_by(edge.from)
                     .iter()
-                    .find(|it| it.version == earlier.last)?;
-                return Some(txns.describe_read_write(*read, later.first));
+                    .find(|it| (it.key, it.version) == (txns.write(later.first).key, earlier.last));
+                match edge.link {
+                    Link::ReadWrite => read.map(|it| txns.describe_read_write(*it, later.first)),
+                    _ => Some(txns.describe_write_write(earlier.last, later.first)),
+                }
             }
-            let clause = txns.describe_write_write(earlier.last, later.first);
-            Some(Reason {
-                clause,
-                evidence: Vec::new(),
-            })
-        });
-        let reason = assumed.or_else(|| txns.find_reason(edge));
+            Some(Claim::Misses {
+                read,
+                write,
+                delete,
+            }) => Some(match (txns.ambiguous_reads[read as usize], delete) {
+                (read, None) => txns.describe_read_write(read, write),
+                (read, Some(it)) if edge.link == Link::WriteRead => {
+                    txns.describe_write_read(read, it)
+                }
+                (_, Some(it)) => txns.describe_write_write(write, it),
+            }),
+        };
         debug_assert!(reason.is_some(), "{edge:?} has no reason");
-        reason.unwrap_or_else(|| Reason {
-            clause: format!(
-                "{} must precede {}",
-                txns.label(edge.from),
-                txns.label(edge.to)
-            ),
-            evidence: Vec::new(),
-        })
+        reason.map_or_else(
+            || {
+                format!(
+                    "{} must precede {}",
+                    txns.label(edge.from),
+                    txns.label(edge.to)
+                )
+            },
+            |it| self.cite(it),
+        )
     }
 
-    /// States why the version order behind an edge is the only possible one.
-    fn premise(&self, edge: Dependency) -> Option<String> {
-        let Assumption {
-            earlier,
-            later,
-            refutation,
-            ..
-        } = &self.assumptions[edge.assumption? as usize];
-        let [older, newer] = [earlier.last, later.first].map(|it| self.txns.format_write(it));
-        let clauses =
-            |edges: &[Dependency]| join(edges.iter().map(|it| self.reason(*it).clause).collect());
-        let claim = format!("{older} is older than {newer}");
-        Some(match refutation.as_ref().map(|cycle| &cycle.0[..]) {
-            Some([closing, path @ ..])
-                if closing.link == Link::WriteWrite
-                    && (closing.to, closing.from)
-                        == (
-                            self.txns.write(earlier.last).txn,
-                            self.txns.write(later.first).txn,
-                        ) =>
-            {
-                format!("{claim}, because {}.", clauses(path))
+    fn describe_path(&mut self, edges: &[Dependency]) -> String {
+        join(edges.iter().map(|it| self.describe(*it)).collect())
+    }
+
+    fn describe_claim(&mut self, id: u32) -> String {
+        let edges = self.claims[id as usize].dependencies(self.txns);
+        self.describe_path(&Vec::from_iter(edges.map(|(from, link, to)| Dependency {
+            from,
+            link,
+            to,
+            assumption: Some(id),
+        })))
+    }
+
+    /// States once that the versions of a chain are adjacent.
+    fn push_chain(&mut self, chain: Chain) {
+        let txns = self.txns;
+        if chain.first == chain.last || txns.is_list_append {
+            return;
+        }
+        self.evidence.extend(txns.chain_writers(chain));
+        let [first, last] = [chain.first, chain.last].map(|it| {
+            txns.writer(it)
+                .map_or("the start".to_owned(), |it| txns.label(it))
+        });
+        let key = txns.format_key(txns.write(chain.last).key);
+        let text = format!(
+            "between {first} and {last}, each update of {key} read the previous one, so any other \
+             write there would be lost"
+        );
+        if !self.steps.iter().any(|it| it.text.contains(&text[1..])) {
+            self.push(&text, None);
+        }
+    }
+
+    /// States why the alternatives of a claim are the only ones, unless that is evident.
+    fn push_choice(&mut self, lemma: &Lemma<'_>) {
+        let txns = self.txns;
+        match self.claims[lemma.claim as usize] {
+            Claim::Order(earlier, later) => [earlier, later]
+                .into_iter()
+                .for_each(|it| self.push_chain(it)),
+            Claim::Misses { read, write, .. } => {
+                let (reader, write) = (
+                    txns.label(txns.ambiguous_reads[read as usize].txn),
+                    txns.write(write),
+                );
+                let (writer, key) = (txns.label(write.txn), txns.format_key(write.key));
+                let rest = match lemma.cases.is_empty() {
+                    true => format!("but no delete ran between {writer} and that read"),
+                    false => format!("so it precedes {writer} or saw a later delete"),
+                };
+                self.push(&format!("{reader} found {key} empty, {rest}"), None);
             }
-            Some(edges) => format!(
-                "{claim}. Otherwise, there would be this cycle: {}.",
-                clauses(edges)
-            ),
-            None if earlier.first == INITIAL => format!(
-                "{claim}, because no write can come between {}'s read of that key and its write.",
-                self.txns.label(self.txns.write(earlier.last).txn)
-            ),
-            None => return None,
-        })
+        }
+    }
+
+    fn push_lemma(&mut self, lemma: &Lemma<'_>) {
+        let (claim, text) = (
+            self.claims[lemma.claim as usize],
+            self.describe_claim(lemma.claim),
+        );
+        let conclusion = format!("the only possibility left is that {text}");
+        // A path from one writer to the other needs no cases.
+        if let (Claim::Order(earlier, later), [(id, proof)]) = (claim, &lemma.cases[..])
+            && let [closing, path @ ..] = &proof.cycle.0[..]
+            && (closing.link, closing.assumption) == (Link::WriteWrite, Some(*id))
+            && proof.lemmas.is_empty()
+            && path.len() <= MAX_LISTED
+            && path.iter().all(|it| it.assumption != Some(*id))
+        {
+            let path = self.describe_path(path);
+            let direct = self.cite(self.txns.describe_write_write(earlier.first, later.last));
+            self.push(&format!("{direct}, because {path}"), None);
+            if direct != text {
+                self.push_choice(lemma);
+                self.push(&conclusion, None);
+            }
+            return;
+        }
+        self.push_choice(lemma);
+        for (id, proof) in &lemma.cases {
+            self.case_count += 1;
+            let (outer, case, hypothesis) = (self.case, self.case_count, self.describe_claim(*id));
+            self.push(&format!("suppose (case {case}) that {hypothesis}"), None);
+            self.case = case;
+            proof.lemmas.iter().for_each(|it| self.push_lemma(it));
+            self.push_edges(&shorten(self.txns, proof.cycle).0);
+            self.steps
+                .push(format!("That is a cycle, so case {case} is impossible.").into());
+            self.case = outer;
+        }
+        if !lemma.cases.is_empty() || matches!(claim, Claim::Misses { .. }) {
+            self.push(&conclusion, None);
+        }
     }
 
     fn finish(mut self, kind: AnomalyKind, ops: &[TxnId], summary: String) -> Anomaly<u32> {
@@ -215,6 +325,7 @@ impl<'a> Explanation<'a> {
         Anomaly {
             steps: self.steps,
             witness: self.evidence,
+            txn_keys: self.keys,
             ..new_anomaly(self.txns, (kind, Val::NULL), ops, summary)
         }
     }

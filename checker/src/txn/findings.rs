@@ -7,7 +7,7 @@ use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
 
 /// The anomalies that need no cycle search, each with the weakest level that forbids it. Reports
 /// list them in this order, most informative first.
-const DIRECT_ANOMALIES: [(AnomalyKind, Level); 11] = [
+const DIRECT_ANOMALIES: [(AnomalyKind, Level); 12] = [
     (AnomalyKind::AlteredTxn, Level::ReadUncommitted),
     (AnomalyKind::ThinAirRead, Level::ReadUncommitted),
     (AnomalyKind::FutureRead, Level::ReadUncommitted),
@@ -18,6 +18,7 @@ const DIRECT_ANOMALIES: [(AnomalyKind, Level); 11] = [
     (AnomalyKind::Internal, Level::ReadAtomic),
     (AnomalyKind::IntermediateRead, Level::ReadCommitted),
     (AnomalyKind::IncompatibleOrder, Level::ReadCommitted),
+    (AnomalyKind::LostElement, Level::StrongReadUncommitted),
     (AnomalyKind::LostUpdate, Level::CursorStability),
 ];
 
@@ -97,9 +98,20 @@ impl Findings {
         others: &[TxnId],
         reason: impl FnOnce() -> String,
     ) {
+        self.push_element(txns, (kind, read, usize::MAX), others, reason);
+    }
+
+    /// Like [`Self::push_read`], for an anomaly at the index `at` of a list.
+    pub(super) fn push_element(
+        &mut self,
+        txns: &Transactions<'_>,
+        (kind, read, at): (AnomalyKind, Read, usize),
+        others: &[TxnId],
+        reason: impl FnOnce() -> String,
+    ) {
         let (key, ops) = (txns.keys[read.key as usize], [others, &[read.txn]].concat());
         self.push_direct(txns, (kind, key), &ops, || {
-            let (reader, result) = (txns.label(read.txn), txns.format_result(read));
+            let (reader, result) = (txns.label(read.txn), txns.format_result_near(read, at));
             format!("{reader} read {result}, but {}.", reason())
         });
     }
@@ -128,6 +140,7 @@ pub(super) fn new_anomaly(
     ops.dedup();
     let anomaly = Anomaly {
         witness: ops.clone(),
+        txn_keys: vec![key],
         ops,
         ..Anomaly::new(kind, summary)
     };

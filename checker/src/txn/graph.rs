@@ -132,7 +132,10 @@ impl DependencyGraph {
             let Some(writer) = txns.committed_writer(id) else {
                 continue;
             };
-            let is_ok = txns.op(writer).outcome == EventKind::Ok;
+            let twin = txns.lists[key as usize]
+                .read
+                .and_then(|it| txns.failed_twin(id, it.txn));
+            let is_ok = txns.op(writer).outcome == EventKind::Ok && twin.is_none();
             if let Some(earlier) = previous_ok.filter(|_| is_ok) {
                 self.add(earlier, Link::WriteWrite, writer);
             }

@@ -5,7 +5,7 @@
 use super::findings::Findings;
 use super::transactions::{NONE, Read, Transactions, TxnId, WriteId};
 use crate::history::{EventKind, Val};
-use crate::report::AnomalyKind;
+use crate::report::{AnomalyKind, CheckResult};
 
 /// Compares the reads of lists with each other.
 pub(super) struct ListScanner<'a> {
@@ -49,11 +49,20 @@ impl<'a> ListScanner<'a> {
         let known = &mut txns.lists[read.key as usize];
         known.has_incompatible_reads = true;
         let other = known.read.unwrap_or(read);
-        findings.push_read(txns, (AnomalyKind::IncompatibleOrder, read), &[other.txn], || {
+        let at = list.iter().zip(longest).take_while(|(a, b)| a == b).count();
+        let writers = [list[at], longest[at]].map(|it| {
+            txns.find_write(read.key, it)
+                .map_or(other.txn, |it| txns.write(it).txn)
+        });
+        let (subject, others) = (
+            (AnomalyKind::IncompatibleOrder, read, at),
+            [other.txn, writers[0], writers[1]],
+        );
+        findings.push_element(txns, subject, &others, || {
             format!(
                 "{} read {}. Lists are append-only, so one result must be a prefix of the other",
                 txns.label(other.txn),
-                txns.format_result(other)
+                txns.format_result_near(other, at)
             )
         });
     }
@@ -75,6 +84,7 @@ impl<'a> ListScanner<'a> {
                     txns.lists[key].order.push(write);
                 }
             }
+            find_lost_appends(read, txns, findings);
         }
     }
 
@@ -91,7 +101,7 @@ impl<'a> ListScanner<'a> {
         let (mut order, mut aborted) = (Vec::with_capacity(list.len()), None);
         for (at, element) in list.iter().enumerate() {
             let Some(id) = txns.find_write(read.key, *element) else {
-                findings.push_read(txns, (AnomalyKind::ThinAirRead, read), &[], || {
+                findings.push_element(txns, (AnomalyKind::ThinAirRead, read, at), &[], || {
                     format!(
                         "no transaction wrote {} to that key",
                         txns.format_value(*element)
@@ -100,22 +110,32 @@ impl<'a> ListScanner<'a> {
                 continue;
             };
             order.push(id);
+            let is_next = self.is_next_append(txns.write(id).txn, txns.write(id).ordinal);
+            txns.lists[read.key as usize].has_incompatible_reads |= !is_next;
             let write = *txns.write(id);
             let outcome = txns.op(write.txn).outcome;
             txns.is_committed[write.txn as usize] = outcome != EventKind::Fail;
             let mut report = |kind, other: Option<TxnId>, suffix: &str| {
                 let others = [write.txn, other.unwrap_or(write.txn)];
-                findings.push_read(txns, (kind, read), &others, || {
+                findings.push_element(txns, (kind, read, at), &others, || {
                     let (value, writer) = (txns.format_value(*element), txns.label(write.txn));
                     format!("{value} was written by {writer}{suffix}")
                 });
             };
-            if !self.is_next_append(write.txn, write.ordinal) {
-                if list[..at].iter().rev().any(|earlier| earlier == element) {
+            if !is_next {
+                if let Some(twin) = txns.failed_twin(id, read.txn) {
+                    let suffix =
+                        ", whose appends do not fit here, and by a transaction that failed";
+                    report(AnomalyKind::AbortedRead, Some(twin), suffix);
+                } else if list[..at].iter().rev().any(|earlier| earlier == element) {
                     report(AnomalyKind::DuplicateElement, None, " only once");
                 } else {
                     let suffix = ", which made its appends in a different order";
-                    report(AnomalyKind::IncompatibleOrder, None, suffix);
+                    report(
+                        AnomalyKind::IncompatibleOrder,
+                        txns.writer(read.version).filter(|_| write.txn == read.txn),
+                        suffix,
+                    );
                 }
             } else if outcome == EventKind::Fail {
                 // `direct` reports a read whose last element was aborted.
@@ -141,5 +161,49 @@ impl<'a> ListScanner<'a> {
         let is_next = *count == ordinal;
         *count = (*count).max(ordinal + 1);
         is_next
+    }
+}
+
+/// Reports the acknowledged appends that the longest read lacks, although it has a later one.
+fn find_lost_appends(read: Read, txns: &Transactions<'_>, findings: &mut Findings) {
+    let op = |write: WriteId| txns.op(txns.write(write).txn);
+    let order = txns.lists[read.key as usize].order.iter().copied();
+    let seen = order.filter(|it| {
+        op(*it).outcome == EventKind::Ok
+            && txns.write(*it).txn != read.txn
+            && txns.failed_twin(*it, read.txn).is_none()
+    });
+    let Some(last) = seen.clone().max_by_key(|it| op(*it).call) else {
+        return;
+    };
+    let deadline = op(last).call.min(txns.op(read.txn).call);
+    let is_lost = |it: &WriteId| {
+        txns.write(*it).rank == NONE && op(*it).outcome == EventKind::Ok && op(*it).ret < deadline
+    };
+    for lost in txns
+        .writes_to(read.key)
+        .filter(is_lost)
+        .take(CheckResult::MAX_ANOMALIES)
+    {
+        let later = seen
+            .clone()
+            .find(|it| op(*it).call > op(lost).ret)
+            .unwrap_or(last);
+        let writers = [lost, later].map(|it| txns.write(it).txn);
+        let subject = (
+            AnomalyKind::LostElement,
+            read,
+            txns.write(later).rank as usize,
+        );
+        findings.push_element(txns, subject, &writers, || {
+            let ([one, other], [lost, later]) = (
+                writers.map(|it| txns.label(it)),
+                [lost, later].map(|it| txns.format_write(it)),
+            );
+            format!(
+                "the acknowledged {lost} is missing: {one} appended {lost} and completed before \
+                 {other} started to append {later}"
+            )
+        });
     }
 }

@@ -8,7 +8,7 @@
 //! ```text
 //! transactions ─► direct, lists ─► versions ─► graph ─► view ─┬─► cycle_search ─┬─► explain
 //!                                                             ├─► solver ───────┤
-//!                                                             └─► atomic ───────┘
+//!                                                             └─► visibility ───┘
 //! ```
 //!
 //! - `transactions` indexes the writes. `direct` and `lists` resolve the reads, and find the
@@ -16,12 +16,11 @@
 //! - `versions` infers the order of each key's versions, and `graph` the dependencies that follow.
 //! - `view` selects the edges that an isolation level constrains. `order` and `path` are the graph
 //!   algorithms on a view, and `cycle` classifies cycles.
-//! - `cycle_search` finds a shortest cycle, `solver` orders the remaining versions, and `atomic`
-//!   finds fractured reads. `analysis` runs them until each level is decided.
-//! - `reasons` and `explain` put cycles into words, and `findings` collects the anomalies.
+//! - `cycle_search` finds a shortest cycle, `solver` orders the remaining versions, and
+//!   `visibility` finds missed writes. `analysis` runs them until each level is decided.
+//! - `proof`, `reasons` and `explain` put cycles into words, and `findings` collects the anomalies.
 
 mod analysis;
-mod atomic;
 mod cycle;
 mod cycle_search;
 mod direct;
@@ -31,6 +30,7 @@ mod graph;
 mod lists;
 mod order;
 mod path;
+mod proof;
 mod reasons;
 mod solver;
 mod statistics;
@@ -39,6 +39,7 @@ mod tests;
 mod transactions;
 mod versions;
 mod view;
+mod visibility;
 
 use crate::budget::Budget;
 use crate::formatting::pluralize;

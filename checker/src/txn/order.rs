@@ -160,6 +160,7 @@ pub(super) struct AssumedEdge {
     pub(super) from: Node,
     pub(super) link: Link,
     pub(super) to: Node,
+    /// The assumption, or [`NONE`] for a probe of a known edge.
     pub(super) assumption: u32,
 }
 
@@ -207,24 +208,8 @@ impl<'a> IncrementalOrder<'a> {
     /// Returns the cycle that the edge would close, and does not add it.
     pub(super) fn add(&mut self, edge: AssumedEdge) -> Result<(), Cycle> {
         let (lower, upper) = (self.position(edge.to), self.position(edge.from));
+        self.probe(edge)?;
         if lower < upper {
-            let predecessors = |node, visit: &mut dyn FnMut(Node, Link)| {
-                let mut visit = |other: Node, link| {
-                    if self.positions[other as usize] >= lower {
-                        visit(other, link);
-                    }
-                };
-                self.view.predecessors(node, &mut visit);
-                let added = self.added.get(&node).into_iter().flatten();
-                added.for_each(|added| visit(added.from, added.link));
-            };
-            if let Some(mut path) = self
-                .search
-                .find(edge.from, edge.to, usize::MAX, predecessors)
-            {
-                path.reverse();
-                return Err(self.close_cycle(&path, edge));
-            }
             // Move the ancestors of the source in front of the target.
             let window = &mut self.nodes[lower as usize..=upper as usize];
             let is_ancestor = |node: &Node| *node == edge.from || self.search.has_visited(*node);
@@ -241,6 +226,32 @@ impl<'a> IncrementalOrder<'a> {
             self.added.entry(edge.to).or_default().push(edge);
         }
         Ok(())
+    }
+
+    /// Returns the cycle that an edge would close, as an error.
+    pub(super) fn probe(&mut self, edge: AssumedEdge) -> Result<(), Cycle> {
+        let lower = self.position(edge.to);
+        if lower >= self.position(edge.from) {
+            return Ok(());
+        }
+        let predecessors = |node, visit: &mut dyn FnMut(Node, Link)| {
+            let mut visit = |other: Node, link| {
+                if self.positions[other as usize] >= lower {
+                    visit(other, link);
+                }
+            };
+            self.view.predecessors(node, &mut visit);
+            let added = self.added.get(&node).into_iter().flatten();
+            added.for_each(|added| visit(added.from, added.link));
+        };
+        let Some(mut path) = self
+            .search
+            .find(edge.from, edge.to, usize::MAX, predecessors)
+        else {
+            return Ok(());
+        };
+        path.reverse();
+        Err(self.close_cycle(&path, edge))
     }
 
     /// Removes the edges into `node` that follow from `assumption`. The order stays valid.
@@ -262,7 +273,11 @@ impl<'a> IncrementalOrder<'a> {
                 Some((pair[0], added.link, Some(added.assumption)))
             })
         };
-        let first = (closing.from, closing.link, Some(closing.assumption));
+        let first = (
+            closing.from,
+            closing.link,
+            Some(closing.assumption).filter(|it| *it != NONE),
+        );
         Cycle::from_edges([first].into_iter().chain(path.windows(2).filter_map(edge)))
     }
 }

@@ -5,7 +5,7 @@
 use super::cycle::Dependency;
 use super::graph::Link;
 use super::transactions::{INITIAL, NONE, Read, Transactions, TxnId, WriteId};
-use super::versions::is_known_older;
+use super::versions::{Chain, is_known_older};
 use crate::history::Val;
 
 /// The reason why one transaction must precede another.
@@ -14,12 +14,20 @@ pub(super) struct Reason {
     pub(super) clause: String,
     /// Further transactions that the clause relies on.
     pub(super) evidence: Vec<TxnId>,
+    pub(super) key: Option<u32>,
+    /// The versions that must be adjacent for the clause to hold.
+    pub(super) chain: Option<Chain>,
 }
 
 impl Reason {
-    fn new(clause: String, evidence: impl IntoIterator<Item = TxnId>) -> Self {
+    fn new(clause: String, key: Option<u32>, evidence: impl IntoIterator<Item = TxnId>) -> Self {
         let evidence = evidence.into_iter().collect();
-        Self { clause, evidence }
+        Self {
+            clause,
+            evidence,
+            key,
+            chain: None,
+        }
     }
 }
 
@@ -33,7 +41,7 @@ impl Transactions<'_> {
             let clause = text
                 .replace("{1}", &self.label(from))
                 .replace("{2}", &self.label(to));
-            Reason::new(clause, None)
+            Reason::new(clause, None, None)
         };
         match edge.link {
             Link::WriteRead => self
@@ -105,11 +113,9 @@ impl Transactions<'_> {
                 .next()
                 .filter(|_| before != Val::NULL && after != Val::NULL && before < after)?;
             let [before, after] = [before, after].map(|time| self.format_value(time));
-            let order = self.describe_write_write(older, newer);
-            return Some(Reason::new(
-                format!("{order} (commit timestamps {before} and {after})"),
-                None,
-            ));
+            let mut reason = self.describe_write_write(older, newer);
+            reason.clause += &format!(" (commit timestamps {before} and {after})");
+            return Some(reason);
         }
         let (older, newer) = pairs.find(|(older, newer)| is_known_older(*older, *newer, self))?;
         let read = self.find_shortest_read(if self.write(newer).rank == NONE {
@@ -117,13 +123,22 @@ impl Transactions<'_> {
         } else {
             newer
         })?;
-        let clause = format!(
-            "{} ({} read {})",
-            self.describe_write_write(older, newer),
+        let mut reason = self.describe_write_write(older, newer);
+        let result = self.format_result_near(read, self.write(older).rank as usize);
+        let missing = (self.write(newer).rank == NONE && self.write(newer).txn != read.txn)
+            .then(|| format!(", without {}", self.format_write(newer)));
+        reason.clause += &format!(
+            " ({} read {result}{})",
             self.label(read.txn),
-            self.format_result(read)
+            missing.unwrap_or_default()
         );
-        Some(Reason::new(clause, [read.txn]))
+        reason.evidence.push(read.txn);
+        // A read orders its own appends only if another one follows them.
+        reason.evidence.extend(
+            self.writer(read.version)
+                .filter(|_| [from, to].contains(&read.txn)),
+        );
+        Some(reason)
     }
 
     /// Returns a read that contains an append. Prefers one that closely followed it, and so is
@@ -146,8 +161,8 @@ impl Transactions<'_> {
     }
 
     /// States that one write precedes another, without a reason.
-    pub(super) fn describe_write_write(&self, older: WriteId, newer: WriteId) -> String {
-        format!(
+    pub(super) fn describe_write_write(&self, older: WriteId, newer: WriteId) -> Reason {
+        let clause = format!(
             "{} {verb} {} to {} before {} {verb} {}",
             self.label(self.write(older).txn),
             self.format_write(older),
@@ -155,16 +170,24 @@ impl Transactions<'_> {
             self.label(self.write(newer).txn),
             self.format_write(newer),
             verb = self.write_verb()
-        )
+        );
+        Reason::new(clause, Some(self.write(older).key), None)
     }
 
-    fn describe_read(&self, read: Read) -> String {
-        let (reader, result) = (self.label(read.txn), self.format_result(read));
+    fn describe_read(&self, read: Read, write: WriteId) -> String {
+        let (reader, result) = (
+            self.label(read.txn),
+            self.format_result_near(read, self.write(write).rank as usize),
+        );
         format!("{reader} read {result} from {}", self.format_key(read.key))
     }
 
-    fn describe_write_read(&self, read: Read, write: WriteId) -> Reason {
-        let (read, writer) = (self.describe_read(read), self.label(self.write(write).txn));
+    pub(super) fn describe_write_read(&self, read: Read, write: WriteId) -> Reason {
+        let (key, read, writer) = (
+            read.key,
+            self.describe_read(read, write),
+            self.label(self.write(write).txn),
+        );
         let clause = match self.is_list_append {
             true => format!(
                 "{read}, with the {} that {writer} appended",
@@ -172,18 +195,60 @@ impl Transactions<'_> {
             ),
             false => format!("{read}, which {writer} wrote"),
         };
-        Reason::new(clause, None)
+        Reason::new(clause, Some(key), None)
     }
 
     /// States that a read missed a later write.
     pub(super) fn describe_read_write(&self, read: Read, write: WriteId) -> Reason {
         let (writer, value) = (self.label(self.write(write).txn), self.format_write(write));
-        let start = self.describe_read(read);
+        let start = self.describe_read(read, write);
         let clause = match (self.is_list_append, read.version) {
             (true, _) => format!("{start}, without the {value} that {writer} appended"),
             (false, INITIAL) => format!("{start}, before {writer} wrote {value}"),
             (false, _) => format!("{start}, before {writer} overwrote it with {value}"),
         };
-        Reason::new(clause, self.committed_writer(read.version))
+        let mut reason = Reason::new(clause, Some(read.key), self.writer(read.version));
+        let is_direct = self
+            .reads_by(self.write(write).txn)
+            .iter()
+            .any(|it| it.version == read.version);
+        if !self.is_list_append
+            && read.version != INITIAL
+            && !is_direct
+            && is_known_older(read.version, write, self)
+        {
+            let is_same_chain = self.write(write).chain == self.write(read.version).chain;
+            let (first, last) = if is_same_chain {
+                (read.version, write)
+            } else {
+                (INITIAL, read.version)
+            };
+            reason.chain = Some(Chain { first, last });
+        }
+        reason
+    }
+
+    /// Returns the transactions whose reads tie the versions of a chain together.
+    pub(super) fn chain_writers(&self, chain: Chain) -> impl Iterator<Item = TxnId> {
+        let previous = move |id: &WriteId| {
+            let write = self
+                .writes
+                .get(*id as usize)
+                .filter(|_| *id != chain.first)?;
+            let is_previous = |it: &WriteId| {
+                self.writes.get(*it as usize).is_some_and(|it| {
+                    (it.key, it.chain) == (write.key, write.chain)
+                        && match self.is_list_append {
+                            true => write.rank == NONE,
+                            false => it.rank.checked_add(1) == Some(write.rank),
+                        }
+                })
+            };
+            self.reads_by(write.txn)
+                .iter()
+                .map(|it| it.version)
+                .find(is_previous)
+        };
+        std::iter::successors(Some(chain.last), previous).filter_map(|it| self.committed_writer(it))
     }
 }

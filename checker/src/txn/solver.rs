@@ -11,31 +11,15 @@
 
 use rustc_hash::FxHashMap;
 
-use super::cycle::{Class, Cycle};
+use super::cycle::Cycle;
 use super::graph::Link;
 use super::order::{AssumedEdge, IncrementalOrder, NodeOrder};
-use super::transactions::{INITIAL, Transactions, TxnId, WriteId};
+use super::proof::{Assumption, Claim, Contradiction};
+use super::transactions::{INITIAL, NONE, Read, Transactions, TxnId, WriteId};
 use super::versions::{Chain, VersionOrder};
-use super::view::{Isolation, View, start};
+use super::view::{Isolation, Precedence, View, start};
 use crate::budget::{Budget, Exhausted};
-
-/// The assumption that one chain precedes another.
-pub(super) struct Assumption {
-    pub(super) earlier: Chain,
-    pub(super) later: Chain,
-    /// The cycle that rules out the opposite order. A decision has none.
-    pub(super) refutation: Option<Cycle>,
-    /// The decisions that the assumption depends on, in ascending order. A decision lists itself.
-    decisions: Vec<u32>,
-    is_active: bool,
-}
-
-/// A proof that every version order has a cycle.
-pub(super) struct Contradiction {
-    pub(super) cycle: Cycle,
-    /// The assumptions that the edges of cycles refer to.
-    pub(super) assumptions: Vec<Assumption>,
-}
+use crate::level::Level;
 
 /// The reason why the solver found no order.
 pub(super) enum Failure {
@@ -43,19 +27,22 @@ pub(super) enum Failure {
     Exhausted(Exhausted),
 }
 
-/// Succeeds if some version order adds no cycle to `view`, of which `order` is a topological order.
+/// Succeeds if some version order adds no cycle to the `view` of `level`, of which `order` is a
+/// topological order.
 pub(super) fn solve(
     txns: &Transactions<'_>,
     versions: &VersionOrder,
-    (view, order): (View<'_>, NodeOrder),
+    (level, view, order): (Level, View<'_>, NodeOrder),
     budget: &Budget<'_>,
 ) -> Result<(), Failure> {
     let mut solver = Solver {
         txns,
         view,
+        level,
         budget,
         order: IncrementalOrder::new(view, order),
         readers: FxHashMap::default(),
+        neighbors: FxHashMap::default(),
         assumptions: Vec::new(),
         bytes: 0,
     };
@@ -71,11 +58,16 @@ pub(super) fn solve(
     let keys = versions.keys.iter().filter(|key| !key.others.is_empty());
     let mut keys: Vec<_> = keys.map(|key| (key.initial, key.others.clone())).collect();
     loop {
-        let mut is_stable = true;
+        let count = solver.assumptions.len();
         for (initial, chains) in &mut keys {
-            is_stable &= solver.order_key(*initial, chains)?;
+            solver.order_key(*initial, chains)?;
         }
-        if is_stable {
+        if view.rules.0 >= Isolation::Snapshot {
+            solver.place_ambiguous_reads()?;
+        } else if level == Level::ConsistentView {
+            solver.probe_reads(versions)?;
+        }
+        if solver.assumptions.len() == count {
             return Ok(());
         }
     }
@@ -84,125 +76,239 @@ pub(super) fn solve(
 struct Solver<'a> {
     txns: &'a Transactions<'a>,
     view: View<'a>,
+    level: Level,
     budget: &'a Budget<'a>,
     order: IncrementalOrder<'a>,
     /// The readers of each version. Empty if the view has no read-write edges.
     readers: FxHashMap<WriteId, Vec<TxnId>>,
+    /// For consistent view, the assumption that says which chain follows a version of a key.
+    neighbors: FxHashMap<(u32, WriteId), u32>,
     assumptions: Vec<Assumption>,
     /// The approximate size of the assumptions and their edges.
     bytes: usize,
 }
 
 impl Solver<'_> {
-    /// Orders the neighboring chains of one key. Returns whether they were in order already.
-    fn order_key(&mut self, initial: Chain, chains: &mut [Chain]) -> Result<bool, Failure> {
-        let commit = |chain: &Chain| self.view.commit(self.txns.write(chain.first).txn);
-        chains.sort_by_key(|chain| self.order.position(commit(chain)));
+    fn commit_position(&self, write: WriteId) -> u32 {
+        self.order
+            .position(self.view.commit(self.txns.write(write).txn))
+    }
+
+    /// Orders the neighboring chains of one key.
+    fn order_key(&mut self, initial: Chain, chains: &mut [Chain]) -> Result<(), Failure> {
+        chains.sort_by_key(|chain| self.commit_position(chain.first));
         self.spend(chains.len() as u64)?;
-        let (mut earlier, mut is_stable) = (initial, true);
-        for later in chains {
+        let mut earlier = initial;
+        for &mut later in chains {
+            let (claim, version) = (
+                Claim::Order(earlier, later),
+                (self.txns.write(later.first).key, earlier.last),
+            );
             let is_forward =
                 |edge: AssumedEdge| self.order.position(edge.from) <= self.order.position(edge.to);
-            if !self.edges(earlier, *later, 0).all(is_forward) {
-                self.assume(earlier, *later)?;
-                is_stable = false;
+            // A probe can follow only the edges that have been added.
+            let is_missing = self.level == Level::ConsistentView
+                && self.neighbor(version).is_none_or(|it| it.1 != later);
+            if is_missing {
+                self.neighbors
+                    .insert(version, self.assumptions.len() as u32);
             }
-            earlier = *later;
-        }
-        Ok(is_stable)
-    }
-
-    /// Returns the edges that exist if `later` follows `earlier`.
-    fn edges(
-        &self,
-        earlier: Chain,
-        later: Chain,
-        assumption: u32,
-    ) -> impl Iterator<Item = AssumedEdge> {
-        let overwriter = self.txns.write(later.first).txn;
-        let edge = move |from, link, to| AssumedEdge {
-            from,
-            link,
-            to,
-            assumption,
-        };
-        let writer = self.txns.committed_writer(earlier.last);
-        let write =
-            writer.map(|it| edge(self.view.commit(it), Link::WriteWrite, start(overwriter)));
-        let readers = self.readers.get(&earlier.last).into_iter().flatten();
-        let commit = self.view.commit(overwriter);
-        write
-            .into_iter()
-            .chain(readers.map(move |it| edge(start(*it), Link::ReadWrite, commit)))
-    }
-
-    /// Assumes that `earlier` precedes `later`, and revises decisions until there is no cycle.
-    fn assume(&mut self, earlier: Chain, later: Chain) -> Result<(), Failure> {
-        let id = self.assumptions.len() as u32;
-        // Nothing precedes the initial version, so that order is not a decision.
-        let decisions = Vec::from_iter((earlier.first != INITIAL).then_some(id));
-        let mut pending = vec![self.push(earlier, later, None, decisions)];
-        while let Some(&id) = pending.last() {
-            let result = self.add_edges(id);
-            self.spend(1)?;
-            let Err(cycle) = result else {
-                pending.pop();
-                continue;
-            };
-            let premises = cycle.0.iter().filter_map(|edge| edge.assumption);
-            let decisions = premises.flat_map(|it| &self.assumptions[it as usize].decisions);
-            let mut decisions: Vec<u32> = decisions.copied().collect();
-            self.spend(decisions.len() as u64)?;
-            decisions.sort_unstable();
-            decisions.dedup();
-            let Some(latest) = decisions.pop() else {
-                let assumptions = std::mem::take(&mut self.assumptions);
-                return Err(Failure::Contradiction(Contradiction::new(
-                    cycle,
-                    id,
-                    assumptions,
-                )));
-            };
-            self.retract(latest)?;
-            let Assumption { earlier, later, .. } = self.assumptions[latest as usize];
-            pending.push(self.push(later, earlier, Some(cycle), decisions));
+            if is_missing || !self.edges(claim, 0).all(is_forward) {
+                // Nothing precedes the initial version.
+                let opposite = (earlier.first != INITIAL).then_some(Claim::Order(later, earlier));
+                self.choose(opposite.into_iter().chain([claim]).collect())?;
+            }
+            earlier = later;
         }
         Ok(())
     }
 
+    fn neighbor(&self, version: (u32, WriteId)) -> Option<(u32, Chain)> {
+        let id = *self.neighbors.get(&version)?;
+        match self.assumptions[id as usize] {
+            Assumption {
+                claim: Claim::Order(_, later),
+                is_active: true,
+                ..
+            } => Some((id, later)),
+            _ => None,
+        }
+    }
+
+    /// Rules out the cycles with one read-write edge, by testing each such edge without adding it.
+    fn probe_reads(&mut self, versions: &VersionOrder) -> Result<(), Failure> {
+        for read in &self.txns.reads {
+            let assumed = || {
+                self.neighbor((read.key, read.version))
+                    .map(|(id, it)| (id, self.txns.write(it.first).txn))
+            };
+            if let Some((assumption, writer)) = versions
+                .next_writer(*read, self.txns)
+                .map(|it| (NONE, it))
+                .or_else(assumed)
+                && let Err(cycle) = self.order.probe(AssumedEdge {
+                    from: start(read.txn),
+                    link: Link::ReadWrite,
+                    to: start(writer),
+                    assumption,
+                })
+            {
+                let next = self.backtrack(cycle)?;
+                self.assume(next)?;
+            }
+            self.spend(1)?;
+        }
+        Ok(())
+    }
+
+    /// Makes each ambiguous read come before all writes of its key, or directly after a delete.
+    fn place_ambiguous_reads(&mut self) -> Result<(), Failure> {
+        let (txns, mut keys) = (self.txns, FxHashMap::default());
+        for (index, read) in (0..).zip(&txns.ambiguous_reads) {
+            let versions: &Vec<_> = keys.entry(read.key).or_insert_with(|| {
+                txns.sorted_versions(read.key, |it| self.order.position(self.view.commit(it)))
+            });
+            let position = self.order.position(start(read.txn));
+            let earlier =
+                &versions[..versions.partition_point(|it| self.commit_position(it.1) < position)];
+            if let Some(&(_, write)) = earlier.last()
+                && !txns.is_possible_delete(write, *read)
+                && txns.write(write).txn != read.txn
+            {
+                self.choose(self.ways_to_miss(index, *read, write))?;
+            }
+        }
+        self.spend(txns.ambiguous_reads.len() as u64)
+    }
+
+    /// Returns the reasons why an ambiguous read may lack the value of `write`, the nearest last.
+    fn ways_to_miss(&self, index: u32, read: Read, write: WriteId) -> Vec<Claim> {
+        let op = |it| self.txns.op(self.txns.write(it).txn);
+        let may_follow = |it: &WriteId| {
+            self.view.rules.1 != Precedence::RealTime || op(*it).ret > op(write).call
+        };
+        let mut deletes = Vec::from_iter(
+            self.txns
+                .possible_deletes(read)
+                .filter(may_follow)
+                .map(Some)
+                .chain([None]),
+        );
+        let position = self.order.position(start(read.txn));
+        deletes.sort_by_key(|it| {
+            std::cmp::Reverse(self.commit_position(it.unwrap_or(write)).abs_diff(position))
+        });
+        deletes
+            .into_iter()
+            .map(|delete| Claim::Misses {
+                read: index,
+                write,
+                delete,
+            })
+            .collect()
+    }
+
+    /// Returns the edges that follow from a claim.
+    fn edges(&self, claim: Claim, assumption: u32) -> impl Iterator<Item = AssumedEdge> {
+        let readers = match claim {
+            Claim::Order(earlier, later) => self
+                .readers
+                .get(&earlier.last)
+                .map(|it| (it, self.txns.write(later.first).txn)),
+            Claim::Misses { .. } => None,
+        };
+        let missed = readers
+            .into_iter()
+            .flat_map(|(all, to)| all.iter().map(move |it| (*it, Link::ReadWrite, to)));
+        claim
+            .dependencies(self.txns)
+            .chain(missed)
+            .map(move |(from, link, to)| {
+                let (from, to) = match link {
+                    Link::ReadWrite => (start(from), self.view.commit(to)),
+                    _ => (self.view.commit(from), start(to)),
+                };
+                AssumedEdge {
+                    from,
+                    link,
+                    to,
+                    assumption,
+                }
+            })
+    }
+
+    /// Assumes the last of several claims, one of which must hold.
+    fn choose(&mut self, claims: Vec<Claim>) -> Result<(), Failure> {
+        self.bytes += size_of_val(&claims[..]);
+        let id = self.push(claims, None, Vec::new());
+        self.assume(id)
+    }
+
+    /// Adds the edges of an assumption, and revises decisions until there is no cycle.
+    fn assume(&mut self, id: u32) -> Result<(), Failure> {
+        let mut pending = vec![id];
+        while let Some(&id) = pending.last() {
+            let Assumption {
+                claim, is_active, ..
+            } = self.assumptions[id as usize];
+            let edges = Vec::from_iter(self.edges(claim, id).filter(|_| is_active));
+            match edges.into_iter().try_for_each(|edge| self.order.add(edge)) {
+                Ok(()) => _ = pending.pop(),
+                Err(cycle) => pending.push(self.backtrack(cycle)?),
+            }
+            self.spend(1)?;
+        }
+        Ok(())
+    }
+
+    /// Replaces the latest decision behind `cycle` with its next alternative, and returns that.
+    fn backtrack(&mut self, cycle: Cycle) -> Result<u32, Failure> {
+        let premises = cycle.0.iter().filter_map(|edge| edge.assumption);
+        let mut decisions = Vec::from_iter(
+            premises
+                .flat_map(|it| &self.assumptions[it as usize].decisions)
+                .copied(),
+        );
+        self.spend(decisions.len() as u64)?;
+        decisions.sort_unstable();
+        decisions.dedup();
+        let Some(latest) = decisions.pop() else {
+            return Err(Failure::Contradiction(Contradiction::new(
+                cycle,
+                &self.assumptions,
+            )));
+        };
+        self.retract(latest)?;
+        let claims = std::mem::take(&mut self.assumptions[latest as usize].alternatives);
+        Ok(self.push(claims, Some((latest, cycle)), decisions))
+    }
+
     fn push(
         &mut self,
-        earlier: Chain,
-        later: Chain,
-        refutation: Option<Cycle>,
-        decisions: Vec<u32>,
+        mut alternatives: Vec<Claim>,
+        replaces: Option<(u32, Cycle)>,
+        mut decisions: Vec<u32>,
     ) -> u32 {
-        let edge_count = refutation.iter().flat_map(|cycle| &cycle.0).count();
-        let edge_count = edge_count + self.edges(earlier, later, 0).count();
+        let (id, claim) = (
+            self.assumptions.len() as u32,
+            alternatives.pop().expect("a choice is not empty"),
+        );
+        if id % 1024 == 0 {
+            let level = self.level.as_str();
+            (self.budget.on_progress)(format_args!("tried {id} orders of writes for {level}"));
+        }
+        decisions.extend((!alternatives.is_empty()).then_some(id));
+        let edge_count =
+            replaces.as_ref().map_or(0, |it| it.1.0.len()) + self.edges(claim, 0).count();
         self.bytes += size_of::<Assumption>() + 32 * edge_count + 4 * decisions.len();
         self.assumptions.push(Assumption {
-            earlier,
-            later,
-            refutation,
+            claim,
+            alternatives,
+            replaces,
             decisions,
             is_active: true,
         });
-        self.assumptions.len() as u32 - 1
-    }
-
-    /// Adds the edges of an assumption, unless it was retracted.
-    fn add_edges(&mut self, id: u32) -> Result<(), Cycle> {
-        let Assumption {
-            earlier,
-            later,
-            is_active,
-            ..
-        } = self.assumptions[id as usize];
-        let edges: Vec<_> = self
-            .edges(earlier, later, id)
-            .filter(|_| is_active)
-            .collect();
-        edges.into_iter().try_for_each(|edge| self.order.add(edge))
+        id
     }
 
     /// Retracts a decision and the assumptions that depend on it.
@@ -210,9 +316,10 @@ impl Solver<'_> {
         for (id, assumption) in (decision..).zip(&mut self.assumptions[decision as usize..]) {
             if assumption.is_active && assumption.decisions.binary_search(&decision).is_ok() {
                 assumption.is_active = false;
-                let overwriter = self.txns.write(assumption.later.first).txn;
-                self.order.remove(start(overwriter), id);
-                self.order.remove(self.view.commit(overwriter), id);
+                for (.., to) in assumption.claim.dependencies(self.txns) {
+                    self.order.remove(start(to), id);
+                    self.order.remove(self.view.commit(to), id);
+                }
             }
         }
         self.spend(self.assumptions.len() as u64 - u64::from(decision))
@@ -223,53 +330,5 @@ impl Solver<'_> {
             .budget
             .spend(steps + self.order.take_steps(), self.bytes);
         exhausted.map_or(Ok(()), |resource| Err(Failure::Exhausted(resource)))
-    }
-}
-
-impl Contradiction {
-    /// Creates the proof from the cycle that assumption `last` closed.
-    ///
-    /// If the opposite order was ruled out as well, either cycle can serve as the premise of the
-    /// other. The one with fewer read-write edges is the more natural premise: "1 is older than 2,
-    /// because its write completed first".
-    fn new(mut cycle: Cycle, last: u32, mut assumptions: Vec<Assumption>) -> Self {
-        let Assumption { earlier, later, .. } = assumptions[last as usize];
-        let refutation = assumptions[last as usize].refutation.as_ref();
-        let opposite = refutation
-            .filter(|other| other.count(Link::ReadWrite) > cycle.count(Link::ReadWrite))
-            .and_then(|other| {
-                let mut ids = other.0.iter().filter_map(|edge| edge.assumption);
-                ids.find(|id| {
-                    let assumption = &assumptions[*id as usize];
-                    (assumption.earlier, assumption.later) == (later, earlier)
-                })
-            });
-        if let Some(opposite) = opposite
-            && let Some(other) = assumptions[last as usize].refutation.take()
-        {
-            assumptions[opposite as usize].refutation = Some(std::mem::replace(&mut cycle, other));
-        }
-        Self { cycle, assumptions }
-    }
-
-    /// Returns all cycles of the proof, starting with the main one.
-    pub(super) fn cycles(&self) -> Vec<&Cycle> {
-        let (mut cycles, mut is_seen) = (vec![&self.cycle], vec![false; self.assumptions.len()]);
-        let mut at = 0;
-        while let Some(&cycle) = cycles.get(at) {
-            for id in cycle.0.iter().filter_map(|edge| edge.assumption) {
-                if !std::mem::replace(&mut is_seen[id as usize], true) {
-                    cycles.extend(&self.assumptions[id as usize].refutation);
-                }
-            }
-            at += 1;
-        }
-        cycles
-    }
-
-    /// Returns a class such that every version order has a cycle of that class or a worse one.
-    pub(super) fn class(&self) -> Class {
-        let classes = self.cycles().into_iter().map(Cycle::class);
-        classes.fold(self.cycle.class(), Class::join)
     }
 }

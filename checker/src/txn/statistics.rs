@@ -103,7 +103,9 @@ pub(super) fn coverage(txns: &Transactions<'_>) -> Coverage {
     }
     let reads = txns.reads.iter();
     Coverage {
-        overlapping: overlapping.count(),
+        overlapping: overlapping
+            .filter(|it| it.1.outcome == EventKind::Ok)
+            .count(),
         exposed_reads: reads
             .filter(|it| first_writes[it.key as usize] < txns.op(it.txn).call)
             .count(),

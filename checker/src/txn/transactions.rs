@@ -1,5 +1,6 @@
 //! The transactions of a history, with an index of their writes and reads.
 
+use std::cmp::Reverse;
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
@@ -71,6 +72,9 @@ pub(super) struct Transactions<'a> {
     key_starts: Vec<u32>,
     /// The external reads, sorted by transaction and step.
     pub(super) reads: Vec<Read>,
+    /// The reads of the initial value that may have observed a delete instead. A delete is a write
+    /// of that value.
+    pub(super) ambiguous_reads: Vec<Read>,
     pub(super) updates: Vec<Update>,
     /// For each transaction, whether it committed. An indeterminate transaction counts exactly if
     /// one of its writes was observed, because leaving out the others only removes constraints.
@@ -93,8 +97,8 @@ impl<'a> Transactions<'a> {
     ///
     /// # Errors
     ///
-    /// Fails if a request is malformed, writes the initial value, or repeats a value already
-    /// written to the same key.
+    /// Fails if a request is malformed, or if two writes that did not fail have the same key and
+    /// value. Deletes may repeat.
     pub(super) fn parse(
         model: ModelKind,
         initial: Val,
@@ -114,6 +118,7 @@ impl<'a> Transactions<'a> {
             writes: Vec::new(),
             key_starts: Vec::new(),
             reads: Vec::new(),
+            ambiguous_reads: Vec::new(),
             updates: Vec::new(),
             is_committed: outcomes.collect(),
             lists: Vec::new(),
@@ -147,14 +152,12 @@ impl<'a> Transactions<'a> {
             false => MicroFunction::Write,
         };
         let values = &self.history.values;
-        let is_valid =
-            |op: &MicroOp| op.is_read() || op.function == write && op.value != self.initial;
+        let is_valid = |op: &MicroOp| op.is_read() || op.function == write;
         if values.read_micro_ops(op.argument, steps).is_none() || !steps.iter().all(is_valid) {
             return Err(format!(
-                "a transaction must be a list of [\"r\", key, null] and [\"{}\", key, value] with \
-                 a value other than {}, got {}",
+                "a transaction must be a list of [\"r\", key, null] and [\"{}\", key, value], \
+                 got {}",
                 write.as_str(),
-                values.display(self.initial),
                 values.display(op.argument)
             ));
         }
@@ -199,12 +202,20 @@ impl<'a> Transactions<'a> {
     }
 
     fn index_writes(&mut self) -> Result<(), UnsupportedOp> {
-        self.writes.sort_unstable_by_key(|it| (it.key, it.value));
+        let has_failed = |it: &Write| self.history.ops[it.txn as usize].outcome == EventKind::Fail;
+        let tie_break = |it: &Write| (has_failed(it), it.txn, Reverse(it.ordinal));
+        self.writes.sort_unstable_by(|a, b| {
+            (a.key, a.value)
+                .cmp(&(b.key, b.value))
+                .then_with(|| tie_break(a).cmp(&tie_break(b)))
+        });
         let start = |key| self.writes.partition_point(|write| write.key < key) as u32;
         self.key_starts = (0..=self.keys.len() as u32).map(start).collect();
         let pairs = self.writes.windows(2);
         let repeated = pairs.filter(|it| (it[0].key, it[0].value) == (it[1].key, it[1].value));
-        let later = repeated.map(|pair| std::cmp::max_by_key(pair[0], pair[1], |write| write.txn));
+        let later = repeated
+            .map(|pair| pair[1])
+            .filter(|it| !has_failed(it) && !self.is_delete(it.value));
         let Some(write) = later.min_by_key(|write| write.txn) else {
             return Ok(());
         };
@@ -233,10 +244,15 @@ impl<'a> Transactions<'a> {
         &self.writes[write as usize]
     }
 
+    /// Returns the transaction that created a version, unless it is the initial one.
+    pub(super) fn writer(&self, version: WriteId) -> Option<TxnId> {
+        Some(self.writes.get(version as usize)?.txn)
+    }
+
     /// Returns the transaction that created a version, unless it is the initial one or was aborted.
     pub(super) fn committed_writer(&self, version: WriteId) -> Option<TxnId> {
-        let txn = self.writes.get(version as usize)?.txn;
-        self.is_committed[txn as usize].then_some(txn)
+        self.writer(version)
+            .filter(|it| self.is_committed[*it as usize])
     }
 
     /// Returns the index of a key that some request mentions.
@@ -248,11 +264,64 @@ impl<'a> Transactions<'a> {
         self.key_starts[key as usize]..self.key_starts[key as usize + 1]
     }
 
-    pub(super) fn find_write(&self, key: u32, value: Val) -> Option<WriteId> {
+    pub(super) fn is_delete(&self, value: Val) -> bool {
+        value == self.initial && !self.is_list_append
+    }
+
+    /// Returns the writes of a value, in order of invocation, but with those that failed last.
+    pub(super) fn writes_of(&self, key: u32, value: Val) -> impl Iterator<Item = WriteId> {
         let Range { start, end } = self.writes_to(key);
-        let writes = &self.writes[start as usize..end as usize];
-        let found = writes.binary_search_by_key(&value, |write| write.value);
-        found.ok().map(|offset| start + offset as u32)
+        let offset =
+            self.writes[start as usize..end as usize].partition_point(|it| it.value < value);
+        (start + offset as u32..end).take_while(move |it| self.write(*it).value == value)
+    }
+
+    pub(super) fn find_write(&self, key: u32, value: Val) -> Option<WriteId> {
+        self.writes_of(key, value).next()
+    }
+
+    pub(super) fn find_own_write(&self, txn: TxnId, key: u32, value: Val) -> Option<WriteId> {
+        self.writes_of(key, value)
+            .find(|it| self.write(*it).txn == txn)
+    }
+
+    /// Returns a failed transaction that wrote the same value as `write`, and `reader` may have
+    /// seen.
+    pub(super) fn failed_twin(&self, write: WriteId, reader: TxnId) -> Option<TxnId> {
+        let (own, next) = (self.write(write), self.writes.get(write as usize + 1)?);
+        ((own.key, own.value) == (next.key, next.value)
+            && self.op(next.txn).call < self.op(reader).ret)
+            .then_some(next.txn)
+    }
+
+    /// Returns the deletes that a read of the initial value may have observed.
+    pub(super) fn possible_deletes(&self, read: Read) -> impl Iterator<Item = WriteId> {
+        self.writes_of(read.key, self.initial)
+            .filter(move |id| self.is_possible_delete(*id, read))
+    }
+
+    pub(super) fn is_possible_delete(&self, id: WriteId, read: Read) -> bool {
+        let (write, op) = (self.write(id), self.op(self.write(id).txn));
+        self.is_delete(write.value)
+            && write.is_final
+            && write.txn != read.txn
+            && op.outcome != EventKind::Fail
+            && op.call < self.op(read.txn).ret
+    }
+
+    /// Returns the last writes of the committed transactions to a key, in ascending order of the
+    /// `position` of their transaction, which is included.
+    pub(super) fn sorted_versions(
+        &self,
+        key: u32,
+        position: impl Fn(TxnId) -> u32,
+    ) -> Vec<(u32, WriteId)> {
+        let finals = self.writes_to(key).filter(|it| self.write(*it).is_final);
+        let mut versions = Vec::from_iter(
+            finals.filter_map(|it| Some((position(self.committed_writer(it)?), it))),
+        );
+        versions.sort_unstable();
+        versions
     }
 
     /// Returns the micro-operations of a transaction, with the results of its reads if it has any.
@@ -271,7 +340,8 @@ impl<'a> Transactions<'a> {
         let request = self.op(txn).argument;
         self.history.values.read_micro_ops(request, &mut micro_ops);
         let writes = micro_ops.iter().filter(|op| !op.is_read());
-        let writes = writes.filter_map(|op| self.find_write(self.key_id(op.key), op.value));
+        let writes =
+            writes.filter_map(|op| self.find_own_write(txn, self.key_id(op.key), op.value));
         writes.collect()
     }
 
@@ -307,6 +377,13 @@ impl<'a> Transactions<'a> {
 
     /// Formats the result of a read.
     pub(super) fn format_result(&self, read: Read) -> String {
-        self.format_value(self.micro_ops(read.txn)[read.step as usize].value)
+        self.format_result_near(read, usize::MAX)
+    }
+
+    /// Formats the result of a read. A long list keeps the elements around the index `at`.
+    pub(super) fn format_result_near(&self, read: Read, at: usize) -> String {
+        self.history
+            .values
+            .display_near(self.micro_ops(read.txn)[read.step as usize].value, at)
     }
 }

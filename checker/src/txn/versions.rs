@@ -13,7 +13,7 @@ use crate::level::Level;
 use crate::report::AnomalyKind;
 
 /// The two ends of a chain.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Chain {
     pub(super) first: WriteId,
     pub(super) last: WriteId,
@@ -92,9 +92,18 @@ impl VersionOrder {
         findings.push_with(AnomalyKind::LostUpdate, weakest, || {
             let mut ops = vec![txn, rival];
             let (reader, result) = (txns.label(txn), txns.format_result(update.read));
-            let is_same = |read: &Read| (read.key, read.version) == (key, version);
+            let first_write = txns
+                .micro_ops(rival)
+                .iter()
+                .position(|it| !it.is_read() && it.key == txns.keys[key as usize]);
+            let is_same = |read: &Read| {
+                (read.key, read.version) == (key, version) && Some(read.step as usize) < first_write
+            };
             let summary = match list.read {
-                Some(longest) if !txns.reads_by(rival).iter().any(is_same) => {
+                Some(longest)
+                    if list.order.len() > txns.list_len(version)
+                        && !txns.reads_by(rival).iter().any(is_same) =>
+                {
                     ops.push(longest.txn);
                     format!(
                         "{reader} read {result} and appended {}, but it missed an append by {}, \
@@ -111,7 +120,7 @@ impl VersionOrder {
                     txns.label(rival)
                 ),
             };
-            ops.extend(txns.committed_writer(version));
+            ops.extend(txns.writer(version));
             let subject = (AnomalyKind::LostUpdate, txns.keys[key as usize]);
             new_anomaly(txns, subject, &ops, summary)
         });

@@ -71,6 +71,10 @@ struct ModelProcess {
     stderr: Option<ChildStderr>,
     /// The output that follows the last complete response.
     output: Vec<u8>,
+    /// The requests that have not been written yet.
+    input: Vec<u8>,
+    /// The number of announced requests whose response has not been returned.
+    pending: usize,
     stderr_tail: VecDeque<u8>,
     timeout: Duration,
 }
@@ -94,6 +98,8 @@ impl ModelProcess {
             stdin,
             stdout,
             output: Vec::new(),
+            input: Vec::new(),
+            pending: 0,
             stderr_tail: VecDeque::new(),
             timeout,
         };
@@ -101,7 +107,7 @@ impl ModelProcess {
         Ok(process)
     }
 
-    /// Writes `request` and reads until a line is complete. Returns the position of its newline.
+    /// Writes the input and reads until a line is complete. Returns the position of its newline.
     ///
     /// # Errors
     ///
@@ -110,14 +116,18 @@ impl ModelProcess {
         clippy::disallowed_methods,
         reason = "a hung model is detected in real time"
     )]
-    fn exchange(&mut self, mut request: &[u8]) -> io::Result<usize> {
+    fn exchange(&mut self) -> io::Result<usize> {
         let (deadline, mut searched) = (Instant::now() + self.timeout, 0);
         loop {
-            match self.stdin.write(request) {
-                Ok(count) => request = &request[count..],
+            match if self.input.is_empty() {
+                Ok(0)
+            } else {
+                self.stdin.write(&self.input)
+            } {
+                Ok(count) => _ = self.input.drain(..count),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 // The model has exited. Its output shows why.
-                Err(_) => request = &[],
+                Err(_) => self.input.clear(),
             }
             let newline = self.output[searched..]
                 .iter()
@@ -130,7 +140,10 @@ impl ModelProcess {
                 return Err(ErrorKind::FileTooLarge.into());
             }
             let remaining = deadline.checked_duration_since(Instant::now());
-            self.read_available(!request.is_empty(), remaining.ok_or(ErrorKind::TimedOut)?)?;
+            self.read_available(
+                !self.input.is_empty(),
+                remaining.ok_or(ErrorKind::TimedOut)?,
+            )?;
         }
     }
 
@@ -192,9 +205,18 @@ impl ModelProcess {
 }
 
 impl ModelChannel for ModelProcess {
+    fn announce(&mut self, line: &str) {
+        self.input.extend(line.bytes().chain([b'\n']));
+        self.pending += 1;
+    }
+
     fn request(&mut self, line: &str) -> Result<String, String> {
-        let problem = match self.exchange(format!("{line}\n").as_bytes()) {
-            Ok(end) if end + 1 < self.output.len() => {
+        if self.pending == 0 {
+            self.announce(line);
+        }
+        self.pending -= 1;
+        let problem = match self.exchange() {
+            Ok(end) if self.pending == 0 && end + 1 < self.output.len() => {
                 let first =
                     escape_and_truncate_end(&String::from_utf8_lossy(&self.output[..end]), 80);
                 format!(
@@ -202,7 +224,9 @@ impl ModelChannel for ModelProcess {
                      logs to stderr"
                 )
             }
-            Ok(_) => return Ok(String::from_utf8_lossy(&std::mem::take(&mut self.output)).into()),
+            Ok(end) => {
+                return Ok(String::from_utf8_lossy(self.output.drain(..=end).as_slice()).into());
+            }
             Err(error) => match error.kind() {
                 ErrorKind::TimedOut => format!(
                     "did not respond within {} s. It must print one line for each request, and \

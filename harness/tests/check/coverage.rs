@@ -59,7 +59,7 @@ fn flag_without_an_effect_is_refused() {
     ];
     assert_eq!(exit_code(&ops, "--level bounded"), 0);
     for flags in [
-        "--level linearizable --level bounded",
+        "--level linearizable --level causal",
         "--initial 5",
         "--permits 2",
         "--allow-negative",

@@ -39,6 +39,27 @@ counter-within-bounds.edn --model counter --level bounded | 0 | within its bound
 counter-within-bounds.edn --model counter | 1 | level that holds is bounded
 queue-at-least-once.edn --model queue --level at-least-once | 0 | 1 duplicate
 queue-at-least-once.edn --model total-queue | 0 | 1 duplicate
+write-skew-after-setup.edn | 1 | Write skew (G2-item): op 3 and op 4
+lost-append.edn | 1 | read [1,3], but the acknowledged 2 is missing
+bank-money-vanishes.edn | 1 | op 5 read balances that sum to 98, but those of op 1 sum to 100
+long-transactions.edn --level serializable | 1 | [..., r \":x\"
+timed-out-writer.edn | 0 | 1 of 1 operations
+initial-zero.edn --initial 0 | 0 | PASS
+fractured-read.edn --level read-atomic --level cursor-stability | 1 | Fractured read
+fractured-read.edn --level cursor-stability,read-atomic | 1 | satisfies cursor-stability
+dequeue-refused.edn --model total-queue | 3 | UNKNOWN
+no-read-succeeds.edn | 3 | no read succeeded
+no-write-commits.edn | 3 | no update succeeded
+consistent-view-undecided.edn --level consistent-view | 0 | satisfies consistent-view
+text-lost-append.edn --model text | 1 | \"l.\" is missing
+causal-violation.edn --level causal | 1 | op 9 missed a write of op 1
+kafka-duplicate.edn | 1 | message 10 was sent once
+kafka-skip.edn | 1 | Skipped message on key 1
+kafka-skip.edn | 1 | (:index 16, 17)
+kafka-partial.edn | 1 | Lost message on key 2
+retry-after-abort.edn | 0 | PASS
+delete.edn | 0 | PASS
+short-read.edn | 0 | PASS
 own-model-stream.jsonl --model bank | 65 | line 1";
 
 #[test]
@@ -129,4 +150,33 @@ fn single_object_model_rejects_transactions() {
         @"splitbrain: -: line 1: this model does not support transactions (`txn`). Use the \
           list-append or rw-register model"
     );
+}
+
+#[test]
+fn hard_searches_end() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let store = "--clients 20 --keys 200 --writes-per-key 0 --lag 100 | splitbrain check - --level serializable";
+    for (line, expected) in [
+        (
+            format!("python3 store.py serializable 5000 {store}"),
+            "PASS",
+        ),
+        (
+            format!("python3 store.py snapshot 3000 {store} --timeout 1"),
+            "UNKNOWN\nTry --timeout 10",
+        ),
+        // Fewer timeouts keep this fast in a debug build.
+        (
+            "sed 1,10d revisions-stale-read.jsonl | splitbrain check - --model ./revisions.py"
+                .to_owned(),
+            "FAIL\nthese 3 operations",
+        ),
+    ] {
+        env.assert_prints(
+            &format!("cp $ROOT/harness/tests/check/jepsen/* .; {line}"),
+            expected,
+        );
+    }
 }

@@ -67,11 +67,13 @@ commands! {
     campaign: ECHO_FILES, "campaign.toml --seed 1" => 0, "echo ... PASS";
     check: FAILING_RUN, "run" => 1, "lost-add";
     check_suite: ECHO_FILES, "suite.toml --seed 1 --variant slow-start" => 0, "slow-start ... passed";
+    debug: FAILING_RUN, "run --with shell < /dev/null" => 0, "Stopped at";
     doctor: "", "" => 0, "virtual time ... sandbox";
     explain: "", "lost-add" => 0, "lost-add ... counter";
     generate: "", "schema verdict" => 0, "\"journal_hash\"";
     grade: ECHO_FILES, "suite.toml --seed 1 --bin splitbrain -- node echo" => 0, "7 / 7";
     list: "", "workloads" => 0, "echo ... g-counter";
+    log: FAILING_RUN, "run --op 1" => 0, "op 1 starts ... op 1 ends";
     new: "", "python echo starter && ls starter" => 0, "README.md node.py";
     node: INIT_FILE, "echo < init" => 0, r#"..."type":"init_ok""#;
     prune: TWO_RUNS, "--keep 1 && splitbrain list runs --format json" => 0, r#""count": 1"#;

@@ -185,8 +185,12 @@ fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
         "Breakpoint 1,\nin main.handle",
     );
     env.assert_prints(
-        &format!(r"{ECHO} --nemesis kill --nemesis-interval 0.3 --bin faulty.go -- none
-                   at=$(splitbrain log run --type node | awk '/killed/ {{ print $1 + 0.001; exit }}')
-                   printf 'b main.main\nc\n' | splitbrain debug run --at $at"),
-        "n0 is down at\nBreakpoint 3, main.main");
+        &format!(
+            r"{ECHO} --nemesis kill --nemesis-interval 0.3 --bin faulty.go -- none
+                   at=$(splitbrain log run --type node |
+                       awk '/killed/ {{ print $1 + 0.001; exit }}')
+                   printf 'b main.main\nc\n' | splitbrain debug run --at $at"
+        ),
+        "n0 is down at\nBreakpoint 3, main.main",
+    );
 }

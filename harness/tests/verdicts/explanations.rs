@@ -90,7 +90,7 @@ fn value_sent_once_is_explained_by_partition() {
         report.contains("partition") && !report.to_lowercase().contains("stderr"),
         "{report}"
     );
-    assert!(report.lines().count() <= 33, "{report}");
+    assert!(report.lines().count() <= 35, "{report}");
 }
 
 #[test]

@@ -97,6 +97,9 @@ pub struct WitnessOp {
     /// The line of the completion. Absent if the operation is indeterminate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end_line: Option<u32>,
+    /// The `index` fields of the invocation and of the completion, if the file has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub indices: Vec<i64>,
     /// The process that invoked the operation.
     pub process: String,
     /// The function name, such as `write` (Jepsen's `:f`).

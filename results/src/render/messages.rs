@@ -10,7 +10,7 @@ use crate::quote::escape_and_truncate_middle;
 /// The maximum length in characters of a summary, step or error, which may quote untrusted text.
 const MAX_MESSAGE_CHARS: usize = 600;
 /// Maximum number of steps shown per violation.
-const MAX_STEPS: usize = 16;
+const MAX_STEPS: usize = 40;
 /// Maximum length of an operation in characters.
 const MAX_OPERATION_CHARS: usize = 160;
 
@@ -96,6 +96,19 @@ pub(super) fn key_suffix(key: Option<&String>) -> String {
     key.map_or_else(String::new, |key| format!(" on {}", object_name(key)))
 }
 
+/// Returns at most `limit` operations: those that the explanation mentions, and then the latest.
+pub(super) fn select_ops(ops: &[WitnessOp], limit: usize) -> Vec<&WitnessOp> {
+    let mut others = 0..limit.saturating_sub(ops.iter().filter(|op| op.is_told).count());
+    let mut selected = Vec::from_iter(
+        ops.iter()
+            .rev()
+            .filter(|op| op.is_told || others.next().is_some())
+            .take(limit),
+    );
+    selected.reverse();
+    selected
+}
+
 /// Describes an operation for a table or tooltip, with its outcome unless it succeeded.
 pub(super) fn describe_operation(op: &WitnessOp) -> String {
     let outcome = match op.end_line {
@@ -103,7 +116,9 @@ pub(super) fn describe_operation(op: &WitnessOp) -> String {
         Some(_) if op.has_failed => " (failed)",
         Some(_) => "",
     };
-    escape_and_truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome
+    let indices = Vec::from_iter(op.indices.iter().map(i64::to_string)).join(", ");
+    let source = (!indices.is_empty()).then(|| format!(" (:index {indices})"));
+    escape_and_truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome + &source.unwrap_or_default()
 }
 
 /// Returns one `explain` command for each kind of violation.

@@ -45,11 +45,14 @@ fn minimal_file_uses_maelstrom_messages() {
 
 #[test]
 fn minimal_file_works_for_every_supported_model() {
-    for model in ModelKind::ALL
-        .iter()
-        .copied()
-        .filter(|model| ![ModelKind::Deque, ModelKind::ReentrantMutex].contains(model))
-    {
+    for model in ModelKind::ALL.iter().copied().filter(|model| {
+        ![
+            ModelKind::Deque,
+            ModelKind::Kafka,
+            ModelKind::ReentrantMutex,
+        ]
+        .contains(model)
+    }) {
         let level = Guarantee::supported_levels(model)
             .last()
             .expect("every model has a level")

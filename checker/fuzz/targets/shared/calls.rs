@@ -126,6 +126,22 @@ pub(crate) fn function_specs(model: ModelKind) -> &'static [FunctionSpec] {
             ),
             FunctionSpec("read", NULL, &["[2,0]", "[1,1]", "[1,0]", "[3,-1]"]),
         ],
+        ModelKind::Kafka => &[
+            FunctionSpec(
+                "send",
+                &[r#"[["send",1,#]]"#],
+                &["#", r#"[["send",1,[0,1]]]"#],
+            ),
+            FunctionSpec(
+                "poll",
+                &[r#"[["poll"]]"#],
+                &[
+                    "#",
+                    r#"[["poll",{"1":[[0,1]]}]]"#,
+                    r#"[["poll",{"1":[[0,2],[1,1]]}]]"#,
+                ],
+            ),
+        ],
         ModelKind::UniqueIds => &[FunctionSpec("generate", NULL, VALUES)],
         ModelKind::Text => &[
             FunctionSpec("put", &["\"#\""], PLACEHOLDER),

@@ -2,13 +2,14 @@
 
 mod calls;
 mod proved;
+mod verifier;
 mod written;
 
 use splitbrain_checker::history::{
     History, HistoryReader, ParsedHistory, read_diagram, read_edn, read_json_lines,
 };
 use splitbrain_checker::report::{Report, UnsupportedOp};
-use splitbrain_checker::{Budget, Verdict};
+use splitbrain_checker::{Budget, Guarantee};
 use written::FuzzCase;
 
 /// Fuzzes the JSON Lines reader. Reading the input at once and in small chunks must give the same
@@ -58,11 +59,26 @@ pub(crate) fn fuzz_checker(bytes: &[u8]) {
     };
     let text = &case.text;
     assert_eq!(plain.verdict(), verified.verdict(), "{text}");
-    for violation in plain.violations.iter().chain(&verified.violations) {
-        assert!(!violation.summary.is_empty(), "{text}");
-        let witness = history.subhistory(violation.witness.iter().copied());
-        let verdict = check_history(&case, &witness).map(|report| report.verdict());
-        assert_eq!(verdict, Ok(Verdict::Invalid), "{violation:?}\n{text}");
+    let levels = Guarantee::supported_levels(case.model);
+    for level in [
+        case.model.default_level(),
+        levels[bytes.len() % levels.len()],
+    ] {
+        let guarantee = Guarantee {
+            model: case.model,
+            level,
+        };
+        let report = guarantee
+            .check(&case.settings, &history, &Budget::DEFAULT)
+            .unwrap_or_default();
+        let searched = verified
+            .violations
+            .iter()
+            .filter(|_| level == case.model.default_level());
+        for violation in report.violations.iter().chain(searched) {
+            let result = verifier::verify(violation, &history, guarantee, &case.settings);
+            assert_eq!(result, Ok(()), "{guarantee:?} {violation:?}\n{text}");
+        }
     }
     for (_, order) in &verified.linearizations {
         let ops = order.iter().map(|op| history.ops()[*op as usize]);

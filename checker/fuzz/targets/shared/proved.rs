@@ -53,6 +53,7 @@ impl FuzzCase {
             ModelKind::ListAppend
             | ModelKind::RwRegister
             | ModelKind::Bank
+            | ModelKind::Kafka
             | ModelKind::UniqueIds => super::check_history(self, history),
         }
     }

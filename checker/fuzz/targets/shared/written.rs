@@ -34,6 +34,7 @@ struct PendingOp {
     results: &'static [&'static str],
     key: &'static str,
     argument: String,
+    is_final: bool,
 }
 
 impl FuzzCase {
@@ -71,8 +72,11 @@ impl FuzzCase {
                 } else {
                     1 + value / 8 % 4
                 };
+                let final_read = function_specs(model)
+                    .iter()
+                    .find(|it| it.0 == "read" && flag(5) && started > MAX_OPS / 2);
                 let FunctionSpec(function, arguments, results) =
-                    pick(function_specs(model), choice);
+                    final_read.unwrap_or(pick(function_specs(model), choice));
                 let pending = PendingOp {
                     function,
                     results,
@@ -81,6 +85,7 @@ impl FuzzCase {
                     } else {
                         "null"
                     },
+                    is_final: final_read.is_some(),
                     argument: pick(arguments, value).replace('#', &number.to_string()),
                 };
                 case.text += &format_event(process.id, "invoke", &pending, &pending.argument);
@@ -136,12 +141,18 @@ impl FuzzCase {
 }
 
 fn format_event(process: usize, kind: &str, pending: &PendingOp, value: &str) -> String {
-    let PendingOp { function, key, .. } = pending;
+    let PendingOp {
+        function,
+        key,
+        is_final,
+        ..
+    } = pending;
     let mut line = String::new();
     // Writing into a string cannot fail.
     let _ = writeln!(
         line,
-        "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{function}\",\"key\":{key},\"value\":{value}}}"
+        "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{function}\",\"key\":{key},\
+         \"final\":{is_final},\"value\":{value}}}"
     );
     line
 }

@@ -43,6 +43,9 @@ pub(super) fn parse_event<'a>(
                 event.f = Some(Cow::Borrowed(decode_utf8(name)?));
             }
             (b":time", first) => event.time = parse_time(lexer.value(first, tokens)?)?,
+            (b":index", Lexeme::Atom(text)) => {
+                event.index = str::from_utf8(text).ok().and_then(|it| it.parse().ok());
+            }
             (b":value", first) => event.value = lexer.value(first, tokens)?,
             (b":key", first) => event.key = lexer.value(first, tokens)?,
             (b":node", first) => event.node = lexer.value(first, tokens)?,
@@ -74,7 +77,9 @@ fn parse_common_field(
     let start = lexer.at;
     lexer.eat(b", ");
     let parsed = if lexer.eat(b":index ") {
-        lexer.eat_integer().map(drop)
+        lexer
+            .eat_integer()
+            .map(|index| event.index = index.as_integer())
     } else if lexer.eat(b":time ") {
         let time = lexer
             .eat_integer()

@@ -18,6 +18,8 @@ pub(super) struct ParsedEvent<'a> {
     pub(super) key: FieldValue<'a>,
     pub(super) value: FieldValue<'a>,
     pub(super) time: Option<u64>,
+    /// The number that the file gives to the event.
+    pub(super) index: Option<i64>,
     pub(super) node: FieldValue<'a>,
     pub(super) is_final: bool,
     pub(super) commit_ts: FieldValue<'a>,
@@ -34,6 +36,7 @@ impl Default for ParsedEvent<'_> {
             key: FieldValue::NULL,
             value: FieldValue::NULL,
             time: None,
+            index: None,
             node: FieldValue::NULL,
             is_final: false,
             commit_ts: FieldValue::NULL,
@@ -103,6 +106,12 @@ impl EventSink {
                     .error
                     .is_some_and(|it| !means_empty(&String::from_utf8_lossy(it))),
         };
+        if let Some(index) = event.index {
+            self.builder
+                .history
+                .numbering
+                .push(self.builder.position, index);
+        }
         let event = Event {
             line,
             process,

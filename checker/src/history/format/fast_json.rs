@@ -50,7 +50,7 @@ pub(super) fn parse_line_fast<'a>(
     let mut cursor = Cursor(text);
     let (mut process, mut kind, mut f, mut time) = (None, None, None, None);
     let (mut key, mut value) = (None, None);
-    let (mut node, mut is_final) = (None, None);
+    let (mut node, mut is_final, mut index) = (None, None, None);
     cursor.expect("{")?;
     loop {
         // A duplicate field is an error. Fall back so that `serde_json` reports it.
@@ -71,6 +71,10 @@ pub(super) fn parse_line_fast<'a>(
             node.replace(cursor.parse_value(tokens)?).is_none()
         } else if cursor.eat_field_name("\"final\":") {
             is_final.replace(cursor.expect("true")?).is_none()
+        } else if cursor.eat_field_name("\"index\":") {
+            index
+                .replace(cursor.parse_integer()?.as_integer()?)
+                .is_none()
         } else {
             let name = cursor.parse_string()?;
             let is_ignored = !matches!(name, "final?" | "commit_ts" | "commit-ts" | "commitTs")
@@ -99,6 +103,7 @@ pub(super) fn parse_line_fast<'a>(
         key: key.unwrap_or(null),
         value: value.unwrap_or(null),
         time,
+        index,
         node: node.unwrap_or(null),
         is_final: is_final.is_some(),
         commit_ts: null,

@@ -45,6 +45,8 @@ struct RawEvent<'a> {
         alias = "CommitTs"
     )]
     commit_ts: &'a RawValue,
+    #[serde(borrow, alias = "Index")]
+    index: Option<&'a RawValue>,
     #[serde(borrow, alias = "Error")]
     error: Option<&'a RawValue>,
 }
@@ -68,6 +70,7 @@ impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
             key: FieldValue::Json(raw.key.get()),
             value: FieldValue::Json(raw.value.get()),
             time: raw.time,
+            index: raw.index.and_then(|it| it.get().parse().ok()),
             node: FieldValue::Json(raw.node.get()),
             is_final: raw.is_final.get().trim_matches('"') == "true",
             commit_ts: FieldValue::Json(raw.commit_ts.get()),

@@ -116,6 +116,8 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
         };
         let start = self.worklist.len();
         self.successors
+            .expand_indeterminate(&config, returning, &mut self.worklist);
+        self.successors
             .expand(&config, returning, &mut self.worklist);
         let mut kept = start;
         for at in start..self.worklist.len() {
@@ -160,6 +162,9 @@ impl<B: SlotSet> IncrementalSearch for BreadthFirstSearch<'_, B> {
                 continue;
             };
             self.steps = self.steps.map(|steps| steps + 1);
+            if self.successors.pay_debt() {
+                continue;
+            }
             if !self.worklist.is_empty() {
                 self.expand(returning);
             } else if self.frontier.is_empty() {

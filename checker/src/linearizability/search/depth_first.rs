@@ -23,8 +23,9 @@ const MAX_COMPARISONS: usize = 32;
 /// The state of a depth-first search.
 pub(crate) struct DepthFirstSearch<'a, B> {
     successors: SuccessorGenerator<'a, B>,
-    /// Configurations still to explore, with their positions.
-    stack: Vec<(u32, Config<B>)>,
+    /// Configurations still to explore, with their positions. The flag is set if only the
+    /// indeterminate operations remain to be tried, which are many and rarely needed.
+    stack: Vec<(u32, bool, Config<B>)>,
     /// Visited configurations, keyed by `(position, state ID)`.
     visited: FxHashMap<(u32, u32), Vec<Config<B>>>,
     visited_count: usize,
@@ -42,7 +43,7 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
     ) -> Self {
         let successors = SuccessorGenerator::new(problem, space, with_order);
         Self {
-            stack: vec![(0, successors.initial())],
+            stack: vec![(0, false, successors.initial())],
             visited: FxHashMap::default(),
             visited_count: 0,
             furthest: None,
@@ -72,7 +73,7 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
                     let alternative = self.successors.unsatisfied_alternative(config, id);
                     let position = self.successors.pending.position as u32;
                     self.stack
-                        .extend(alternative.map(|alternative| (position, alternative)));
+                        .extend(alternative.map(|alternative| (position, false, alternative)));
                     self.successors.pending.advance(problem);
                     config.release_slot(slot);
                     config.ends_in_unobserved_overwrite = false;
@@ -110,7 +111,10 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
 impl<B: SlotSet> IncrementalSearch for DepthFirstSearch<'_, B> {
     fn advance(&mut self, steps: u64) -> Option<SearchOutcome> {
         for _ in 0..steps {
-            let Some((position, mut config)) = self.stack.pop() else {
+            if self.successors.pay_debt() {
+                continue;
+            }
+            let Some((position, is_resumed, mut config)) = self.stack.pop() else {
                 return self
                     .furthest
                     .map(|(_, id)| SearchOutcome::NotLinearizable(id));
@@ -130,11 +134,16 @@ impl<B: SlotSet> IncrementalSearch for DepthFirstSearch<'_, B> {
             {
                 self.furthest = Some((position, returning));
             }
-            if self.check_and_mark_visited(&config) {
-                continue;
+            if is_resumed {
+                self.successors
+                    .expand_indeterminate(&config, returning, &mut self.next);
+            } else if !self.check_and_mark_visited(&config) {
+                let has_more = !self.successors.problem.indeterminate.is_empty();
+                self.stack
+                    .extend(has_more.then_some((position as u32, true, config)));
+                self.successors.expand(&config, returning, &mut self.next);
             }
-            self.successors.expand(&config, returning, &mut self.next);
-            let next = self.next.drain(..).map(|c| (position as u32, c));
+            let next = self.next.drain(..).map(|c| (position as u32, false, c));
             self.stack.extend(next);
         }
         None

@@ -171,6 +171,11 @@ fn run_interleaved<'a, B: SlotSet>(
             }
             None => {}
         }
+        let events = breadth.position().max(depth.position());
+        (budget.on_progress)(format_args!(
+            "explained {events} of the {} events of an object",
+            problem.events.len()
+        ));
         let bytes = space.borrow().memory_bytes() + breadth.memory_bytes() + depth.memory_bytes();
         let Some(exhausted) = budget.spend(2 * slice * STEP_COST, bytes) else {
             // With large states, a few steps can exhaust the memory budget, so check more often.
@@ -185,7 +190,7 @@ fn run_interleaved<'a, B: SlotSet>(
             previous_bytes = bytes;
             continue;
         };
-        let events = breadth.position().max(depth.position());
+
         return SearchResult::Undecided(SearchProgress {
             position: problem.event_position(events),
             explored_events: breadth.position(),

@@ -10,6 +10,9 @@ use crate::linearizability::model::Model;
 /// reused.
 const MAX_CACHED_KINDS: u32 = 4096;
 
+/// A lookup in a larger cache takes longer than a step of most models.
+const MAX_CACHED_TRANSITIONS: usize = 1 << 14;
+
 /// A type-erased model with interned states, so that the search is not compiled again for each
 /// model.
 pub(crate) trait TransitionSystem {
@@ -18,6 +21,9 @@ pub(crate) trait TransitionSystem {
 
     /// Appends the IDs of the states that operation `id` can produce from `state` to `next`.
     fn step(&mut self, state: u32, id: OpId, next: &mut Vec<u32>);
+
+    /// See [`Model::prefetch`].
+    fn prefetch(&self, state: u32, ids: &mut dyn Iterator<Item = OpId>);
 
     /// Returns the approximate memory usage in bytes.
     fn memory_bytes(&self) -> usize;
@@ -55,6 +61,13 @@ impl<M: Model> TransitionSystem for ModelAdapter<'_, M> {
         }
     }
 
+    fn prefetch(&self, state: u32, ids: &mut dyn Iterator<Item = OpId>) {
+        self.model.prefetch(
+            &self.states.as_slice()[state as usize],
+            &mut ids.map(|id| &self.ops[id as usize].op),
+        );
+    }
+
     fn memory_bytes(&self) -> usize {
         self.states.memory_bytes()
     }
@@ -62,7 +75,7 @@ impl<M: Model> TransitionSystem for ModelAdapter<'_, M> {
 
 /// The explored states and a cache of the transitions between them.
 pub(crate) struct StateSpace<'a> {
-    system: &'a mut dyn TransitionSystem,
+    pub(super) system: &'a mut dyn TransitionSystem,
     /// Maps a state and operation kind to the offset and length of its successors in `next_states`.
     transitions: FxHashMap<(u32, u32), (u32, u32)>,
     next_states: Vec<u32>,
@@ -92,7 +105,7 @@ impl<'a> StateSpace<'a> {
         }
         let start = next.len();
         self.system.step(state, id, next);
-        if kind < MAX_CACHED_KINDS {
+        if kind < MAX_CACHED_KINDS && self.transitions.len() < MAX_CACHED_TRANSITIONS {
             let range = (self.next_states.len() as u32, (next.len() - start) as u32);
             self.next_states.extend_from_slice(&next[start..]);
             self.transitions.insert((state, kind), range);

@@ -30,6 +30,9 @@ use super::state_space::{StateSpace, UsageTable};
 use super::trail::Trail;
 use crate::linearizability::model::Role;
 
+/// The number of indeterminate operations that can be tried in the time of one step.
+const KINDS_PER_STEP: u64 = 4;
+
 /// Generates the successors of configurations.
 pub(crate) struct SuccessorGenerator<'a, B> {
     pub(crate) problem: &'a Problem,
@@ -41,6 +44,9 @@ pub(crate) struct SuccessorGenerator<'a, B> {
     /// The slot of the returning operation, as a singleton set.
     returning: B,
     next_states: Vec<u32>,
+    /// Work that has not been counted as steps yet.
+    debt: u64,
+    has_indeterminate_updates: bool,
 }
 
 impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
@@ -56,6 +62,11 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             pending: PendingOps::new(problem),
             returning: B::default(),
             next_states: Vec::new(),
+            debt: 0,
+            has_indeterminate_updates: problem
+                .indeterminate
+                .iter()
+                .any(|it| problem.role(it[0]) == Role::Update),
             problem,
         }
     }
@@ -99,10 +110,17 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
 
     /// Appends to `out` the successors of a configuration in which the operation `returning` cannot
     /// return yet. The successors that linearize `returning` itself come last, so that a
-    /// depth-first search tries them first.
+    /// depth-first search tries them first. Indeterminate operations are left out.
     pub(crate) fn expand(&mut self, config: &Config<B>, returning: OpId, out: &mut Vec<Config<B>>) {
         self.returning = B::singleton(self.problem.slot(returning));
-        self.linearize_indeterminate(config, out);
+
+        self.space.borrow().system.prefetch(
+            config.state,
+            &mut self
+                .pending
+                .candidates(config.linearized)
+                .map(|it| self.pending.op_by_slot[it]),
+        );
         let (mut last, candidates) = (None, self.pending.candidates(config.linearized));
         for slot in candidates.collect::<Vec<_>>() {
             if config.ends_in_unobserved_overwrite && self.pending.overwrites.contains(slot) {
@@ -128,8 +146,38 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
         self.push_successors(&base, config.state, id, id, out);
     }
 
-    fn linearize_indeterminate(&mut self, config: &Config<B>, out: &mut Vec<Config<B>>) {
-        for kind in 0..self.pending.indeterminate_counts.len() as u32 {
+    /// Returns whether the next step must be skipped, to pay for earlier work.
+    pub(crate) fn pay_debt(&mut self) -> bool {
+        self.debt
+            .checked_sub(1)
+            .map(|rest| self.debt = rest)
+            .is_some()
+    }
+
+    /// Like [`Self::expand`], for the indeterminate operations.
+    pub(crate) fn expand_indeterminate(
+        &mut self,
+        config: &Config<B>,
+        returning: OpId,
+        out: &mut Vec<Config<B>>,
+    ) {
+        self.returning = B::singleton(self.problem.slot(returning));
+        // Kinds are numbered in order of their first invocation.
+        let kind_count = self
+            .pending
+            .indeterminate_counts
+            .partition_point(|it| *it > 0) as u32;
+        self.debt += u64::from(kind_count) / KINDS_PER_STEP;
+        let unused = (0..kind_count).filter_map(|kind| {
+            self.problem.indeterminate[kind as usize]
+                .get(self.usages.count(config.usage, kind) as usize)
+                .copied()
+        });
+        self.space
+            .borrow()
+            .system
+            .prefetch(config.state, &mut unused.chain([returning]));
+        for kind in 0..kind_count {
             let used = self.usages.count(config.usage, kind);
             if used == self.pending.indeterminate_counts[kind as usize] {
                 continue;
@@ -140,15 +188,17 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             if overwrites && config.ends_in_unobserved_overwrite {
                 continue;
             }
-            let mut base = *config;
-            base.usage = self.usages.increment(config.usage, kind);
-            self.push_successors(&base, config.state, id, instance_id, out);
+            let start = out.len();
+            self.push_successors(config, config.state, id, instance_id, out);
+            for next in &mut out[start..] {
+                next.usage = self.usages.increment(config.usage, kind);
+            }
         }
     }
 
     /// Appends one successor for each state that `id` can produce from `before`. `base` must
-    /// already count the operation as linearized. `trail_id` is the operation to record in the
-    /// trail.
+    /// already count a pending operation as linearized. `trail_id` is the operation to record in
+    /// the trail.
     fn push_successors(
         &mut self,
         base: &Config<B>,
@@ -185,6 +235,15 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             };
             config.satisfied = config.satisfied.union(newly_satisfied);
             config.ends_in_unobserved_overwrite = overwrites && newly_satisfied == B::default();
+            // Only an update can follow an unobserved overwrite, unless that lets an operation
+            // return.
+            if config.ends_in_unobserved_overwrite
+                && !config.satisfied.intersects(self.returning)
+                && !self.has_indeterminate_updates
+                && self.pending.updates.is_subset(config.linearized)
+            {
+                continue;
+            }
             config.trail = self
                 .trail
                 .push(base.trail, trail_id, self.pending.position, state);

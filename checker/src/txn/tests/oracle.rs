@@ -3,7 +3,7 @@
 //! The definitions use the states that transactions may read (Crooks et al., "Seeing is Believing",
 //! 2017) rather than a dependency graph, so they share nothing with the checker.
 
-use super::store::{Step, Txn};
+use super::store::{Step, Txn, visible};
 use crate::history::EventKind;
 use crate::level::Level;
 
@@ -13,6 +13,7 @@ const KEYS: usize = 3;
 struct Observation {
     key: usize,
     step: usize,
+
     /// The result, without the reader's own writes at its end.
     external: Vec<u32>,
     /// Whether it is a register read that returned the reader's own write.
@@ -24,14 +25,58 @@ struct Observation {
     is_cursor: bool,
 }
 
-pub(super) struct Oracle<'a> {
+/// Returns those of `levels` that hold, if each empty read may have observed any delete.
+pub(super) fn satisfied_levels(txns: &[Txn], is_list: bool, levels: &[Level]) -> Vec<Level> {
+    let mut variants = vec![txns.to_vec()];
+    for (id, txn) in txns
+        .iter()
+        .enumerate()
+        .filter(|it| it.1.outcome == EventKind::Ok)
+    {
+        for (at, step) in txn.steps.iter().enumerate() {
+            let Step::Read(key, list) = step else {
+                continue;
+            };
+            if list.last().copied().and_then(visible).is_none() {
+                let deletes = txns
+                    .iter()
+                    .flat_map(|it| it.writes(*key))
+                    .filter(|it| visible(*it).is_none());
+                let results = deletes.map(|it| vec![it]).chain([Vec::new()]);
+                variants = results
+                    .flat_map(|result| {
+                        variants.clone().into_iter().map(move |mut it| {
+                            it[id].steps[at] = Step::Read(*key, result.clone());
+                            it
+                        })
+                    })
+                    .collect();
+            }
+        }
+    }
+    let mut open = levels.to_vec();
+    for oracle in variants
+        .iter()
+        .map(|it| Oracle::new(it, is_list))
+        .filter(|it| !it.has_impossible_read())
+    {
+        oracle.extend(&mut Vec::new(), &mut open);
+    }
+    levels
+        .iter()
+        .copied()
+        .filter(|it| !open.contains(it))
+        .collect()
+}
+
+struct Oracle<'a> {
     txns: &'a [Txn],
     is_list: bool,
     reads: Vec<Vec<Observation>>,
 }
 
 impl<'a> Oracle<'a> {
-    pub(super) fn new(txns: &'a [Txn], is_list: bool) -> Self {
+    fn new(txns: &'a [Txn], is_list: bool) -> Self {
         let reads = txns.iter().map(|txn| observations(txn, is_list)).collect();
         Self {
             txns,
@@ -40,21 +85,11 @@ impl<'a> Oracle<'a> {
         }
     }
 
-    /// Returns the levels that hold.
-    pub(super) fn levels(&self) -> Vec<Level> {
-        let mut open = Level::ISOLATION.to_vec();
-        if self.has_impossible_read() {
-            return Vec::new();
-        }
-        self.extend(&mut Vec::new(), &mut open);
-        Level::ISOLATION
-            .into_iter()
-            .filter(|it| !open.contains(it))
-            .collect()
-    }
-
     /// Removes the levels from `open` that some extension of `order` satisfies.
     fn extend(&self, order: &mut Vec<usize>, open: &mut Vec<Level>) {
+        if open.is_empty() {
+            return;
+        }
         let rest: Vec<usize> = (0..self.txns.len())
             .filter(|it| !order.contains(it))
             .collect();
@@ -168,6 +203,14 @@ impl<'a> Oracle<'a> {
             _ if level.implies(Level::SnapshotIsolation) => (required..=at)
                 .any(|len| is_snapshot(len) && !order[len..at].iter().any(shares_key)),
             Level::CursorStability => reads.iter().all(|it| !it.is_cursor || is_read_from(it, at)),
+            _ => self.sees_enough(level, order, at),
+        }
+    }
+
+    /// Returns whether the transaction at `at` sees the writes that `level` obliges it to see.
+    fn sees_enough(&self, level: Level, order: &[usize], at: usize) -> bool {
+        let reads = &self.reads[order[at]];
+        match level {
             Level::ConsistentView => reads
                 .iter()
                 .all(|read| self.includes(order, read, &self.ancestors(order, at))),
@@ -179,7 +222,55 @@ impl<'a> Oracle<'a> {
                 let seen: Vec<usize> = others.flat_map(|other| self.writers(other)).collect();
                 self.includes(order, read, &seen) && (!is_atomic || read.has_own_writes)
             }),
-            _ => true,
+            _ => {
+                let seen = self.must_see(level, order, at);
+                reads.iter().all(|it| {
+                    self.includes(order, it, &seen)
+                        && (level != Level::TxnCausal || it.has_own_writes)
+                })
+            }
+        }
+    }
+
+    /// Returns the transactions that a session guarantee or causality obliges the one at `at` to
+    /// see.
+    fn must_see(&self, level: Level, order: &[usize], at: usize) -> Vec<usize> {
+        let sources = |all: &[usize]| {
+            Vec::from_iter(
+                all.iter()
+                    .flat_map(|it| &self.reads[*it])
+                    .flat_map(|it| self.writers(it)),
+            )
+        };
+        let precedes = |a: &Txn, b: &Txn| {
+            a.outcome == EventKind::Ok && a.process == b.process && a.call < b.call
+        };
+        let earlier = |all: &[usize]| {
+            Vec::from_iter(
+                order
+                    .iter()
+                    .copied()
+                    .filter(|a| all.iter().any(|b| precedes(&self.txns[*a], &self.txns[*b]))),
+            )
+        };
+        let own = &order[at..=at];
+        match level {
+            Level::TxnReadYourWrites => earlier(own),
+            Level::TxnMonotonicReads => sources(&earlier(own)),
+            Level::TxnMonotonicWrites => earlier(&sources(own)),
+            Level::TxnWritesFollowReads => {
+                sources(&[earlier(&sources(own)), sources(own)].concat())
+            }
+            Level::TxnCausal => (0..at).fold(Vec::new(), |seen, _| {
+                let all = [&seen, own].concat();
+                let next = [sources(&all), earlier(&all)].concat();
+                order
+                    .iter()
+                    .copied()
+                    .filter(|it| next.contains(it))
+                    .collect()
+            }),
+            _ => Vec::new(),
         }
     }
 
@@ -268,6 +359,7 @@ fn observations(txn: &Txn, is_list: bool) -> Vec<Observation> {
                 all.push(Observation {
                     key: *key,
                     step,
+
                     external,
                     is_own: !is_list && !own.is_empty(),
                     has_own_writes: own == visible(&written[*key]),

@@ -35,6 +35,28 @@ impl Txn {
     }
 }
 
+/// A value with this bit is a delete.
+const DELETE: u32 = 1 << 31;
+
+/// Returns the value as the history shows it.
+pub(super) fn visible(value: u32) -> Option<u32> {
+    (value < DELETE).then_some(value)
+}
+
+/// Turns about a third of the writes into deletes.
+pub(super) fn add_deletes(txns: &mut [Txn]) {
+    for step in txns.iter_mut().flat_map(|it| &mut it.steps) {
+        let values = match step {
+            Step::Read(_, list) => &mut list[..],
+            Step::Write(_, value) => std::slice::from_mut(value),
+        };
+        values
+            .iter_mut()
+            .filter(|it| **it % 3 == 0)
+            .for_each(|it| *it |= DELETE);
+    }
+}
+
 /// The state that a transaction reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reads {
@@ -225,11 +247,11 @@ pub(super) fn to_history(model: ModelKind, txns: &[Txn]) -> History {
         for (time, kind) in [(txn.call, EventKind::Invoke), (txn.ret, txn.outcome)] {
             let step = |step: &Step| match step {
                 Step::Write(key, value) => {
-                    json!([if is_list { "append" } else { "w" }, key, value])
+                    json!([if is_list { "append" } else { "w" }, key, visible(*value)])
                 }
                 Step::Read(key, _) if kind != EventKind::Ok => json!(["r", key, null]),
                 Step::Read(key, list) if is_list => json!(["r", key, list]),
-                Step::Read(key, list) => json!(["r", key, list.last()]),
+                Step::Read(key, list) => json!(["r", key, list.last().copied().and_then(visible)]),
             };
             let value: Value = txn.steps.iter().map(step).collect();
             let mut event =

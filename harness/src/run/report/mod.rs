@@ -122,13 +122,14 @@ pub fn render_history_html(
         .zip(history.ops())
         .filter(|(at, _)| at.abs_diff(centre) as usize <= CONTEXT_OPS || involved.contains(at));
     let line_index = |op: u32| u64::from(history.ops()[op as usize].call_line).saturating_sub(1);
+    let keys = Vec::from_iter(anomalies.iter().flat_map(|it| it.txn_keys.clone()));
     let mut trace = Trace::default();
     trace.anomalies.extend(
         anomalies
             .into_iter()
             .map(|anomaly| anomaly.map_ops(line_index)),
     );
-    let show = |value| history.values.display_payload(value);
+    let show = |value| history.values.display_payload(value, &keys);
     trace.ops.extend(near.map(|(_, op)| Op {
         line: op.call_line.into(),
         end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),

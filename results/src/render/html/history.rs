@@ -15,7 +15,7 @@ use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_levels, describe_omitted, describe_operation,
     describe_staleness, describe_undecided, escape_and_truncate_message, explain_commands,
-    explanation_steps, headline_text, key_suffix, level_rows, shown_violations,
+    explanation_steps, headline_text, key_suffix, level_rows, select_ops, shown_violations,
 };
 use crate::trace::Trace;
 
@@ -138,7 +138,7 @@ fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
 
 fn operations_table(violation: &AnomalyView) -> Markup {
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
-    let rows = violation.ops[hidden..].iter().map(|op| {
+    let rows = select_ops(&violation.ops, MAX_OPS).into_iter().map(|op| {
         let text = describe_operation(op);
         vec![
             Cell::number(format!("op {}", op.line), op.line),
@@ -147,7 +147,7 @@ fn operations_table(violation: &AnomalyView) -> Markup {
         ]
     });
     html! {
-        @if hidden > 0 { (omission_note(hidden, "earlier operation")) }
+        @if hidden > 0 { (omission_note(hidden, "other operation")) }
         (table("Operations", &["op", "process", "operation"], Controls::None, rows))
     }
 }

@@ -12,7 +12,7 @@ use crate::document::check::AnomalyView;
 use crate::render::messages::{
     LEVEL_COLUMNS, describe_coverage, describe_levels, describe_omitted, describe_operation,
     describe_staleness, describe_undecided, escape_and_truncate_message, explain_commands,
-    explanation_steps, headline_text, level_rows, shown_violations,
+    explanation_steps, headline_text, level_rows, select_ops, shown_violations,
 };
 
 /// The maximum number of violations to show, and likewise of undecided objects.
@@ -123,6 +123,10 @@ fn render_violation(violation: &AnomalyView, show_summary: bool, style: Style) -
         text += &format_paragraph(&step, 2, style.columns());
     }
     text += &render_operations(violation, style);
+    // Without invocations, or with all events on one line, the lines say nothing about time.
+    if violation.ops.iter().any(|op| op.end_line == Some(op.line)) {
+        return text;
+    }
     let picture = render_ascii(&violation.ops, style.columns().saturating_sub(2));
     text += "\n";
     text.extend(
@@ -142,11 +146,11 @@ fn render_operations(violation: &AnomalyView, style: Style) -> String {
     let mut grid = Grid::new(&["op", "process", "operation"]);
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
     if hidden > 0 {
-        let earlier = pluralize(hidden, "earlier operation");
+        let earlier = pluralize(hidden, "more operation");
         let more = format!("Use --format json to see {earlier}.");
         text += &format_paragraph(&more, 2, style.columns());
     }
-    for op in &violation.ops[hidden..] {
+    for op in select_ops(&violation.ops, MAX_OPS) {
         let tone = if op.is_told { Tone::Plain } else { Tone::Faint };
         grid.push(vec![
             Cell::new(tone, op.line.to_string()),

@@ -15,8 +15,7 @@ mod generator;
 mod log;
 mod wire;
 
-use checker::history::Operation;
-use checker::report::Anomaly;
+use checker::models::kafka::{Witness, with_witnesses};
 
 use crate::client::generator::GeneratorFactory;
 use crate::monitor::MonitorFactory;
@@ -38,37 +37,3 @@ pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
 /// Maximum number of keys in a request. It is small because a node may call a service for each
 /// message that it returns, and must finish before the client times out.
 const MAX_KEYS_PER_REQUEST: usize = 3;
-
-/// The parts of an operation that are kept as evidence: its history index, its message IDs and its
-/// node.
-#[derive(Debug, Clone)]
-struct Witness {
-    op: u64,
-    messages: [Option<u64>; 2],
-    node: String,
-}
-
-impl Witness {
-    fn from_op(op: &Operation) -> Self {
-        Self {
-            op: op.invocation.index,
-            messages: [op.invocation.message, op.completion.message],
-            node: op.invocation.node.clone(),
-        }
-    }
-}
-
-/// Adds the `witnesses` to the evidence of `anomaly`, in history order.
-fn with_witnesses(mut anomaly: Anomaly, witnesses: &[&Witness]) -> Anomaly {
-    let mut witnesses = witnesses.to_vec();
-    witnesses.sort_by_key(|witness| witness.op);
-    witnesses.dedup_by_key(|witness| witness.op);
-    for witness in witnesses {
-        anomaly.ops.push(witness.op);
-        anomaly.messages.extend(witness.messages.iter().flatten());
-        if !anomaly.nodes.contains(&witness.node) {
-            anomaly.nodes.push(witness.node.clone());
-        }
-    }
-    anomaly
-}

@@ -75,7 +75,7 @@ struct GrowSetChecker<'a> {
 #[derive(Debug, Default)]
 struct ElementState {
     value: Val,
-    /// The first operation that added the element.
+    /// The first add of the element that was acknowledged, or else the first that was invoked.
     first_add: Option<u32>,
     is_acknowledged: bool,
     /// Number of adds that did not fail.
@@ -179,7 +179,9 @@ impl<'a> GrowSetChecker<'a> {
         if op.outcome == EventKind::Fail {
             element.attempts -= 1;
         } else {
-            element.is_acknowledged = true;
+            if !std::mem::replace(&mut element.is_acknowledged, true) {
+                element.first_add = Some(number);
+            }
             element.known_by.get_or_insert(number);
         }
     }

@@ -10,6 +10,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::level_name::LevelName;
 use crate::cli::flags::model_name::{ModelName, ModelNameParser};
 
+const DEFAULT_TIMEOUT_S: u64 = 30;
 const DEFAULT_MEMORY_LIMIT_MIB: usize = 1024;
 
 /// Arguments for `splitbrain check`.
@@ -28,12 +29,12 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_parser = ModelNameParser, hide_possible_values = true)]
     pub(super) model: Option<ModelName>,
 
-    /// Consistency or isolation level to check [default: the model's strongest]
+    /// Consistency or isolation levels that must hold [default: the model's strongest]
     ///
     /// If you omit this option and the history is invalid, the report shows which weaker levels
     /// hold. See `splitbrain list models` for the levels that each model supports.
-    #[arg(long, value_enum, hide_possible_values = true)]
-    level: Vec<LevelName>,
+    #[arg(long, value_enum, value_delimiter = ',', hide_possible_values = true)]
+    pub(super) level: Vec<LevelName>,
 
     /// Let the checks of the other levels use the full time and memory limits.
     #[arg(long)]
@@ -71,7 +72,8 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_name = "N")]
     pub(super) permits: Option<u32>,
 
-    /// Report UNKNOWN if the search has not finished after S seconds.
+    /// Report UNKNOWN if the search has not finished after S seconds [default: 30, but none for a
+    /// stream]
     #[arg(long, value_name = "S")]
     pub(super) timeout: Option<u64>,
 
@@ -108,17 +110,19 @@ pub(super) enum Subject {
 }
 
 impl CheckArgs {
-    /// Returns the value of `--level`.
+    /// Returns the time limit. A stream has none by default, because it may be endless.
+    pub(super) fn timeout_s(&self) -> Option<u64> {
+        self.timeout
+            .or((!self.stop_on_violation).then_some(DEFAULT_TIMEOUT_S))
+    }
+
+    /// Returns the first value of `--level`.
     pub(super) fn level(&self) -> Option<Level> {
         self.level.first().map(|name| name.0)
     }
 
     /// Returns a usage error if one of the given flags would have no effect on `subject`.
     pub(super) fn validate(&self, subject: Subject) -> Result<(), FatalError> {
-        if self.level.iter().any(|it| Some(it.0) != self.level()) {
-            let hint = "Check each level separately, or see all of them with --all-levels.";
-            return Err(FatalError::usage("--level takes only one level").with_hint(hint));
-        }
         let Some(flag) = self.find_ignored_flag(subject) else {
             return Ok(());
         };
@@ -149,7 +153,11 @@ impl CheckArgs {
         let has_memory_limit = self.memory_limit != DEFAULT_MEMORY_LIMIT_MIB;
         // Each row has a flag, whether it is given, and whether it applies.
         let flags = [
-            ("--level", self.level().is_some(), self.level() == level),
+            (
+                "--level",
+                self.level().is_some(),
+                model.is_some() || self.level.iter().all(|it| Some(it.0) == level),
+            ),
             ("--all-levels", self.all_levels, model.is_some()),
             ("--independent", self.independent.is_some(), is_file),
             ("--ignore-time", self.ignore_time, is_file),

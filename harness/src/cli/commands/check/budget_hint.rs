@@ -16,7 +16,7 @@ const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> String {
     let (flag, given, next) = match undecided.exhausted {
         Exhausted::Time | Exhausted::Steps => {
-            let given = args.timeout.unwrap_or_default().max(1);
+            let given = args.timeout_s().unwrap_or_default().max(1);
             ("--timeout", given, given.saturating_mul(10).max(60))
         }
         Exhausted::Memory => {

@@ -93,7 +93,7 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
 fn to_anomaly_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyView {
     let referenced: BTreeSet<&u32> = anomaly.ops.iter().collect();
     let ops = anomaly.witness.iter();
-    let ops = ops.map(|op| convert_op(history, *op, referenced.contains(op)));
+    let ops = ops.map(|op| convert_op(history, *op, referenced.contains(op), &anomaly.txn_keys));
     let line = |op: u32| u64::from(history.ops()[op as usize].call_line);
     let steps = anomaly.steps.into_iter();
     let (steps, edges) = steps
@@ -138,16 +138,16 @@ fn object_label<T: Display>(key: Option<T>, element: Option<T>) -> Option<String
 pub(super) fn label_op(history: &History, index: u32) -> String {
     let WitnessOp {
         line, process, op, ..
-    } = convert_op(history, index, true);
+    } = convert_op(history, index, true, &[]);
     format!("op {line}, process {process}\n{op}\n")
 }
 
 /// Converts operation `index` of a witness for display. `is_referenced` is whether the anomaly's
 /// explanation mentions it.
-fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
+fn convert_op(history: &History, index: u32, is_referenced: bool, keys: &[Val]) -> WitnessOp {
     let operation = &history.ops()[index as usize];
     let function = &history.functions[usize::from(operation.function)];
-    let show = |value| history.values.display_payload(value);
+    let show = |value| history.values.display_payload(value, keys);
     let description = match (operation.argument, operation.response) {
         // The response of a transaction repeats its request.
         (_, response) if response != Val::NULL && &**function == "txn" => show(response),
@@ -160,6 +160,10 @@ fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
     };
     WitnessOp {
         line: operation.call_line,
+        indices: [operation.call, operation.ret]
+            .into_iter()
+            .filter_map(|it| history.numbering.get(it))
+            .collect(),
         end_line: (!operation.is_indeterminate()).then_some(operation.ret_line),
         process: history
             .values

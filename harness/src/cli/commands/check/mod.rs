@@ -5,10 +5,10 @@ mod budget_hint;
 mod document;
 mod input;
 mod levels;
+mod limits;
 mod load;
 mod online;
 
-use std::cell::Cell;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -32,7 +32,11 @@ use crate::supervisor::{MODEL_TIMEOUT, start_model};
 pub(crate) use args::CheckArgs;
 use args::Subject;
 use document::build_document;
+use limits::CheckLimits;
 use load::{LoadedHistory, Truncation};
+
+/// In a longer history, the weaker levels would noticeably delay the verdict.
+const MAX_OPS_FOR_LEVELS: usize = 50_000;
 
 /// Runs `splitbrain check` on a history file, a store directory or a run directory.
 pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
@@ -66,7 +70,7 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     reason = "measures the elapsed time for the report"
 )]
 fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
-    let (read_start, limits) = (Instant::now(), CheckLimits::new(args));
+    let (read_start, limits) = (Instant::now(), CheckLimits::new(args, *output));
     let requested = requested_guarantee(args)?;
     let online_model = requested
         .filter(|_| args.stop_on_violation)
@@ -94,6 +98,9 @@ fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     } = loaded;
     let mut document = build_document(args, &name, &history, &report);
     document.notes.splice(..0, notes);
+    if report.verdict() == Verdict::Unknown && report.undecided.is_empty() {
+        document.notes.extend(limits.advice(report.level));
+    }
     if violation.is_some() {
         document.summary += " Checking stopped at the first violation.";
     }
@@ -141,8 +148,14 @@ fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, FatalError
 }
 
 fn with_level(args: &CheckArgs, model: ModelKind, default: Level) -> Result<Guarantee, FatalError> {
-    let guarantee = Guarantee::new(model, args.level().unwrap_or(default))
-        .map_err(|error| FatalError::usage(format!("--level: {error}")))?;
+    for level in &args.level {
+        Guarantee::new(model, level.0)
+            .map_err(|error| FatalError::usage(format!("--level: {error}")))?;
+    }
+    let guarantee = Guarantee {
+        model,
+        level: args.level().unwrap_or(default),
+    };
     args.validate(Subject::BuiltIn(guarantee))?;
     Ok(guarantee)
 }
@@ -157,7 +170,16 @@ fn detect_guarantee(args: &CheckArgs, loaded: &mut LoadedHistory) -> Result<Guar
         )));
     };
     let guarantee = with_level(args, model, level)?;
-    let (model, level) = (model.as_str(), guarantee.level.as_str());
+    let others = String::from_iter(
+        args.level
+            .iter()
+            .skip(1)
+            .map(|it| format!(",{}", it.0.as_str())),
+    );
+    let (model, level) = (
+        model.as_str(),
+        guarantee.level.as_str().to_owned() + &others,
+    );
     loaded.notes.insert(
         0,
         format!("Detected the model, and checked with --model {model} --level {level}."),
@@ -201,6 +223,26 @@ fn check_built_in(
         Some(violation) => online::violation_report(violation, &loaded.history),
         None => check_supported_prefix(args, guarantee, &mut settings, loaded, limits)?,
     };
+    for level in args.level.iter().skip(1).map(|it| it.0) {
+        if report.verdict() == Verdict::Invalid {
+            break;
+        }
+        let mut other = check_supported_prefix(
+            args,
+            Guarantee { level, ..guarantee },
+            &mut settings,
+            loaded,
+            limits,
+        )?;
+        if other.verdict() != Verdict::Valid {
+            std::mem::swap(&mut report, &mut other);
+        }
+        loaded.notes.push(other.summary());
+    }
+    let guarantee = Guarantee {
+        level: report.level,
+        ..guarantee
+    };
     let is_default_level =
         args.level().is_none() && guarantee.level == guarantee.model.default_level();
     if let (Some(violation), None) = (report.violations.first(), &report.levels)
@@ -209,7 +251,13 @@ fn check_built_in(
         let check = |budget: &Budget<'_>| {
             guarantee.check_other_levels(violation, &settings, &loaded.history, budget)
         };
-        report.levels = limits.with_budget(check);
+        match loaded.history.ops().len() <= MAX_OPS_FOR_LEVELS || args.all_levels {
+            true => report.levels = limits.with_budget(check),
+            false => loaded.notes.extend(
+                (Guarantee::supported_levels(guarantee.model).len() > 1)
+                    .then(|| "Pass --all-levels to see which weaker levels hold.".to_owned()),
+            ),
+        }
     }
     let is_linearized =
         guarantee.level == Level::Linearizable && !guarantee.model.is_transactional();
@@ -222,40 +270,6 @@ fn exit_code(document: &CheckDocument) -> Exit {
         Verdict::Invalid => Exit::Invalid,
         _ if document.broken_off.is_some() => Exit::BadData,
         verdict => Exit::from_verdict(verdict),
-    }
-}
-
-/// The time and memory limits shared by all checks of one history. Time spent reading or waiting
-/// for input does not count.
-struct CheckLimits {
-    timeout: Option<Duration>,
-    memory_bytes: usize,
-    spent: Cell<Duration>,
-}
-
-impl CheckLimits {
-    fn new(args: &CheckArgs) -> Self {
-        Self {
-            timeout: args.timeout.map(Duration::from_secs),
-            memory_bytes: args.memory_limit.saturating_mul(1 << 20),
-            spent: Cell::default(),
-        }
-    }
-
-    /// Calls `check` with the remaining budget and adds its running time to the time spent.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the timeout is measured in real time"
-    )]
-    fn with_budget<T>(&self, check: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let start = Instant::now();
-        let remaining = self
-            .timeout
-            .map(|time| time.saturating_sub(self.spent.get()));
-        let is_expired = || remaining.is_some_and(|left| start.elapsed() >= left);
-        let result = check(&Budget::new(self.memory_bytes, &is_expired));
-        self.spent.set(self.spent.get() + start.elapsed());
-        result
     }
 }
 

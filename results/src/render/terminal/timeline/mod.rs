@@ -15,6 +15,7 @@ use std::ops::Range;
 use super::text::display_width;
 use crate::document::WitnessOp;
 use crate::quote::escape_and_truncate_end;
+use crate::render::messages::select_ops;
 use layout::{Bar, Layout, Spacing};
 
 /// Maximum number of operations drawn. Those that the explanation mentions have priority, followed
@@ -38,7 +39,7 @@ struct Timeline<'a> {
 
 impl<'a> Timeline<'a> {
     fn new(ops: &'a [WitnessOp]) -> Self {
-        let selected = select_ops(ops);
+        let selected = select_ops(ops, MAX_OPS);
         let lines = |op: &&WitnessOp| std::iter::once(op.line).chain(op.end_line);
         let mut events: Vec<u32> = selected.iter().flat_map(lines).collect();
         events.sort_unstable();
@@ -109,23 +110,6 @@ impl<'a> Timeline<'a> {
         }
         parts
     }
-}
-
-fn select_ops(ops: &[WitnessOp]) -> Vec<&WitnessOp> {
-    let explained = ops.iter().filter(|op| op.is_told).count();
-    let mut remaining = MAX_OPS.saturating_sub(explained);
-    let mut selected: Vec<&WitnessOp> = ops
-        .iter()
-        .rev()
-        .filter(|op| {
-            let is_selected = op.is_told || remaining > 0;
-            remaining -= usize::from(!op.is_told && remaining > 0);
-            is_selected
-        })
-        .take(MAX_OPS)
-        .collect();
-    selected.reverse();
-    selected
 }
 
 /// Returns the label of a bar, such as `op 5: read 1`. Explanations and tables use the same

@@ -13,6 +13,7 @@ fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> WitnessOp {
     WitnessOp {
         line,
         end_line,
+        indices: Vec::new(),
         process: process.to_owned(),
         f: op.split(' ').next().unwrap_or_default().to_owned(),
         op: op.to_owned(),
@@ -197,7 +198,7 @@ fn html_report_is_bounded_and_escaped() {
     let many = (0..10_000).map(|n| op(2 * n + 1, Some(2 * n + 2), "0", "write \"<b>\""));
     let long = page(many.collect(), "why");
     assert!(long.len() < 100_000, "{}", long.len());
-    assert!(long.contains("9976 earlier operations"), "{long}");
+    assert!(long.contains("9976 other operations"), "{long}");
     assert!(long.contains("a &lt; b") && !long.contains("<b>"));
     assert!(!long.contains(" src=") && !long.contains("href=\"http"));
 

@@ -1,20 +1,14 @@
-//! The `log` check: each message has exactly one offset, and polls return a key's messages in order
-//! without skipping any. Messages may become visible late.
-//!
-//! Each poll states its starting offset, so it can be checked independently against everything
-//! known about its log. Offsets are stored in sorted maps, so large or sparse offsets cost nothing
-//! extra. Checking `n` offsets takes `O(n log n)` time.
-
-mod key_log;
+//! The `log` check, which passes sends and polls to [`checker::models::kafka`].
 
 use std::collections::BTreeMap;
 
+use checker::canonical_json;
 use checker::history::{Invocation, Operation};
+use checker::models::kafka::{KeyLog, Witness};
 use checker::report::{AnomalyCollector, CheckResult};
 
 use super::wire::{self, POLL, SEND};
 use crate::monitor::Monitor;
-use key_log::KeyLog;
 
 const CHECK_NAME: &str = "log";
 
@@ -31,7 +25,7 @@ pub(super) struct LogCheck {
 
 fn get_or_create_log<'a>(logs: &'a mut BTreeMap<String, KeyLog>, key: &str) -> &'a mut KeyLog {
     logs.entry(key.to_owned())
-        .or_insert_with(|| KeyLog::new(key))
+        .or_insert_with(|| KeyLog::new(&format!("{key:?}")))
 }
 
 impl Monitor for LogCheck {
@@ -41,23 +35,49 @@ impl Monitor for LogCheck {
 
     fn on_invoke(&mut self, op: &Invocation) {
         if op.f == SEND {
-            get_or_create_log(&mut self.logs, wire::key_str(op.key.as_ref())).on_send_invoke(op);
+            get_or_create_log(&mut self.logs, wire::key_str(op.key.as_ref()))
+                .on_send_invoke(&canonical_json(&op.value));
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let (argument, result) = (&op.invocation.value, &op.completion.value);
+        let witness = Witness::from_op(op);
         if op.invocation.f == SEND {
             let key = wire::key_str(op.invocation.key.as_ref());
-            get_or_create_log(&mut self.logs, key).on_send_complete(op, &mut self.anomalies);
+            let (log, message) = (
+                get_or_create_log(&mut self.logs, key),
+                canonical_json(argument),
+            );
+            if let Some((_, offset, _)) = wire::parse_acked_send(op) {
+                log.on_send_ok(
+                    op.invocation.process,
+                    (offset, &message),
+                    &witness,
+                    &mut self.anomalies,
+                );
+            } else if op.is_fail() {
+                log.on_send_fail(&message, &witness);
+            }
         } else if op.invocation.f == POLL && op.is_ok() {
             for key in wire::keys(result) {
                 let from = argument[key].as_u64().unwrap_or(0);
-                self.polled_count += result[key].as_array().map_or(0, Vec::len) as u64;
-                get_or_create_log(&mut self.logs, key).on_poll(from, op, &mut self.anomalies);
+                let messages = Vec::from_iter(
+                    wire::polled_messages(result, key).map(|it| (it.0, canonical_json(it.1))),
+                );
+                self.polled_count += messages.len() as u64;
+                get_or_create_log(&mut self.logs, key).on_poll(
+                    from,
+                    &messages,
+                    &witness,
+                    &mut self.anomalies,
+                );
             }
             for key in wire::keys(argument).filter(|_| op.invocation.is_final) {
-                get_or_create_log(&mut self.logs, key).on_final_poll(op);
+                get_or_create_log(&mut self.logs, key).on_final_poll(
+                    wire::polled_messages(result, key).last().map(|it| it.0),
+                    &witness,
+                );
             }
         }
     }

@@ -2,20 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use checker::canonical_json;
-use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind};
-use protocol::number;
 use rustc_hash::FxHashMap;
 
-use crate::builtin::kafka::{Witness, wire, with_witnesses};
+use super::{Witness, with_witnesses};
+use crate::formatting::truncate;
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
 
-/// The observed state of one key's log.
+/// The observed state of one key's log. Keys and messages are given as canonical JSON.
 #[derive(Debug, Default)]
-pub(super) struct KeyLog {
+pub struct KeyLog {
     key: String,
     /// The state of each sent message. Clients never send the same message twice.
-    sends: BTreeMap<u64, SendState>,
+    sends: BTreeMap<String, SendState>,
     /// The first message that was observed at each offset.
     entries: BTreeMap<u64, Entry>,
     /// The half-open ranges of offsets that polls have skipped. Each ends at an offset that the
@@ -42,46 +40,58 @@ struct SendState {
 
 #[derive(Debug)]
 struct Entry {
-    message: u64,
+    message: String,
     witness: Witness,
 }
 
 impl KeyLog {
-    pub(super) fn new(key: &str) -> Self {
+    /// Creates an empty log.
+    #[must_use]
+    pub fn new(key: &str) -> Self {
         Self {
             key: key.to_owned(),
             ..Self::default()
         }
     }
 
-    pub(super) fn on_send_invoke(&mut self, op: &Invocation) {
-        let message = op.value.as_u64();
+    /// Records the start of a send. Returns `false` if the message was sent before.
+    pub fn on_send_invoke(&mut self, message: &str) -> bool {
         self.sends
-            .extend(message.map(|it| (it, SendState::default())));
+            .insert(message.to_owned(), SendState::default())
+            .is_none()
     }
 
-    pub(super) fn on_send_complete(&mut self, op: &Operation, anomalies: &mut AnomalyCollector) {
-        let (Some(message), send) = (op.invocation.value.as_u64(), Witness::from_op(op)) else {
-            return;
-        };
-        let Some((key, offset, _)) = wire::parse_acked_send(op) else {
-            self.sends.entry(message).or_default().failed_send = op.is_fail().then_some(send);
-            return;
-        };
-        let has_own_offset = self.record_offset(message, offset, &send, anomalies);
+    /// Records that a send definitely failed.
+    pub fn on_send_fail(&mut self, message: &str, send: &Witness) {
+        self.sends
+            .entry(message.to_owned())
+            .or_default()
+            .failed_send = Some(send.clone());
+    }
+
+    /// Checks and records the offset that a send of `process` returned.
+    pub fn on_send_ok(
+        &mut self,
+        process: u64,
+        (offset, message): (u64, &str),
+        send: &Witness,
+        anomalies: &mut AnomalyCollector,
+    ) {
+        let has_own_offset = self.record_offset(message, offset, send, anomalies);
+        let key = &self.key;
         let last = (offset, send.clone());
-        if let Some((before, earlier)) = self.producers.insert(op.invocation.process, last)
+        if let Some((before, earlier)) = self.producers.insert(process, last)
             && offset <= before
             && has_own_offset
         {
             let text = format!(
-                "Non-monotonic send on key {key:?}: a client sent two messages in sequence, and \
-                 {} assigned offset {before} to the first and offset {offset} to the second. \
-                 Offsets must increase.",
-                send.node
+                "Non-monotonic send on key {key}: a client sent two messages in sequence, and \
+                 got offset {before} from {} and then offset {offset} from {}. Offsets must \
+                 increase.",
+                earlier.node, send.node
             );
             let anomaly = Anomaly::new(AnomalyKind::NonmonotonicSend, text);
-            anomalies.push(with_witnesses(anomaly, &[&earlier, &send]));
+            anomalies.push(with_witnesses(anomaly, &[&earlier, send]));
         }
     }
 
@@ -89,30 +99,30 @@ impl KeyLog {
     /// if that contradicts an earlier response.
     fn record_offset(
         &mut self,
-        message: u64,
+        message: &str,
         offset: u64,
         observation: &Witness,
         anomalies: &mut AnomalyCollector,
     ) -> bool {
         let (key, before) = (&self.key, anomalies.count());
         let entry = self.entries.entry(offset).or_insert_with(|| Entry {
-            message,
+            message: message.to_owned(),
             witness: observation.clone(),
         });
         if entry.message != message {
             let text = format!(
-                "Inconsistent offsets on key {key:?}: {} reported message {} at offset {offset}, \
-                 and {} later reported message {message} at the same offset.",
+                "Inconsistent offsets on key {key}: {} reported message {} at offset {offset}, \
+                 and {} reported message {message} at the same offset.",
                 entry.witness.node, entry.message, observation.node
             );
             let anomaly = Anomaly::new(AnomalyKind::InconsistentOffsets, text);
             anomalies.push(with_witnesses(anomaly, &[&entry.witness, observation]));
         }
-        let recorded = &mut self.sends.entry(message).or_default().offset;
+        let recorded = &mut self.sends.entry(message.to_owned()).or_default().offset;
         let (first, witness) = recorded.get_or_insert_with(|| (offset, observation.clone()));
         if *first != offset {
             let text = format!(
-                "Duplicate message on key {key:?}: message {message} was sent once, but {} \
+                "Duplicate message on key {key}: message {message} was sent once, but {} \
                  reported it at offset {first} and {} at offset {offset}.",
                 witness.node, observation.node
             );
@@ -124,9 +134,15 @@ impl KeyLog {
 
     /// Checks and records this key's messages in the response to a poll that started at offset
     /// `from`.
-    pub(super) fn on_poll(&mut self, from: u64, op: &Operation, anomalies: &mut AnomalyCollector) {
-        let (poll, mut previous) = (Witness::from_op(op), None);
-        for (offset, message) in wire::polled_messages(&op.completion.value, &self.key) {
+    pub fn on_poll(
+        &mut self,
+        from: u64,
+        messages: &[(u64, String)],
+        poll: &Witness,
+        anomalies: &mut AnomalyCollector,
+    ) {
+        let mut previous = None;
+        for &(offset, ref message) in messages {
             let next = previous.map_or(from, |previous: u64| previous.saturating_add(1));
             // A poll from offset 0 may start anywhere, because committed messages may have been
             // deleted.
@@ -134,24 +150,23 @@ impl KeyLog {
                 let gap = self.gaps.entry((next, offset));
                 gap.or_insert_with(|| poll.clone());
             } else if offset < next {
-                anomalies.push(self.nonmonotonic_poll_anomaly(from, previous, offset, &poll));
+                anomalies.push(self.nonmonotonic_poll_anomaly(from, previous, offset, poll));
             }
             previous = Some(offset);
-            let known = number::to_u64(message).and_then(|it| Some((it, self.sends.get_mut(&it)?)));
-            if let Some((message, sent)) = known {
+            if let Some(sent) = self.sends.get_mut(message) {
                 sent.is_polled = true;
-                self.record_offset(message, offset, &poll, anomalies);
+                self.record_offset(message, offset, poll, anomalies);
             } else {
                 let text = format!(
-                    "Unexpected message: {} returned {} at offset {offset} of key {:?}, but no \
+                    "Unexpected message: {} returned {} at offset {offset} of key {}, but no \
                      client had sent that message to this key.",
                     poll.node,
-                    canonical_json(message).chars().take(60).collect::<String>(),
+                    truncate(message, 60),
                     self.key
                 );
                 anomalies.push(with_witnesses(
                     Anomaly::new(AnomalyKind::PhantomValue, text),
-                    &[&poll],
+                    &[poll],
                 ));
             }
         }
@@ -167,40 +182,39 @@ impl KeyLog {
         let (node, key) = (&poll.node, &self.key);
         let text = match before {
             None => format!(
-                "Non-monotonic poll on key {key:?}: a client polled from offset {from}, but \
+                "Non-monotonic poll on key {key}: a client polled from offset {from}, but \
                  {node} returned the earlier offset {offset}. The client would process that \
                  message twice."
             ),
             Some(before) => format!(
-                "Non-monotonic poll on key {key:?}: {node} returned offset {offset} after offset \
+                "Non-monotonic poll on key {key}: {node} returned offset {offset} after offset \
                  {before} in the same response. Offsets must increase."
             ),
         };
         with_witnesses(Anomaly::new(AnomalyKind::NonmonotonicPoll, text), &[poll])
     }
 
-    /// Records how far a poll in the final phase got.
-    pub(super) fn on_final_poll(&mut self, op: &Operation) {
-        let last = wire::polled_messages(&op.completion.value, &self.key).last();
-        self.empty_final_poll = last.is_none().then(|| Witness::from_op(op));
-        if let Some((last, _)) = last
+    /// Records the `last` offset that a poll returned, after all earlier ones had been requested.
+    pub fn on_final_poll(&mut self, last: Option<u64>, poll: &Witness) {
+        self.empty_final_poll = last.is_none().then(|| poll.clone());
+        if let Some(last) = last
             && self
                 .max_final_offset
                 .as_ref()
                 .is_none_or(|reach| reach.0 < last)
         {
-            self.max_final_offset = Some((last, Witness::from_op(op)));
+            self.max_final_offset = Some((last, poll.clone()));
         }
     }
 
     /// Reports aborted reads and skipped messages. These are checked at the end, because they can
     /// depend on later responses.
-    pub(super) fn find_aborted_and_skipped(&self, anomalies: &mut AnomalyCollector) {
+    pub fn find_aborted_and_skipped(&self, anomalies: &mut AnomalyCollector) {
         let key = &self.key;
         for (message, sent) in &self.sends {
             if let (Some(send), Some((offset, poll))) = (&sent.failed_send, &sent.offset) {
                 let text = format!(
-                    "Aborted read on key {key:?}: {} returned message {message} at offset \
+                    "Aborted read on key {key}: {} returned message {message} at offset \
                      {offset}, although its send had failed with a definite error.",
                     poll.node
                 );
@@ -213,7 +227,7 @@ impl KeyLog {
         for ((next, returned), poll) in &self.gaps {
             if let Some((offset, entry)) = self.entries.range(next..returned).next() {
                 let text = format!(
-                    "Skipped message on key {key:?}: {} returned offset {returned} without message \
+                    "Skipped message on key {key}: {} returned offset {returned} without message \
                      {} at the earlier offset {offset}. The client continues from the later offset \
                      and never receives that message.",
                     poll.node, entry.message
@@ -226,34 +240,40 @@ impl KeyLog {
 
     /// Returns the acknowledged messages that no poll has returned, each with its offset and its
     /// send operation.
-    fn unpolled_messages(&self) -> impl Iterator<Item = (u64, &(u64, Witness))> {
+    fn unpolled_messages(&self) -> impl Iterator<Item = (&String, &(u64, Witness))> {
         let unpolled = self.sends.iter().filter(|(_, sent)| !sent.is_polled);
-        unpolled.filter_map(|(message, sent)| Some((*message, sent.offset.as_ref()?)))
+        unpolled.filter_map(|(message, sent)| Some((message, sent.offset.as_ref()?)))
     }
 
-    pub(super) fn is_fully_polled(&self) -> bool {
+    pub(super) fn is_polled(&self, message: &str) -> bool {
+        self.sends.get(message).is_some_and(|it| it.is_polled)
+    }
+
+    /// Returns whether every acknowledged message was polled.
+    #[must_use]
+    pub fn is_fully_polled(&self) -> bool {
         self.unpolled_messages().next().is_none()
     }
 
     /// Reports the acknowledged messages that were never returned, although the final polls covered
     /// their offsets.
-    pub(super) fn find_unpolled(&self, anomalies: &mut AnomalyCollector) {
+    pub fn find_unpolled(&self, anomalies: &mut AnomalyCollector) {
         for (message, (offset, send)) in self.unpolled_messages() {
             let text = format!(
-                "Lost message on key {:?}: {} acknowledged message {message} at offset {offset}, \
-                 but no poll ever returned it, although the final polls",
+                "Lost message on key {}: {} acknowledged message {message} at offset {offset}, \
+                 but no successful poll returned it, although",
                 self.key, send.node
             );
             if let Some((last, poll)) = self.max_final_offset.as_ref().filter(|it| it.0 > *offset) {
                 let anomaly = Anomaly::new(
                     AnomalyKind::LostMessage,
-                    format!("{text} reached offset {last}."),
+                    format!("{text} polls reached offset {last}."),
                 );
                 anomalies.push(with_witnesses(anomaly, &[send, poll]));
             } else if let Some(poll) = &self.empty_final_poll {
                 let anomaly = Anomaly::new(
                     AnomalyKind::UnseenMessage,
-                    format!("{text} requested it repeatedly."),
+                    format!("{text} the final polls requested it repeatedly."),
                 );
                 anomalies.push(with_witnesses(anomaly, &[send, poll]));
             }

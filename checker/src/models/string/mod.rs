@@ -1,11 +1,14 @@
 //! Appendable strings, as in the key-value store of MIT's distributed systems course (6.5840).
 
+mod fast_path;
+
 use std::sync::Arc;
 
-use crate::history::{EventKind, History, Op, Val, ValueTable};
+use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
-use crate::linearizability::{Model, Role};
+use crate::linearizability::{Explainer, Explanation, FastPathResult, Model, Role, Witness};
+use crate::report::AnomalyKind;
 
 /// Strings with the functions `put`, `append` and `get`. A key that was never written holds `""`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -24,6 +27,25 @@ pub enum StringOp {
     Append(Arc<str>),
     /// A read that returned this string.
     Get(Arc<str>),
+}
+
+impl StringOp {
+    fn text(&self) -> &str {
+        let (Self::Put(text) | Self::Append(text) | Self::Get(text)) = self;
+        text
+    }
+
+    fn is_read(&self) -> bool {
+        matches!(self, Self::Get(_))
+    }
+}
+
+/// Quotes a string. Of a long one, only the end remains, where the recent appends are.
+fn quote(text: &str) -> String {
+    match text.char_indices().nth_back(60) {
+        Some((at, _)) => format!("...{:?}", &text[at..]),
+        None => format!("{text:?}"),
+    }
 }
 
 impl Model for StringModel {
@@ -94,15 +116,58 @@ impl Object for Strings {
         Ok(())
     }
 
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<StringOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<StringOp>> {
+        fast_path::check(ops, with_order)
+    }
+
+    fn fast_path_name(&self) -> &'static str {
+        "zones"
+    }
+
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, StringOp>,
+        witness: &Witness<StringOp>,
+    ) -> Explanation {
+        match witness.ops[..] {
+            [read] => (
+                format!(
+                    "{}, which no ordering of the updates can explain.",
+                    explainer.describe(read)
+                ),
+                Vec::new(),
+            ),
+            [read, update] if witness.kind != AnomalyKind::NoOrder => (
+                format!(
+                    "{}, in which {} is missing.",
+                    explainer.describe(read),
+                    quote(explainer.op(update).op.text())
+                ),
+                vec![
+                    explainer.describe_with_order(update, read),
+                    "No later put explains the result.".to_owned().into(),
+                ],
+            ),
+            _ => (
+                explainer.describe_conflict(&witness.ops),
+                explainer.describe_sequence(&witness.ops),
+            ),
+        }
+    }
+
     fn format_state(&self, state: &Arc<str>, _: &History) -> Option<String> {
         Some(format!("{state:?}"))
     }
 
     fn describe_op(&self, op: &StringOp, _: &ValueTable) -> String {
         match op {
-            StringOp::Put(text) => format!("wrote {text:?}"),
-            StringOp::Append(text) => format!("appended {text:?}"),
-            StringOp::Get(text) => format!("read {text:?}"),
+            StringOp::Put(text) => format!("wrote {}", quote(text)),
+            StringOp::Append(text) => format!("appended {}", quote(text)),
+            StringOp::Get(text) => format!("read {}", quote(text)),
         }
     }
 

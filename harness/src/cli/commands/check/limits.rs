@@ -1,0 +1,75 @@
+//! The time and memory limits of a check, and its progress reports.
+
+use std::cell::Cell;
+use std::fmt::Arguments;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use checker::{Budget, Level};
+
+use super::CheckArgs;
+use crate::cli::output::Output;
+
+const PROGRESS_INTERVAL_S: u64 = 3;
+
+/// The limits shared by all checks of one history. Time spent reading or waiting for input does not
+/// count.
+pub(super) struct CheckLimits {
+    pub(super) timeout: Option<Duration>,
+    memory_bytes: usize,
+    spent: Cell<Duration>,
+    output: Output,
+}
+
+impl CheckLimits {
+    pub(super) fn new(args: &CheckArgs, output: Output) -> Self {
+        Self {
+            timeout: args.timeout_s().map(Duration::from_secs),
+            memory_bytes: args.memory_limit.saturating_mul(1 << 20),
+            spent: Cell::default(),
+            output,
+        }
+    }
+
+    /// Calls `check` with the remaining budget and adds its running time to the time spent.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the timeout is measured in real time"
+    )]
+    pub(super) fn with_budget<T>(&self, check: impl FnOnce(&Budget<'_>) -> T) -> T {
+        let (start, spent, report_count) = (Instant::now(), self.spent.get(), AtomicU64::new(0));
+        let Self {
+            timeout, output, ..
+        } = *self;
+        let is_expired = || timeout.is_some_and(|it| spent + start.elapsed() >= it);
+        let on_progress = |text: Arguments<'_>| {
+            let due = start.elapsed().as_secs() / PROGRESS_INTERVAL_S;
+            if report_count.fetch_max(due, Relaxed) < due {
+                output.info(&format!(
+                    "After {} s, the search has {text}.",
+                    (spent + start.elapsed()).as_secs()
+                ));
+            }
+        };
+        let mut budget = Budget::new(self.memory_bytes, &is_expired);
+        budget.on_progress = &on_progress;
+        let result = check(&budget);
+        self.spent.set(spent + start.elapsed());
+        result
+    }
+
+    /// Returns what to try if the time has run out.
+    pub(super) fn advice(&self, level: Level) -> Option<String> {
+        let seconds = self
+            .timeout
+            .filter(|it| self.spent.get() >= *it)?
+            .as_secs()
+            .max(1)
+            .saturating_mul(10);
+        let other = match level.is_isolation() {
+            true => "reveal the order of writes with `commit_ts` or with list appends",
+            false => "record a shorter history with fewer timeouts",
+        };
+        Some(format!("Try --timeout {seconds}, or {other}."))
+    }
+}
