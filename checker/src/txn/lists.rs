@@ -50,9 +50,14 @@ impl<'a> ListScanner<'a> {
         known.has_incompatible_reads = true;
         let other = known.read.unwrap_or(read);
         let at = list.iter().zip(longest).take_while(|(a, b)| a == b).count();
-        let writers = [list[at], longest[at]].map(|it| {
-            txns.find_write(read.key, it)
-                .map_or(other.txn, |it| txns.write(it).txn)
+        let writers = [(read, list), (other, longest)].map(|(read, list)| {
+            let writer = txns
+                .find_write(read.key, list[at])
+                .and_then(|it| txns.writer(it));
+            writer
+                .filter(|it| *it != read.txn)
+                .or(txns.writer(read.version))
+                .unwrap_or(read.txn)
         });
         let (subject, others) = (
             (AnomalyKind::IncompatibleOrder, read, at),

@@ -69,8 +69,10 @@ impl Transactions<'_> {
 
     fn has_missed(&self, read: Read, write: WriteId) -> bool {
         let is_same = |other: &Read| (other.key, other.version) == (read.key, read.version);
+        let is_seen =
+            self.lists[read.key as usize].has_incompatible_reads || self.has_seen(read, write);
         is_known_older(read.version, write, self)
-            || self.reads_by(self.write(write).txn).iter().any(is_same)
+            || !is_seen && self.reads_by(self.write(write).txn).iter().any(is_same)
     }
 
     /// Finds a read of `reader` and a write of `writer` on the same key that satisfy `is_related`.

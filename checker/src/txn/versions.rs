@@ -68,7 +68,11 @@ impl VersionOrder {
             txn, key, version, ..
         } = update.read;
         let list = &txns.lists[key as usize];
-        if list.has_incompatible_reads {
+        // A read that already has the transaction's own append is not the version before it.
+        if list.has_incompatible_reads
+            || txns.is_list_append
+                && (txns.write(update.write).rank as usize) < txns.list_len(version)
+        {
             return;
         }
         let rival = match list.order.get(txns.list_len(version)) {

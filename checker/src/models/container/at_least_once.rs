@@ -147,6 +147,9 @@ impl Queue {
 
     /// Returns the acknowledged enqueues that no dequeue accounts for.
     fn find_missing(&mut self, history: &History) -> Vec<u32> {
+        // Of equal values, the one that was acknowledged last may still be queued.
+        self.acknowledged
+            .sort_by_key(|it| history.ops[*it as usize].ret);
         let mut matched = FxHashMap::<Val, usize>::default();
         let is_missing = |op: &u32| {
             let value = history.ops[*op as usize].argument;
@@ -178,6 +181,19 @@ impl Queue {
             history.describe(enqueue, &format!("enqueued {value}")),
             history.op_label(drain)
         );
-        new_violation(AnomalyKind::LostValue, summary, [enqueue, drain])
+        let is_equal =
+            |it: &u32| history.ops[*it as usize].argument == history.ops[enqueue as usize].argument;
+        let mut witness = Vec::from_iter(
+            self.acknowledged
+                .iter()
+                .copied()
+                .filter(is_equal)
+                .chain([drain]),
+        );
+        witness.sort_unstable();
+        Anomaly {
+            witness,
+            ..new_violation(AnomalyKind::LostValue, summary, [enqueue, drain])
+        }
     }
 }
