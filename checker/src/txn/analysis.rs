@@ -123,9 +123,15 @@ impl<'a> Analysis<'a> {
 
     fn try_all_levels(&mut self, steps: u64) {
         searches().for_each(|search| self.solve(search, steps));
-        RULES
-            .into_iter()
-            .for_each(|rule| self.search_missed_writes(rule, steps));
+        for rule in RULES {
+            // The session guarantees share the steps of one level.
+            let share = if Level::ReadAtomic.implies(rule.0) {
+                steps
+            } else {
+                steps / 4
+            };
+            self.search_missed_writes(rule, share);
+        }
     }
 
     /// Spends the budget on one level. A stronger level leaves fewer orders to try, and is often

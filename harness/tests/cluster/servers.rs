@@ -116,7 +116,7 @@ fn postgres_on_restricted_runners() {
     for (features, expected) in [
         ("mount", "G2-item"),
         ("namespaces,aslr-control", "G2-item"),
-        ("namespaces,ptrace", "allow ptrace"),
+        ("namespaces,ptrace", "ptrace is not permitted"),
     ] {
         let line = format!(
             "XDG_CACHE_HOME=$PWD/{features} without {features} splitbrain test postgres-repeatable-read --seed 1"
