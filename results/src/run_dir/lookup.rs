@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::history::{HistoryLine, OpError};
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{EventKind, Verdict};
-use serde::Deserialize;
+
 use serde_json::Value;
 use workloads::Event;
 use workloads::event::MessageEvent;
 
 use super::excerpt::stderr_excerpt;
+use super::header::LineHeader;
 use super::{JournalLine, RunDir, RunDirError};
 use crate::document::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, VerdictDocument,
@@ -106,18 +107,6 @@ pub(super) fn collect_evidence(
         evidence.stderr = stderr_excerpt(dir, anomaly, &evidence);
     }
     Ok(evidence)
-}
-
-/// The fields of a history line that are needed to decide whether to parse all of it.
-#[derive(Deserialize)]
-pub(super) struct LineHeader {
-    pub(super) time: u64,
-    #[serde(default)]
-    pub(super) node: String,
-    index: u64,
-    process: u64,
-    #[serde(rename = "type")]
-    pub(super) kind: EventKind,
 }
 
 fn collect_ops(dir: &RunDir, query: &EvidenceQuery) -> Result<Vec<EvidenceOp>, RunDirError> {

@@ -12,6 +12,7 @@ mod error;
 mod events;
 mod excerpt;
 mod files;
+mod header;
 mod history;
 mod journal;
 mod line;

@@ -6,7 +6,7 @@ use checker::EventKind;
 use workloads::Event;
 use workloads::event::MessageEventKind;
 
-use super::lookup::LineHeader;
+use super::header::LineHeader;
 use super::{RunDir, RunDirError};
 use crate::document::TrafficSummary;
 use crate::quote::escape_and_truncate_middle;
