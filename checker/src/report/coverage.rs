@@ -1,7 +1,7 @@
 //! Coverage statistics, which show how well a history could have exposed a bug. A `valid` verdict
 //! means little if the history had no concurrency or faults.
 
-use crate::history::{History, Op};
+use crate::history::{EventKind, History, Op};
 
 /// Statistics on how thoroughly a history exercised the system.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -24,6 +24,21 @@ impl Coverage {
     pub(crate) fn merge(&mut self, other: Self) {
         self.overlapping += other.overlapping;
         self.exposed_reads += other.exposed_reads;
+    }
+
+    /// Like [`Self::from_history`], and also counts the successful operations that overlap another.
+    pub(crate) fn of_single_object(history: &History) -> Self {
+        let (ops, mut last_return) = (&history.ops, 0);
+        let overlapping = ops.iter().enumerate().filter(|(at, op)| {
+            let overlaps_earlier = op.call < last_return;
+            last_return = last_return.max(op.ret);
+            op.outcome == EventKind::Ok
+                && (overlaps_earlier || ops.get(at + 1).is_some_and(|next| next.call < op.ret))
+        });
+        Self {
+            overlapping: overlapping.count(),
+            ..Self::from_history(history)
+        }
     }
 
     /// Computes the statistics that apply to the history as a whole. Scans the operations only if

@@ -85,13 +85,6 @@ fn written_keys(txns: &Transactions<'_>) -> usize {
 
 /// Counts the transactions that overlap another, and the reads that followed an acknowledged write.
 pub(super) fn coverage(txns: &Transactions<'_>) -> Coverage {
-    let ops = &txns.history.ops;
-    let mut last_return = 0;
-    let overlapping = ops.iter().enumerate().filter(|(at, op)| {
-        let overlaps_earlier = op.call < last_return;
-        last_return = last_return.max(op.ret);
-        overlaps_earlier || ops.get(at + 1).is_some_and(|next| next.call < op.ret)
-    });
     let mut first_writes = vec![NEVER; txns.keys.len()];
     for write in txns
         .writes
@@ -103,12 +96,9 @@ pub(super) fn coverage(txns: &Transactions<'_>) -> Coverage {
     }
     let reads = txns.reads.iter();
     Coverage {
-        overlapping: overlapping
-            .filter(|it| it.1.outcome == EventKind::Ok)
-            .count(),
         exposed_reads: reads
             .filter(|it| first_writes[it.key as usize] < txns.op(it.txn).call)
             .count(),
-        ..Coverage::from_history(txns.history)
+        ..Coverage::of_single_object(txns.history)
     }
 }

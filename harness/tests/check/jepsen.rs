@@ -58,6 +58,7 @@ kafka-skip.edn | 1 | Skipped message on key 1
 kafka-skip.edn | 1 | (:index 16, 17)
 kafka-partial.edn | 1 | Lost message on key 2
 queue-late-twin.edn --model total-queue | 3 | may still be queued
+bank.edn --model kafka | 65 | unknown kafka function
 retry-after-abort.edn | 0 | PASS
 delete.edn | 0 | PASS
 short-read.edn | 0 | PASS

@@ -10,7 +10,10 @@ use super::{KeyLog, Witness};
 use crate::eventual::unsupported_op;
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, canonical_json};
-use crate::report::{Anomaly, AnomalyCollector, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyCollector, Coverage, Report, UnsupportedOp};
+
+/// The functions of Jepsen's clients that transfer no messages.
+const CONTROL_FUNCTIONS: [&str; 4] = ["assign", "subscribe", "crash", "debug-topic-partitions"];
 
 const EXPECTED: &str = "expected a list of [:send key value] with unique values, and of [:poll]. \
     They complete as [:send key [offset value]] and [:poll {key [[offset value] ...]}]";
@@ -45,6 +48,10 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
             all.consumers.entry(op.process).or_default(),
         );
         let is_transfer = ["send", "poll", "txn"].contains(&function);
+        if !is_transfer && !CONTROL_FUNCTIONS.contains(&function) {
+            let message = "unknown kafka function (expected send, poll, txn, assign or subscribe)";
+            return Err(unsupported_op(op, message));
+        }
         consumer.is_subscribed =
             function == "subscribe" || consumer.is_subscribed && function != "assign";
         if !is_transfer || op.outcome != EventKind::Ok && function != "send" {
@@ -181,6 +188,7 @@ impl Logs {
         let has_txns = history.functions.iter().any(|it| &**it == "txn");
         Report {
             noun: "log",
+            coverage: Coverage::of_single_object(history),
             object_count: 1,
             checked_ops: history.ops.len(),
             unknown_reason: unknown_reason.map(str::to_owned),
