@@ -102,8 +102,10 @@ fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
     let Some(env) = with_program(file, tools) else {
         return;
     };
+    // An argument that identifies the processes of this test.
+    let tag = format!("{}-{file}", std::process::id());
     let run = env.run_json(&format!(
-        "{} --timeout 100 --bin {file} -- wrong",
+        "{} --timeout 100 --bin {file} -- wrong wrong-{tag}",
         ECHO.trim_start_matches("splitbrain ")
     ));
     let (place, summary) = (
@@ -127,7 +129,13 @@ fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
         "echo quit | splitbrain debug run >out 2>&1 && ! grep -e diverged -e FAIL out",
         "",
     );
-    env.assert_prints("! grep -ls \"$PWD\" /proc/[0-9]*/maps | grep .", "");
+    let count = format!("echo nodes=$(grep -ls 'wrong[-]{tag}' /proc/[0-9]*/cmdline | wc -l)");
+    env.assert_prints(&count, "nodes=0");
+    env.write("input", &count);
+    env.assert_prints(
+        "SHELL=sh splitbrain debug run --with shell <input",
+        "nodes=1",
+    );
 }
 
 #[test]
