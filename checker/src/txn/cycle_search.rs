@@ -76,7 +76,7 @@ pub(super) fn find_g_single(committed: View<'_>, order: &NodeOrder, budget: &Bud
 
 /// Returns the start nodes of the transactions that may have a read-write edge that points
 /// backwards, directly or through a hub. Only they can have missed a write that they depend on.
-pub(super) fn stale_readers(view: View<'_>, order: &NodeOrder) -> impl Iterator<Item = Node> {
+fn stale_readers(view: View<'_>, order: &NodeOrder) -> impl Iterator<Item = Node> {
     order.sources.iter().flat_map(move |&node| {
         let is_hub = view.is_hub(node);
         let readers = view

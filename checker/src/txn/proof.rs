@@ -103,7 +103,7 @@ fn premises(cycle: &Cycle) -> impl Iterator<Item = u32> {
 }
 
 impl Contradiction {
-    /// Collects what led to a `cycle` that depends on no decision.
+    /// Collects the claims and cycles behind a `cycle` that depends on no decision.
     pub(super) fn new(cycle: Cycle, assumptions: &[Assumption]) -> Self {
         let (mut claims, mut choices, mut seen) =
             (Interner::default(), BTreeSet::new(), BTreeSet::new());

@@ -1,4 +1,4 @@
-//! `plan.json`, which repeats a run by itself and can be committed as a regression test.
+//! `plan.json`, which is enough to replay a run and can be committed as a regression test.
 
 use std::path::{Path, PathBuf};
 

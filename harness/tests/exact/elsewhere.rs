@@ -11,7 +11,7 @@ use crate::support::{BINARY, Output, is_nightly, skip};
 /// The directory of the checkout on each machine, a prefix for its commands, and its `--sandbox`.
 const MACHINES: [(&str, &str, &str); 5] = [
     (
-        "$PWD/home/ada/work/projects/node/node",
+        "$PWD/home/ada/code/projects/node/node",
         "$USER_4321 without mount",
         "auto",
     ),

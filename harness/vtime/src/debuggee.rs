@@ -1,4 +1,4 @@
-//! What a debugger or an unwinder needs to know about a process.
+//! Describes a process to a debugger or an unwinder.
 
 use std::path::PathBuf;
 

@@ -114,7 +114,7 @@ impl EnvironmentDocument {
                 .filter(|file| file.role != FileRole::Interpreter)
                 .map(|file| &file.hash)
         });
-        // A run that diverges by itself may open more files or fewer.
+        // A nondeterministic run may open a different set of files.
         let [changed, added, removed] = compare_files(&self.sources, &current.sources);
         old.ne(new) || !changed.is_empty() || !added.is_empty() && !removed.is_empty()
     }

@@ -1,5 +1,5 @@
 //! Verifies the explanations of every model and level against the history. It reads their text,
-//! because that is what a user must be able to trust. The arguments for transactions have a
+//! because users rely on it. The arguments for transactions have a
 //! stricter verifier in `txn/tests`.
 
 use splitbrain_checker::{Anomaly, Budget, Guarantee, History, Op, Relation, Settings};

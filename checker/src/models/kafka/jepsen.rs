@@ -123,7 +123,7 @@ impl Logs {
         Some(())
     }
 
-    /// Records the result of an indeterminate operation, unless it sent messages that nobody saw.
+    /// Records the result of an indeterminate operation, unless none of its sends was polled.
     fn push_partial_result(&mut self, history: &History, index: u32, op: &Op) -> Option<()> {
         let response = *history.partial_results.get(&(op.process, op.argument))?;
         let sends = parse_steps(history, op.argument)?

@@ -32,7 +32,7 @@ pub(super) struct Verifier<'a> {
     pub(super) level: Level,
 }
 
-/// What is known within one case, or outside all cases.
+/// The facts established within one case, or outside all cases.
 #[derive(Default, Clone)]
 struct Scope {
     hypothesis: Vec<Edge>,
@@ -101,7 +101,7 @@ impl Verifier<'_> {
             }
             scope.facts.push(claim);
         } else if !text.ends_with("would be lost") && !text.contains(" empty, ") {
-            // Those two announce a choice, which `is_only_possibility` derives by itself.
+            // Those two announce a choice, which `is_only_possibility` derives independently.
             scope.cycle.extend(self.parse_facts(text, scope)?);
         }
         Some(())

@@ -67,7 +67,7 @@ impl Capture {
         self.file?.flush()
     }
 
-    /// Records what arrives at a server.
+    /// Records a server's incoming traffic.
     pub(super) fn on_command(&mut self, now_ns: u64, command: &SocketCommand) {
         let (receiver, segment) = match *command {
             SocketCommand::Open {
@@ -95,7 +95,7 @@ impl Capture {
         }
     }
 
-    /// Records what leaves a server.
+    /// Records a server's outgoing traffic.
     pub(super) fn on_event(&mut self, now_ns: u64, event: &SocketEvent) {
         let (sender, segment) = match *event {
             SocketEvent::Accepted(id) => (End::server(id), Segment::Syn),

@@ -47,7 +47,7 @@ pub(crate) enum Point {
     End,
 }
 
-/// What the user has asked for.
+/// The stopping point, process and tool of a debugging session.
 pub(crate) struct Request {
     pub(crate) point: Point,
     /// The index of the process to debug.

@@ -31,7 +31,7 @@ pub(crate) use stacks::find_hang;
 pub(crate) struct Probes {
     pub(crate) capture: Option<capture::Capture>,
     pub(crate) debugger: Option<(debugger::Request, debugger::Session)>,
-    /// Whether nobody will read a report of the run.
+    /// Whether the run's report will be discarded.
     pub(crate) is_trial: bool,
     /// The stacks of the first node that crashed or hung.
     pub(crate) stacks: Option<NodeStacks>,

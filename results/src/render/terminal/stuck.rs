@@ -1,4 +1,4 @@
-//! Renders what a crashed or stuck node was doing: its stacks and its traffic.
+//! Renders the stacks and the traffic of a crashed or stuck node.
 
 use checker::formatting::{format_seconds, pluralize};
 

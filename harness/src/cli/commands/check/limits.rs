@@ -58,7 +58,7 @@ impl CheckLimits {
         result
     }
 
-    /// Returns what to try if the time has run out.
+    /// Returns a hint if the time limit was reached.
     pub(super) fn advice(&self, level: Level) -> Option<String> {
         let seconds = self
             .timeout

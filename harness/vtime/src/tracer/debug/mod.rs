@@ -114,7 +114,7 @@ impl World {
         }
     }
 
-    /// Catches up on what has happened since the last [`World::run`].
+    /// Handles a crash or a gdb interrupt that is pending since the last [`World::run`].
     pub(super) fn resume_after_inspection(&mut self) {
         if let Some((id, signal)) = self.debug.crash.take().filter(|it| self.is_running(it.0)) {
             self.exit_process(id, signal);

@@ -53,7 +53,7 @@ impl World {
     pub fn start_pdb(&mut self, body: &str) {
         let (id, node) = (self.debug.focus, self.node_index(self.debug.focus));
         self.debug.pdb.get_or_insert_default().request = Some((node, body.to_owned()));
-        // An interpreter that has yet to start asks by itself.
+        // An interpreter that is not running yet fetches the request at startup.
         if self.thread_process(id).signal_actions.get(STOP_SIGNAL) != SignalAction::Default {
             self.signal_process(self.thread(id).process, STOP_SIGNAL);
         }
