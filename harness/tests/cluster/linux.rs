@@ -79,3 +79,25 @@ fn random_device_of_cpp_depends_only_on_the_seed() {
     });
     assert!(first == again && first != other, "{first} {again} {other}");
 }
+
+#[test]
+fn hand_offs_between_threads_form_no_lock_convoy() {
+    const JOBS: usize = 2_000;
+    let Some(env) = set_up() else { return };
+    env.write(
+        "jobs.py",
+        &format!(
+            "from concurrent.futures import ThreadPoolExecutor\n\
+             worker = ThreadPoolExecutor(1)\nfor _ in range({JOBS}): worker.submit(int).result()"
+        ),
+    );
+    env.write(
+        "s.toml",
+        "scenario.name = 's'\ncheck = [{ name = 'ends', process = 'p', exit = 0 }]\n\
+         process = [{ name = 'p', dir = '.', command = ['python3', 'jobs.py'] }]",
+    );
+    let log = env.stdout("SPLITBRAIN_LOG=trace splitbrain test s.toml --seed 1 2>&1");
+    // Each thread waits once and wakes the other once. A convoy needs 14 calls.
+    let calls = log.matches("name=\"futex\"").count();
+    assert!((JOBS..5 * JOBS).contains(&calls), "{calls} futex calls");
+}

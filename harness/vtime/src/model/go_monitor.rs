@@ -14,9 +14,9 @@ use crate::command::TimeNs;
 /// Duration of the monitor's first sleep, by which the tracer recognizes the thread.
 pub(crate) const FIRST_SLEEP_NS: u64 = 20_000;
 
-/// Duration of an extended sleep. The monitor itself backs off to this interval, so every Go
-/// program has to tolerate it. This also bounds the delay if the tracer overlooks some work.
-const EXTENDED_SLEEP_NS: TimeNs = 10_000_000;
+/// Duration of an extended sleep. It bounds the delay if the tracer overlooks some work, and is
+/// well below common election timeouts.
+const EXTENDED_SLEEP_NS: TimeNs = 50_000_000;
 
 /// Number of sleeps that keep their duration after a thread has blocked with a processor. One check
 /// may already be in progress, the next one notices the system call, and the third takes the

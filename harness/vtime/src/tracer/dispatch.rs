@@ -1,7 +1,7 @@
 //! Runs a thread for one time slice and handles its ptrace stops.
 
 use super::stalls::StallSamples;
-use super::state::{Fixups, ResumeAction, ThreadId, ThreadState, WaitReason};
+use super::state::{Fixups, MAX_WAKE_YIELDS, ResumeAction, ThreadId, ThreadState, WaitReason};
 use super::syscalls::SyscallAction;
 use super::{World, syscalls};
 use crate::arch::{self, tracer_traps};
@@ -121,6 +121,7 @@ impl World {
         }
         match action {
             SyscallAction::Return(woken @ 0..) if self.should_yield_after_wake(id) => {
+                self.thread_mut(id).wake_yields -= 1;
                 self.set_result(id, woken);
                 self.make_ready(id, ResumeAction::Continue);
             }
@@ -134,7 +135,9 @@ impl World {
                 self.pass_to_kernel(id);
             }
             SyscallAction::Block(wait, deadline_ns) => {
-                self.thread_mut(id).is_busy &= wait == WaitReason::Futex;
+                if wait != WaitReason::Futex {
+                    self.thread_mut(id).wake_yields = 0;
+                }
                 self.thread_mut(id).blocked_at_ns = Some(self.now_ns);
                 let has_slack = !is_retry && wait != WaitReason::Disk;
                 self.park(
@@ -159,16 +162,18 @@ impl World {
         }
     }
 
-    /// Returns whether the current call is a futex call by a busy thread (see `Thread::is_busy`),
-    /// which ends its time slice. This applies even if no thread was woken, because a waiter may be
-    /// runnable and not yet asleep.
+    /// Returns whether the current call is a futex call by a busy thread (see
+    /// `Thread::wake_yields`), which ends its time slice. This applies even if no thread was woken,
+    /// because a waiter may be runnable and not yet asleep.
     ///
     /// This models Linux's wake-up preemption. Without it, a thread that releases and reacquires a
     /// lock such as Python's GIL in a busy loop holds the lock at the end of every time slice and
     /// starves the waiters.
     fn should_yield_after_wake(&self, id: ThreadId) -> bool {
         let thread = self.thread(id);
-        thread.is_busy && thread.registers.syscall_number() == libc::SYS_futex && !self.is_ahead(id)
+        thread.wake_yields > 0
+            && thread.registers.syscall_number() == libc::SYS_futex
+            && !self.is_ahead(id)
     }
 
     /// Sets the return value of the intercepted system call and makes the kernel skip the call.
@@ -203,7 +208,7 @@ impl World {
         thread.burst.calls += 1;
         thread.burst.futex_calls += u64::from(number == libc::SYS_futex);
         if let Some(cost_ns) = thread.burst.end_slice() {
-            (thread.is_busy, thread.must_yield) = (true, true);
+            (thread.wake_yields, thread.must_yield) = (MAX_WAKE_YIELDS, true);
             self.charge_time(id, cost_ns);
             // The thread may have unblocked another one. Blocked threads are normally checked when
             // the run queue is empty, but a busy thread can prevent that indefinitely.
@@ -256,7 +261,7 @@ impl World {
 
     fn wait_for_global_clock(&mut self, id: ThreadId) {
         let local_ns = self.thread_process(id).local_ns;
-        self.thread_mut(id).is_busy = true;
+        self.thread_mut(id).wake_yields = MAX_WAKE_YIELDS;
         self.park(id, WaitReason::GlobalClock, Some(local_ns));
         // Only a busy thread uses enough virtual CPU time for these timers to expire.
         let process = self.thread_process_mut(id);

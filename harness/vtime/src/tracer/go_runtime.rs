@@ -1,5 +1,5 @@
-//! Recognizes the monitor thread of a Go program and extends its sleeps while it has no work. See
-//! `model/go_monitor.rs`.
+//! Spares Go programs the wake-ups in which their runtime has no work: those of the monitor thread
+//! (see `model/go_monitor.rs`), and the early ones of the network poller.
 
 use super::state::{GoRuntime, ThreadId, TimerKey, WaitReason};
 use super::{World, executables};
@@ -19,11 +19,7 @@ impl World {
     /// an idle Go monitor thread.
     pub(super) fn nanosleep_deadline_ns(&mut self, id: ThreadId, duration_ns: u64) -> TimeNs {
         let deadline_ns = self.relative_deadline_ns(id, duration_ns);
-        // Schedule exploration suspends threads that hold the runtime's locks. The monitor then
-        // wakes threads that wait for those locks, which would be mistaken for a handoff.
-        if !matches!(self.settings.schedule, SchedulingPolicy::Fair) {
-            return deadline_ns;
-        }
+
         let tid = self.thread(id).tid;
         let process = self.thread_process_mut(id);
         // The monitor starts before any of the program's own code, and sleeps immediately.
@@ -61,7 +57,11 @@ impl World {
     /// Records that a thread has woken another one. A Go monitor thread does so to hand over a
     /// processor.
     pub(super) fn record_go_handoff(&mut self, id: ThreadId) {
-        if let Some(monitor) = self.as_go_monitor(id) {
+        // Exploration suspends threads that hold the runtime's locks, so the monitor may instead
+        // have woken a thread that waits for a lock.
+        if self.settings.schedule == SchedulingPolicy::Fair
+            && let Some(monitor) = self.as_go_monitor(id)
+        {
             monitor.on_handoff();
         }
     }
@@ -105,10 +105,33 @@ impl World {
     /// releases the thread's processor.
     fn is_idle_go_thread(&self, id: ThreadId) -> bool {
         let registers = &self.thread(id).registers;
-        match (self.wait_reason(id), registers.syscall_number()) {
-            (Some(WaitReason::Futex), _) => registers.arg(1) == FUTEX_WAIT_PRIVATE,
-            (Some(WaitReason::Io), libc::SYS_epoll_pwait) => registers.arg(2) == NETPOLL_EVENTS,
+        match self.wait_reason(id) {
+            // A mutex of libc uses the same operation, but waits for another value.
+            Some(WaitReason::Futex) => {
+                registers.arg(1) == FUTEX_WAIT_PRIVATE && registers.arg(2) == 0
+            }
+            Some(WaitReason::Io) => self.is_go_netpoll(id),
             _ => false,
+        }
+    }
+
+    /// Returns whether the thread's current call is that of Go's network poller.
+    fn is_go_netpoll(&self, id: ThreadId) -> bool {
+        let registers = &self.thread(id).registers;
+        matches!(self.thread_process(id).go_runtime, GoRuntime::Present(..))
+            && registers.syscall_number() == libc::SYS_epoll_pwait
+            && registers.arg(2) == NETPOLL_EVENTS
+    }
+
+    /// Returns the deadline of a poll. Go's network poller rounds the time until its next timer
+    /// down to milliseconds, wakes too early, and then waits one more millisecond. Both waits
+    /// become one.
+    pub(super) fn poll_deadline_ns(&self, id: ThreadId, timeout_ns: u64) -> TimeNs {
+        const NS_PER_MS: u64 = 1_000_000;
+        // A timeout of one millisecond may have been rounded up.
+        match timeout_ns > NS_PER_MS && self.is_go_netpoll(id) {
+            true => self.relative_deadline_ns(id, timeout_ns + NS_PER_MS),
+            false => self.relative_deadline_ns(id, timeout_ns),
         }
     }
 }

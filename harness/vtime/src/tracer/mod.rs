@@ -99,8 +99,8 @@ pub struct World {
     /// See [`World::set_compute_allowance`]. `None` once a thread has been preempted.
     compute_allowance_ticks: Option<u64>,
     pub(crate) network: network::Network,
-    /// The simulated disks, by working directory.
-    disks: BTreeMap<std::path::PathBuf, disk::TrackedDisk>,
+    /// The simulated disks, by working directory. Strings compare much faster than paths.
+    disks: BTreeMap<std::ffi::OsString, disk::TrackedDisk>,
     executables: executables::ExecutableCache,
     instructions: InstructionEmulator,
     pub(crate) capabilities: HostCapabilities,

@@ -9,7 +9,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 
 use super::World;
-use super::state::{ThreadId, WaitReason};
+use super::state::{MAX_WAKE_YIELDS, ThreadId, WaitReason};
 use crate::arch;
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
@@ -68,7 +68,7 @@ impl World {
         self.read_clock_page(id);
         let thread = self.thread_mut(id);
         (thread.burst.suspended_ns, thread.burst.compute_ticks) = (total_ns + delay_ns, 0);
-        (thread.is_busy, thread.last_attempt_slice) = (true, None);
+        (thread.wake_yields, thread.last_attempt_slice) = (MAX_WAKE_YIELDS, None);
         thread.preempted_at_ticks.get_or_insert(0);
         self.park(
             id,

@@ -218,7 +218,7 @@ impl World {
                 slices_with_clock_reads: 0,
                 sampled_ns: 0,
                 spin_loops: BTreeMap::new(),
-                is_busy: false,
+                wake_yields: 0,
                 burst: Burst::default(),
                 last_slice: 0,
                 blocked_at_ns: None,

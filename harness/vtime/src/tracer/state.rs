@@ -37,6 +37,10 @@ pub(crate) type ThreadId = u32;
 /// Identifier of a process within a `World`. Never reused.
 pub(crate) type ProcessId = u32;
 
+/// The initial value of [`Thread::wake_yields`] for a busy thread. A few yields hand over a lock.
+/// Without a limit, two threads that pass work back and forth would form a lock convoy.
+pub(crate) const MAX_WAKE_YIELDS: u8 = 6;
+
 /// A traced thread.
 pub(crate) struct Thread {
     pub(crate) tid: Tid,
@@ -80,9 +84,10 @@ pub(crate) struct Thread {
     pub(crate) slices_with_clock_reads: u32,
     /// The time in the clock page when the thread was last interrupted.
     pub(crate) sampled_ns: TimeNs,
-    /// Whether the thread has used up a time slice or run ahead of the global clock since it last
-    /// blocked. Futex waits do not reset this.
-    pub(crate) is_busy: bool,
+    /// Number of upcoming futex calls after which the thread yields. It is set when the thread uses
+    /// up a time slice or runs ahead of the global clock, and cleared when it blocks, except on a
+    /// futex.
+    pub(crate) wake_yields: u8,
     pub(crate) burst: Burst,
     /// The global time slice count when the thread last ran.
     pub(crate) last_slice: u64,

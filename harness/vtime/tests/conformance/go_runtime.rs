@@ -1,12 +1,17 @@
 //! Tests that Go programs stay responsive although their monitor thread sleeps longer.
 
-use vtime::{EventKind, Settings};
+use vtime::{EventKind, SchedulingPolicy, Settings};
 
 use crate::host;
 use crate::run::{NS_PER_MS, Program, collect_output, run_until, start_world};
 
-/// Upper bound for a few checks by the monitor thread. An extended sleep takes 10 ms.
+/// Upper bound for a few checks by the monitor thread. An extended sleep takes 50 ms.
 const PROMPT_NS: u64 = NS_PER_MS / 2;
+
+const EXPLORE: SchedulingPolicy = SchedulingPolicy::Explore {
+    seed: 1,
+    yield_one_in: 2,
+};
 
 /// The cost of a series of requests.
 #[derive(Debug, PartialEq, Eq)]
@@ -65,9 +70,17 @@ fn goroutines_run_promptly_and_deterministically() {
         return;
     };
     let commands = ["echo", "block", "echo", "sleep", "collect"].repeat(20);
-    for (force_injected_polls, interval_ms) in [(false, 5), (false, 25), (true, 5)] {
+    let fair = SchedulingPolicy::Fair;
+    for (force_injected_polls, interval_ms, schedule) in [
+        (false, 5, fair),
+        (false, 75, fair),
+        (true, 5, fair),
+        (false, 5, EXPLORE),
+        (false, 75, EXPLORE),
+    ] {
         let settings = Settings {
             force_injected_polls,
+            schedule,
             ..Settings::default()
         };
         let run = || measure(&program, &settings, &commands, interval_ms * NS_PER_MS);
@@ -95,4 +108,20 @@ fn busy_goroutines_are_preempted() {
     let commands = ["echo", "spin"].repeat(20);
     // `measure` fails if a response does not arrive within the interval.
     measure(&program, &Settings::default(), &commands, 50 * NS_PER_MS);
+}
+
+#[test]
+fn timers_cause_one_trap_each() {
+    let Some(program) = Program::compile_go("goroutines") else {
+        return;
+    };
+    for schedule in [SchedulingPolicy::Fair, EXPLORE] {
+        let settings = Settings {
+            schedule,
+            ..Settings::default()
+        };
+        // The response is due after 100 ticks of 10 ms.
+        let traps = measure(&program, &settings, &["tick"], 1_002 * NS_PER_MS).traps;
+        assert!(traps < 190, "{schedule:?}: {traps} traps");
+    }
 }

@@ -59,7 +59,7 @@ impl World {
         let (root, seed) = (&self.nodes[node].directory, self.settings.seed);
         let disk = self
             .disks
-            .entry(root.clone())
+            .entry(root.into())
             .or_insert_with(|| TrackedDisk {
                 root: root.clone(),
                 model: Disk::new(),

@@ -270,7 +270,7 @@ fn wait(world: &mut World, call: &Syscall) -> SyscallAction {
         }
         Ok(timeout_ns) => {
             world.thread_process_mut(id).poll_backoff.reset();
-            let deadline_ns = timeout_ns.map(|ns| world.relative_deadline_ns(id, ns));
+            let deadline_ns = timeout_ns.map(|ns| world.poll_deadline_ns(id, ns));
             SyscallAction::Block(WaitReason::Io, deadline_ns)
         }
     }

@@ -144,14 +144,14 @@ fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
 }
 
 fn record_sigaction(world: &mut World, call: &Syscall) {
-    let [_, new, ..] = call.args;
-    if new == 0 {
-        return;
-    }
-    let (Some(handler), Some(flags)) = (call.memory.read_u64(new), call.memory.read_u64(new + 8))
+    let Some(words) = call
+        .memory
+        .read_array(call.args[1])
+        .map(u128::from_le_bytes)
     else {
         return;
     };
+    let (handler, flags) = (words as u64, (words >> 64) as u64);
     let action = match handler {
         DEFAULT => SignalAction::Default,
         IGNORE => SignalAction::Ignore,

@@ -15,6 +15,10 @@ func handle(command string) {
 	switch command {
 	case "sleep":
 		time.Sleep(3 * time.Millisecond)
+	case "tick":
+		for ticks, i := time.Tick(10*time.Millisecond), 0; i < 100; i++ {
+			<-ticks
+		}
 	case "collect":
 		runtime.GC()
 	case "block":

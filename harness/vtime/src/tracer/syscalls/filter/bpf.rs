@@ -50,6 +50,7 @@ pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
     ];
     code.extend(allow_page_syscalls());
     code.extend(trap_file_mappings());
+    code.extend(trap_new_signal_actions());
     let others = Vec::from_iter(
         (0..MAX_SYSCALLS).filter(|it| is_trapped(*it, features) && !TRAPPED.contains(it)),
     );
@@ -157,6 +158,20 @@ fn trap_file_mappings() -> [sock_filter; 8] {
         stmt(BPF_LOAD, ARG3_OFFSET),
         jump(BPF_JSET, libc::MAP_ANONYMOUS as u32, 2, 0),
         jump(BPF_JSET, libc::MAP_SHARED as u32, 0, 1),
+        stmt(BPF_RET, TRAP),
+        stmt(BPF_RET, ALLOW),
+    ]
+}
+
+/// Returns the BPF instructions that trap `rt_sigaction`, unless it only queries an action.
+/// Runtimes query all 64 when they start.
+fn trap_new_signal_actions() -> [sock_filter; 7] {
+    [
+        jump(BPF_JEQ, libc::SYS_rt_sigaction as u32, 0, 6),
+        stmt(BPF_LOAD, ARG1_OFFSET),
+        jump(BPF_JEQ, 0, 0, 2),
+        stmt(BPF_LOAD, ARG1_OFFSET + 4),
+        jump(BPF_JEQ, 0, 1, 0),
         stmt(BPF_RET, TRAP),
         stmt(BPF_RET, ALLOW),
     ]

@@ -28,7 +28,7 @@ const UNSUPPORTED: &[i64] = &[
 ];
 
 /// System calls that stop the tracee on entry, most frequent first. So do those with a path or a
-/// user ID, and `mmap` for writable shared mappings of files.
+/// user ID. `bpf` adds the calls that are trapped only with certain arguments.
 const TRAPPED: &[i64] = &[
     libc::SYS_futex,
     libc::SYS_read,
@@ -64,7 +64,6 @@ const TRAPPED: &[i64] = &[
     libc::SYS_pidfd_send_signal,
     legacy::SYS_signalfd,
     libc::SYS_signalfd4,
-    libc::SYS_rt_sigaction,
     libc::SYS_rt_sigsuspend,
     libc::SYS_rt_sigtimedwait,
     legacy::SYS_pause,
