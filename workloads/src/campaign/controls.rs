@@ -17,6 +17,8 @@ use crate::workload::{Bug, Workload};
 const KNOWN_BAD_RUNS: u32 = 5;
 /// Number of runs of a known-good control. None of them may fail.
 const KNOWN_GOOD_RUNS: u32 = 3;
+/// A duration in which a known-bad node fails without faults.
+const SHORT_TIME_LIMIT_S: f64 = 3.0;
 
 /// Returns the program that runs the built-in reference node `node`, optionally with an injected
 /// bug.
@@ -50,7 +52,7 @@ impl MatrixCell {
     fn control_options(&self) -> RunOptions {
         let mut options = self.options.clone();
         if self.fixed_options.is_some() {
-            options.time_limit = options.time_limit.min(3.0);
+            options.time_limit = options.time_limit.min(SHORT_TIME_LIMIT_S);
             options.nemesis.clear();
         }
         options
@@ -96,6 +98,14 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
             ..given.clone()
         },
         _ if bug.node == "echo" => echo.clone(),
+        // The file may change the messages, so the control runs the workload that it extends.
+        (None, Some(_)) => {
+            let mut options = workload_by_name(bug.node).ok()?.options.clone();
+            options.time_limit = options
+                .time_limit
+                .min(given.time_limit.max(SHORT_TIME_LIMIT_S));
+            options
+        }
         // The reference nodes of exercises are only guaranteed to work with their workload's
         // default options.
         _ => workload_by_name(bug.node).ok()?.options.clone(),

@@ -396,6 +396,9 @@ impl CampaignSection {
             if !keys.contains("nemesis") && options.nemesis.is_empty() {
                 options.nemesis = swarm::default_faults(scenario, options.node_count);
             }
+            if !matrix.0.contains_key("time_limit") {
+                swarm::amortize_boot(&mut options);
+            }
             keys
         });
         Variant {

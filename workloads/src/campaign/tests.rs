@@ -132,3 +132,24 @@ fn accepts_workload_alias() {
     let cell = cells.iter().find(|cell| cell.program.name == "c");
     assert_eq!(cell.expect("a cell").options.workload, "g-counter");
 }
+
+#[test]
+fn search_lengthens_the_runs_of_built_in_servers() {
+    for (head, more, expected_s) in [
+        ("minutes = 1", "", 24.0),
+        ("minutes = 1", "time_limit = 6", 6.0),
+        ("seeds = 2", "", 6.0),
+    ] {
+        let run = format!("workload = 'redis-appendfsync'\n{more}\n[[run]]\nworkload = 'echo'");
+        let campaign = parse(head, &run).expect("a campaign");
+        let cell = campaign
+            .cells
+            .iter()
+            .find(|it| it.options.workload == "redis-appendfsync");
+        let options = cell.expect("a cell").draw_options(Seed(1));
+        assert!(
+            options.time_limit.eq(&expected_s),
+            "{head} {more}: {options:?}"
+        );
+    }
+}
