@@ -2,13 +2,16 @@
 
 use tracing::debug;
 use vtime::{LostChange, SocketCommand};
+
 use workloads::Event;
-use workloads::event::OutputTail;
+use workloads::event::{OutputTail, SelfReport};
 
 use super::spec::RunFiles;
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::{ClockSkew, DiskFault};
-use crate::supervisor::{ExitStatus, StderrLog, assertions, describe_failed_test, summarize_exit};
+use crate::supervisor::{
+    ExitStatus, StderrLog, assertions, describe_failed_test, find_empty_test_run, summarize_exit,
+};
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;
 /// The numbers of lines at the end of a task's output that are searched for a failed test.
@@ -183,8 +186,13 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.collect_reports(node, true);
         let mut summary = summarize_exit(status, &stderr_tail);
         let stdout = self.files.stdout.get(node).and_then(Option::as_ref);
-        if let Some(log) = stdout.filter(|_| status.is_failure() && self.files.is_task[node]) {
-            summary.failed_test = describe_failed_test(&log.tail(), &stderr_tail);
+        if let Some(log) = stdout.filter(|_| self.files.is_task[node]) {
+            if status.is_failure() {
+                summary.failed_test = describe_failed_test(&log.tail(), &stderr_tail);
+            } else if let Some(line) = find_empty_test_run(&log.tail(), &stderr_tail) {
+                self.engine
+                    .record_report(node, SelfReport::NoTests(line), &mut self.out);
+            }
         }
         let output = OutputTail::new(&match stdout {
             Some(log) if stderr_tail.is_empty() => log.tail(),

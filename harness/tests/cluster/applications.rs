@@ -46,6 +46,18 @@ fn copies_run_at_once_and_each_must_succeed() {
 }
 
 #[test]
+fn runner_that_finds_no_tests_does_not_pass() {
+    let Some(env) = set_up() else { return };
+    // Python 3.12 exits with code 5.
+    let verdict = run(
+        &env,
+        &task("final", "python3 -m unittest -k typo; true"),
+        "",
+    );
+    super::coverage::assert_unknown(&verdict, "tests-ran", "final ran no tests");
+}
+
+#[test]
 fn failed_setup_ends_the_run() {
     let Some(env) = set_up() else { return };
     let verdict = run(

@@ -1,4 +1,5 @@
-//! The `assertions` and `sanitizer` checks. A run has them only if a program reports something.
+//! The `assertions`, `sanitizer` and `tests-ran` checks. A run has them only if a program reports
+//! something.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +22,7 @@ pub(super) struct SelfReports {
     violations: AnomalyCollector,
     defects: AnomalyCollector,
     unreadable: Option<String>,
+    no_tests: Option<String>,
 }
 
 impl SelfReports {
@@ -53,6 +55,9 @@ impl SelfReports {
             SelfReport::Unreadable(_) => {
                 self.unreadable
                     .get_or_insert_with(|| format!("{node} {report}."));
+            }
+            SelfReport::NoTests(_) => {
+                self.no_tests.get_or_insert_with(|| format!("{node} {report}. Check the filter in its command, and why tests are skipped."));
             }
             SelfReport::Sanitizer { defect, .. } => {
                 let kind = if defect.starts_with("data race") {
@@ -107,6 +112,10 @@ impl SelfReports {
         checks.splice(
             at..at,
             result.map(|it| it.with_stat(SATISFIED_STAT, serde_json::Value::from_iter(satisfied))),
+        );
+        checks.extend(
+            self.no_tests
+                .map(|it| CheckResult::unknown("tests-ran", it)),
         );
         if !self.defects.is_empty() {
             checks.insert(

@@ -19,6 +19,8 @@ pub enum SelfReport {
     },
     /// The remaining assertions of the program cannot be read, for this reason.
     Unreadable(String),
+    /// A test runner has succeeded without running a test, and has printed this line.
+    NoTests(String),
     /// A sanitizer has found a `defect`, such as `data race`. Each of the `accesses` has a form
     /// such as `write in main.go:12`.
     Sanitizer {
@@ -58,6 +60,7 @@ impl fmt::Display for SelfReport {
                 location.iter().try_for_each(|it| write!(f, " in {it}"))?;
                 details.iter().try_for_each(|it| write!(f, ", with {it}"))
             }
+            Self::NoTests(line) => write!(f, "ran no tests (`{line}`)"),
             Self::Unreadable(reason) => write!(f, "wrote assertions that cannot be read: {reason}"),
             Self::Sanitizer { defect, accesses } if accesses.is_empty() => {
                 write!(f, "reported {defect:?}")

@@ -1,4 +1,4 @@
-//! Finds the failed test in the output of a test runner.
+//! Reads the output of a test runner: which test failed, and whether any ran.
 
 use std::sync::LazyLock;
 
@@ -10,8 +10,8 @@ const FORMATS: [&str; 7] = [
     // pytest, with a traceback or with only its summary
     r"^_+ (?<name>\w.*) _+$(?s:.*?)^(?<at>\S+\.py:\d+):",
     r"^(?:FAILED|ERROR) (?<name>\S+::\S+)(?: - (?<error>.+))?",
-    // go test, with and without -v
-    r"^ *--- FAIL: (?<name>\S+).*\n +(?<at>\S+\.go:\d+): *(?<error>.+)?",
+    // go test, without and with -v. Logs look like errors, but the last line is most likely one.
+    r"^ *--- FAIL: (?<name>\S+).*\n(?: +[^ -].*\n)* +(?<at>\S+\.go:\d+): *(?<error>.+)?",
     r"(?:^ +(?<at>\S+\.go:\d+): (?<error>.+)\n)?^--- FAIL: (?<name>\S+)",
     // cargo test
     r"^---- (?<name>\S+) stdout ----(?s:.*?) panicked at (?<at>\S+?:\d+).*\n(?<error>.+)",
@@ -38,6 +38,25 @@ pub(crate) fn describe_failed_test(stdout: &[String], stderr: &[String]) -> Opti
     ))
 }
 
+/// Returns the line in which a successful runner says that it ran no test, unless another line
+/// shows that it did, for example in another package.
+pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Option<String> {
+    // The summaries of go test, cargo test, unittest, Node.js and pytest.
+    static SUMMARIES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+        let none = concat!(
+            r"no tests to run\]?$|\[no test files\]$|^test result: ok\. 0 |",
+            r"^Ran 0 tests|^[#ℹ] pass 0$|^[= ]*\d+ skipped.* in \d"
+        );
+        let some = r"^ok +\t[^\[]+$|^--- PASS|^Ran [1-9]|^[#ℹ] pass [1-9]|\b[1-9]\d* passed";
+        [none, some].map(|it| Regex::new(it).expect("the pattern is valid"))
+    });
+    let [none, some] = SUMMARIES
+        .each_ref()
+        .map(|pattern| stdout.iter().chain(stderr).find(|it| pattern.is_match(it)));
+    none.filter(|_| some.is_none())
+        .map(|it| truncate(it.trim_matches(['=', ' ']), 100))
+}
+
 fn parse(output: &str) -> Option<String> {
     let found = PATTERNS.iter().find_map(|it| it.captures(output))?;
     let group = |name| found.name(name).map(|it| it.as_str());
@@ -60,11 +79,36 @@ fn parse(output: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     #[test]
+    fn recognizes_a_run_without_tests() {
+        for (none, some) in [
+            (
+                "testing: warning: no tests to run",
+                "--- PASS: TestA (0.00s)",
+            ),
+            ("ok  \tapp/db\t0.1s [no tests to run]", "ok  \tapp\t0.1s"),
+            (
+                "test result: ok. 0 passed; 0 failed",
+                "test result: ok. 10 passed; 0 failed",
+            ),
+            ("Ran 0 tests in 0.000s", "Ran 1 test in 0.000s"),
+            ("# pass 0", "# pass 3"),
+            ("=== 2 skipped in 0.01s ===", "1 passed, 2 skipped in 0.01s"),
+        ] {
+            let lines = [none, some].map(str::to_owned);
+            assert!(
+                super::find_empty_test_run(&lines[..1], &[]).is_some(),
+                "{none}"
+            );
+            assert_eq!(super::find_empty_test_run(&lines, &[]), None);
+        }
+    }
+
+    #[test]
     fn quotes_each_runner() {
         let outputs = [
             "____ test_a ____\n\n>       assert n == 1\nE       assert 2 == 1\n\n../t.py:7: AssertionError",
             "FAILED t.py::test_a - assert 2 == 1",
-            "--- FAIL: TestA (0.00s)\n    a_test.go:7: got 2\nFAIL",
+            "--- FAIL: TestA (0.00s)\n    a_test.go:3: retrying\n    a_test.go:7: got 2\nFAIL",
             "=== RUN   TestA\n    a_test.go:7: got 2\n--- FAIL: TestA (0.00s)\nFAIL",
             "---- a stdout ----\n\nthread 'a' panicked at src/a.rs:7:5:\ngot 2",
             "ok 1 - b\nnot ok 2 - pays once\n  ---\n  error: |-\n    got 2\n",
