@@ -16,6 +16,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 LICENCES = sorted(ROOT.glob("LICENSE-*"))
+# The files that the README's commands use.
+EXAMPLES = [f"examples/{name}" for name in ("counter.py", "campaign.toml", "register.edn")]
 SUMMARY = "Jepsen-style test harness for distributed systems, with deterministic replay"
 # Keyed by e_machine in the ELF header.
 MACHINES = {62: "x86_64", 183: "aarch64"}
@@ -42,6 +44,8 @@ def archive(binary, _version):
     with tarfile.open(path, "w:gz") as packed:
         for file in [binary, *LICENCES]:
             packed.add(file, file.name)
+        for example in EXAMPLES:
+            packed.add(ROOT / example, example)
     return path
 
 
@@ -58,6 +62,7 @@ def wheel(binary, version):
             "License: MIT OR Apache-2.0\nDescription-Content-Type: text/markdown\n\n"
         ).encode() + (ROOT / "README.md").read_bytes(),
         **{f"{name}.dist-info/{file.name}": file.read_bytes() for file in LICENCES},
+        **{f"{name}.data/data/share/splitbrain/{it}": (ROOT / it).read_bytes() for it in EXAMPLES},
     }
     record = ""
     for inner, data in files.items():
@@ -85,6 +90,7 @@ def deb(binary, version):
         "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed(binary, "generate", "man"), mtime=0),
         "usr/share/bash-completion/completions/splitbrain": printed(binary, "generate", "completions", "bash"),
         "usr/share/doc/splitbrain/copyright": b"\n".join(file.read_bytes() for file in LICENCES),
+        **{f"usr/share/splitbrain/{it}": (ROOT / it).read_bytes() for it in EXAMPLES},
     }
     path = binary.with_name(f"splitbrain_{version}_{machine}.deb")
     with tempfile.TemporaryDirectory() as scratch:
