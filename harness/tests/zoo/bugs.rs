@@ -11,7 +11,10 @@ const DETECTING_SEEDS: &[(&str, &str, u64)] = &[
     ("lin-kv", "executes-twice", 1),
     ("raft", "vote-ignores-log", 1),
     ("raft", "read-without-barrier", 1),
-    ("raft", "skip-prev-log-term", 2),
+    ("raft", "accept-stale-leader", 2),
+    ("raft", "skip-prev-log-term", 9),
+    ("raft", "win-with-minority", 4),
+    ("raft", "keep-leading", 1),
 ];
 
 /// The number of seeds to search if a change to the plans has made a stored seed obsolete. The
