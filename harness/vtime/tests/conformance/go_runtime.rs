@@ -17,7 +17,8 @@ const EXPLORE: SchedulingPolicy = SchedulingPolicy::Explore {
 #[derive(Debug, PartialEq, Eq)]
 struct Measurement {
     latencies_ns: Vec<u64>,
-    traps: u64,
+    /// The time slices. Traps vary more: on ARM, Go 1.19 does not find the clock in the vDSO.
+    slices: u64,
 }
 
 /// Sends each command to the program `goroutines` and allows `interval_ns` for the response.
@@ -29,7 +30,7 @@ fn measure(
 ) -> Measurement {
     let mut world = start_world(settings, &[program.command(&[])]);
     run_until(&mut world, &mut Vec::new(), 100 * NS_PER_MS);
-    let startup_traps = world.stats().traps;
+    let startup_slices = world.stats().time_slices;
     let mut latencies_ns = Vec::new();
     for command in commands {
         let (start_ns, line) = (world.now_ns(), format!("{command}\n"));
@@ -45,20 +46,20 @@ fn measure(
     }
     Measurement {
         latencies_ns,
-        traps: world.stats().traps - startup_traps,
+        slices: world.stats().time_slices - startup_slices,
     }
 }
 
 #[test]
-fn messages_cause_few_traps() {
+fn messages_cause_few_wake_ups() {
     const MESSAGES: usize = 500;
     let Some(program) = Program::compile_go("goroutines") else {
         return;
     };
     let commands = ["echo"; MESSAGES];
-    let traps = measure(&program, &Settings::default(), &commands, NS_PER_MS).traps;
-    // Without extended sleeps, each message causes at least six traps.
-    assert!(traps < 11 * MESSAGES as u64 / 2, "{traps} traps");
+    let slices = measure(&program, &Settings::default(), &commands, NS_PER_MS).slices;
+    // The reader, the monitor and a worker run once each.
+    assert!(slices < 7 * MESSAGES as u64 / 2, "{slices} slices");
 }
 
 #[test]
@@ -111,7 +112,7 @@ fn busy_goroutines_are_preempted() {
 }
 
 #[test]
-fn timers_cause_one_trap_each() {
+fn timers_cause_one_wake_up_each() {
     let Some(program) = Program::compile_go("goroutines") else {
         return;
     };
@@ -121,7 +122,7 @@ fn timers_cause_one_trap_each() {
             ..Settings::default()
         };
         // The response is due after 100 ticks of 10 ms.
-        let traps = measure(&program, &settings, &["tick"], 1_002 * NS_PER_MS).traps;
-        assert!(traps < 190, "{schedule:?}: {traps} traps");
+        let slices = measure(&program, &settings, &["tick"], 1_002 * NS_PER_MS).slices;
+        assert!(slices < 190, "{schedule:?}: {slices} slices");
     }
 }
