@@ -117,7 +117,7 @@ fn every_fault_works_with_every_transport() {
         |&(fault, transport)| {
             write_scenario(&env, transport, fault, false);
             if fault == Fault::Duplicate && transport != "stdio" {
-                return expect(&env, "test s.toml", (3, "TCP discards duplicates"));
+                return expect(&env, "test s.toml", (3, "no UDP datagrams"));
             }
             record_run(&env, false)?;
             write_scenario(&env, transport, fault, true);

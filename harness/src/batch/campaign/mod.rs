@@ -73,6 +73,9 @@ pub(crate) fn run(
     let time_limit =
         (campaign.time_limit_minutes).map(|minutes| Duration::from_secs_f64(minutes * 60.0));
     let schedule = build_schedule(&request.plan, previous.as_deref(), &records);
+    if !request.plan.clock.is_virtual() {
+        (executor.reporter).info("The runs use real time, so a failure may not replay.");
+    }
     let runs_dir = path.join(RUNS_DIR);
     calibrate(&mut request, &runs_dir, executor)?;
     let mut progress = executor.reporter.progress("runs");

@@ -77,7 +77,7 @@ pub(crate) struct Session {
     arrival: Option<MessageEvent>,
 }
 
-fn say(text: &str) {
+pub(super) fn say(text: &str) {
     anstream::eprintln!("{}", escape_and_truncate_end(text, 300));
 }
 

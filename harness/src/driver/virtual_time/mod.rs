@@ -97,6 +97,11 @@ pub(crate) async fn run(
             nodes.probes.stacks = nodes.take_stacks(node, false);
         }
     }
+    if let Some(reason) = stop.reason.as_ref().filter(|it| !it.is_interrupt())
+        && nodes.probes.debugger.is_some()
+    {
+        debugger::say(&format!("The replay was cut short: {reason}"));
+    }
     nodes.inspect(TimeNs::MAX);
     Ok((nodes.finish(is_graceful), outcome))
 }

@@ -39,8 +39,11 @@ pub(super) struct Coverage {
     lacks_replicas: bool,
     /// The tasks with the words in their `randomize` that they have not sent.
     unsent_words: BTreeSet<(String, String)>,
-    /// Whether services are set to fail, but no node has used one so far.
+    /// Whether services are set to fail, but no node has used one at a time when it could.
     lacks_service_request: bool,
+    /// Whether the latest operation belongs to the main phase, outside of which services never
+    /// fail.
+    is_main_phase: bool,
     rule: &'static AvailabilityRule,
     /// The operations before the final phase, whose retries would distort the ratio.
     attempted: u64,
@@ -60,6 +63,7 @@ impl Coverage {
             omissions: describe_omissions(scenario, options, layout),
             lacks_replicas: lacks_replicas(scenario, layout),
             lacks_service_request: options.service_failure > 0.0,
+            is_main_phase: false,
             unstarted_faults: None,
             unsent_words: (scenario.processes.iter())
                 .flat_map(|it| {
@@ -78,7 +82,8 @@ impl Coverage {
         self.faults.on_event(event);
         match event {
             Event::Complete(op) if !op.invocation.is_final => self.on_complete(op),
-            Event::Message(it) if self.lacks_service_request => {
+            Event::Invoke(it) => self.is_main_phase = !it.is_final,
+            Event::Message(it) if self.lacks_service_request && self.is_main_phase => {
                 self.lacks_service_request = Service::from_address(&it.dest).is_none();
             }
             // `shrink` can remove scheduled faults, so only the events show whether there are any.
@@ -126,7 +131,8 @@ impl Coverage {
         }
         if self.lacks_service_request && !self.needs_faults {
             let reason = "Not tested: `service_failure` affects only services such as lin-kv, and \
-                          no node used one. To drop messages between nodes, use --loss.";
+                          no node used one during the main phase. To drop messages between \
+                          nodes, use --loss.";
             return Some(reason.to_owned());
         }
         let gap = self.faults.find_gap().filter(|_| self.needs_faults)?;
