@@ -5,8 +5,7 @@ use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek};
 use std::os::unix::ffi::OsStrExt;
-use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
+use std::path::Path;
 
 use results::document::{EnvironmentDocument, FileRole, ProgramFile};
 use results::run_dir::{PROGRAMS_DIR, open_regular_file};
@@ -169,7 +168,7 @@ fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),
         bytes: fs::metadata(path).map_or(0, |m| m.len()),
-        hash: hash_file(path),
+        hash: hash_file(path, identifying_bytes(path)),
     }
 }
 
@@ -177,28 +176,28 @@ fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
 /// cannot be read.
 pub(super) fn current_exe_hash() -> String {
     let path = std::env::current_exe();
-    path.map_or_else(|_| String::new(), |path| hash_file(&path))
+    path.map_or_else(|_| String::new(), |path| hash_file(&path, HEADER_BYTES))
 }
 
 /// Returns how much of a file must be hashed. For Splitbrain itself, which also serves as a node,
 /// hashing everything would take longer than a short run.
 fn identifying_bytes(path: &Path) -> u64 {
-    static OWN_PATH: LazyLock<Option<PathBuf>> = LazyLock::new(|| std::env::current_exe().ok());
-    match OWN_PATH.as_deref() == Some(path) {
+    match path.ends_with("splitbrain") {
         true => HEADER_BYTES,
         false => u64::MAX,
     }
 }
 
-/// Returns the hash of a file as `blake3:<hex>`, or an empty string if the file cannot be read.
-fn hash_file(path: &Path) -> String {
+/// Returns the hash of a file's first `max_bytes` as `blake3:<hex>`, or an empty string if the file
+/// cannot be read.
+fn hash_file(path: &Path, max_bytes: u64) -> String {
     if !path.is_file() {
         // Reading a FIFO or a device might never finish.
         return String::new();
     }
     let read = || -> io::Result<String> {
         let mut hasher = blake3::Hasher::new();
-        hasher.update_reader(File::open(path)?.take(identifying_bytes(path)))?;
+        hasher.update_reader(File::open(path)?.take(max_bytes))?;
         Ok(format!("blake3:{}", hasher.finalize().to_hex()))
     };
     read().unwrap_or_default()
