@@ -2,7 +2,6 @@
 
 use tracing::debug;
 use vtime::{LostChange, SocketCommand};
-
 use workloads::Event;
 use workloads::event::{OutputTail, SelfReport};
 

@@ -70,6 +70,22 @@ fn assertions_decide_the_verdict() {
 }
 
 #[test]
+fn assertions_decide_a_transcript_with_the_right_output() {
+    let Some(env) = set_up() else { return };
+    env.write("suite.toml", "suite = { name = 's', title = 'S' }\nitem = [{ id = 'a', kind = 'transcript', input = '{\"n\":1}', output = '{\"n\":1}' }]");
+    for (condition, expected) in [
+        (true, "1 of 1 item"),
+        (false, "Failed assertion: ... a.rs:7 ... 0 of 1 item"),
+    ] {
+        env.write(
+            "node.sh",
+            &format!("{} cat", assertion("always", "a", condition)),
+        );
+        env.assert_prints("splitbrain grade suite.toml --bin sh -- node.sh", expected);
+    }
+}
+
+#[test]
 fn assertion_survives_power_loss() {
     let Some(env) = set_up() else { return };
     let text = format!(

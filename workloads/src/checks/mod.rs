@@ -35,7 +35,7 @@ mod stats;
 
 pub use adapter::has_server_response;
 use scenario::ScenarioResults;
-pub use self_reports::satisfied_assertions;
+pub use self_reports::{satisfied_assertions, worst_self_report};
 pub use stats::Stats;
 use stats::StatsCollector;
 

@@ -9,6 +9,7 @@ use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, Che
 use crate::event::{AssertionState, Event, NodeEventKind, SelfReport};
 
 const ASSERTIONS: &str = "assertions";
+const SANITIZER: &str = "sanitizer";
 /// The statistic that tells for each assertion whether it has been satisfied.
 const SATISFIED_STAT: &str = "satisfied";
 /// Limit on the unsatisfied assertions that a summary names.
@@ -57,7 +58,9 @@ impl SelfReports {
                     .get_or_insert_with(|| format!("{node} {report}."));
             }
             SelfReport::NoTests(_) => {
-                self.no_tests.get_or_insert_with(|| format!("{node} {report}. Check the filter in its command, and why tests are skipped."));
+                let advice = "Check the filter in its command, and why tests are skipped.";
+                self.no_tests
+                    .get_or_insert_with(|| format!("{node} {report}. {advice}"));
             }
             SelfReport::Sanitizer { defect, .. } => {
                 let kind = if defect.starts_with("data race") {
@@ -65,7 +68,7 @@ impl SelfReports {
                 } else {
                     AnomalyKind::SanitizerReport
                 };
-                let rest = format!(" The stacks are in nodes/{node}.stderr.log.");
+                let rest = format!(" The stacks are in {node}.stderr.log.");
                 self.defects.push(anomaly(kind, "Sanitizer report", &rest));
             }
         }
@@ -121,7 +124,7 @@ impl SelfReports {
             checks.insert(
                 0,
                 self.defects
-                    .into_result("sanitizer", "")
+                    .into_result(SANITIZER, "")
                     .with_category(CheckCategory::Crash),
             );
         }
@@ -139,4 +142,13 @@ pub fn satisfied_assertions(checks: &[CheckResult]) -> BTreeMap<String, bool> {
         .flatten()
         .map(|(name, it)| (name.clone(), it == true))
         .collect()
+}
+
+/// Returns the worse of the `assertions` and `sanitizer` checks, if the run has any.
+#[must_use]
+pub fn worst_self_report(checks: Vec<CheckResult>) -> Option<CheckResult> {
+    checks
+        .into_iter()
+        .filter(|it| [ASSERTIONS, SANITIZER].contains(&&*it.name))
+        .max_by_key(|it| it.verdict)
 }

@@ -39,9 +39,10 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
             (true, Some(location)) => location,
             (true, None) => first_difference(&result),
         },
-        kind: match failed {
-            true => transcript_failure_kind(&result, crashed),
-            false => String::new(),
+        kind: match (failed, run.anomaly) {
+            (false, _) => String::new(),
+            (true, Some(kind)) => kind.to_string(),
+            (true, None) => transcript_failure_kind(&result, crashed),
         },
         weak: result.weak,
         time_s: run.elapsed.as_secs_f64(),

@@ -10,7 +10,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use checker::Verdict;
+use checker::report::AnomalyKind;
 use results::run_dir::remove_tree;
+use workloads::checks::worst_self_report;
 use workloads::event::{Language, StartError};
 use workloads::random::Seed;
 use workloads::suite::transcript::{Case, TranscriptResult};
@@ -37,6 +39,8 @@ pub struct TranscriptRun {
     pub result: TranscriptResult,
     /// The way in which the program terminated.
     pub termination: Termination,
+    /// The failed assertion or sanitizer report, if only that has failed the case.
+    pub anomaly: Option<AnomalyKind>,
     /// The last lines of the program's stderr.
     pub stderr_tail: Vec<String>,
     /// The wall time of the case.
@@ -114,6 +118,7 @@ pub async fn run_transcript(
     let (nodes, outcome) = host.drive(&spec, &mut |_| {}, stop, &mut probes).await?;
     let (output, end) = outcome.script.expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
+    let report = worst_self_report(outcome.report.checks);
     if cause.is_none() && result.verdict == Verdict::Invalid {
         cause = StopReason::detect_full_disk(host.work_dir(0).unwrap_or(dir));
     }
@@ -134,9 +139,15 @@ pub async fn run_transcript(
     } else if outcome.is_fatal() {
         result.verdict = Verdict::Invalid;
     }
+    let mut anomaly = None;
+    if let Some(report) = report.filter(|it| it.verdict > result.verdict) {
+        anomaly = report.anomalies.first().map(|it| it.kind);
+        (result.verdict, result.note) = (report.verdict, report.summary);
+    }
     Ok(TranscriptRun {
         result,
         termination,
+        anomaly,
         stderr_tail,
         elapsed: started.elapsed(),
     })
