@@ -278,6 +278,6 @@ fn count_lines(text: &[u8]) -> u32 {
 #[must_use]
 pub fn read_edn(bytes: &[u8]) -> ParsedHistory {
     let mut reader = FormReader::default();
-    reader.feed(bytes);
+    reader.feed(super::strip_bom(bytes));
     reader.finish()
 }

@@ -122,7 +122,7 @@ impl JsonLinesReader {
 #[must_use]
 pub fn read_json_lines(bytes: &[u8]) -> ParsedHistory {
     let mut reader = JsonLinesReader::default();
-    bytes
+    super::strip_bom(bytes)
         .chunks(16 * CHUNK_BYTES)
         .for_each(|block| reader.feed(block));
     reader.finish()

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use super::strip_bom;
 use crate::history::{
     FormReader, History, JsonLinesReader, ParsedHistory, ReadError, ValueTable, read_json_lines,
 };
@@ -162,19 +163,8 @@ impl HistoryReader {
         match self {
             Self::JsonLines(lines) => lines.finish(),
             Self::Forms(forms) => forms.finish(),
-            Self::Detecting(bytes) => read_json_lines(strip_bom(&bytes)),
+            Self::Detecting(bytes) => read_json_lines(&bytes),
         }
-    }
-}
-
-/// Strips a leading UTF-8 byte order mark. Returns an empty slice if `bytes` could be an incomplete
-/// mark.
-fn strip_bom(bytes: &[u8]) -> &[u8] {
-    const BOM: &[u8] = "\u{feff}".as_bytes();
-    match bytes.strip_prefix(BOM) {
-        Some(text) => text,
-        None if BOM.starts_with(bytes) => &[],
-        None => bytes,
     }
 }
 
@@ -238,6 +228,8 @@ mod tests {
     #[test]
     fn reads_both_formats_byte_by_byte() {
         let with_bom = [JSON_LINES, EDN].map(|text| format!("\u{feff}{}", text.trim_start()));
+        assert_eq!(read_json_lines(with_bom[0].as_bytes()).1, None);
+        assert_eq!(crate::history::read_edn(with_bom[1].as_bytes()).1, None);
         for text in [JSON_LINES, EDN, &with_bom[0], &with_bom[1]] {
             let mut reader = HistoryReader::default();
             text.bytes().for_each(|byte| reader.feed(&[byte]));
