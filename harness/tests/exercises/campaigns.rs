@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::support::test_env::TestEnv;
+use crate::support::trial::workload_bugs;
 
 /// Returns a campaign file with a correct and a buggy counter. `settings` is inserted into
 /// `[campaign]`.
@@ -63,8 +64,7 @@ fn retain_workloads(text: &str, is_needed: impl Fn(&str) -> bool) -> String {
 fn zoo_campaign_finds_every_bug() {
     let Some(env) = TestEnv::new() else { return };
     let nodes = nodes::NODES.iter().filter(|node| node.name != "raft");
-    let workloads = nodes.map(|node| workloads::workload_by_name(node.name).expect("a workload"));
-    let mut undetected: Vec<_> = workloads.flat_map(|workload| &workload.bugs).collect();
+    let mut undetected = Vec::from_iter(nodes.flat_map(|node| workload_bugs(node.name)));
     let full_campaign = env.stdout("cat $ROOT/nodes/zoo.toml");
     let mut file = full_campaign.replace("seeds = 8", "seeds = 1");
     for name in ["first", "others"] {

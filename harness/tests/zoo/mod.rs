@@ -72,7 +72,11 @@ fn assert_reference_passes(node: &str) {
             if faults.len() <= 1 && !is_nightly() {
                 options.time_limit = 3.0;
             }
-            let report = run_trial(node, None, seed, options);
+            let mut report = run_trial(node, None, seed, options);
+            // On some seeds, all faults together leave too little time for operations.
+            if seed > 0 && faults.len() > 1 {
+                report.checks.retain(|it| !it.is_untested);
+            }
             let failures = unexpected_verdicts(&report);
             assert!(
                 failures.is_empty(),

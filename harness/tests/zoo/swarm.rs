@@ -213,12 +213,14 @@ fn liveness_needs_only_a_majority() {
 /// `RUNS` sets the number of runs for each of the two timings.
 #[test]
 fn correct_raft_has_no_false_alarm() {
-    let (first, mut alarms) = (env_number("FIRST", 1), Vec::new());
+    let (first, mut alarms, mut untested) = (env_number("FIRST", 1), Vec::new(), 0);
     let runs = env_number("RUNS", super::case_count(12) as u64 / 2);
     for (node, first) in [("raft-full", first), ("raft-full-slow", first + runs)] {
         let cell = swarm_cell(node, "");
         for seed in first..first + runs {
-            let failures = unexpected_verdicts(&run(&cell, node, None, seed));
+            let mut report = run(&cell, node, None, seed);
+            untested += report.checks.extract_if(.., |it| it.is_untested).count() as u64;
+            let failures = unexpected_verdicts(&report);
             alarms.extend(
                 failures
                     .first()
@@ -231,6 +233,11 @@ fn correct_raft_has_no_false_alarm() {
         "{} runs:\n{}",
         alarms.len(),
         alarms.join("\n")
+    );
+    // The faults of about one run in ten leave too little time for operations.
+    assert!(
+        untested <= 2 * runs / 5,
+        "{untested} runs tested too little"
     );
 }
 
