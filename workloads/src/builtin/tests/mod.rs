@@ -6,3 +6,4 @@ mod anti_entropy;
 mod exercises;
 mod registers;
 mod script;
+mod transactions;

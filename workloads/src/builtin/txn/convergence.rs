@@ -113,11 +113,22 @@ impl ConvergenceMonitor {
     }
 
     /// Finds the pairs of nodes of which one returned none of the other's many writes.
+    ///
+    /// On a key that has converged, a write may just have been overwritten. It counts only if it
+    /// was the last one, and no node has ever returned a write of its node.
     fn find_isolated_nodes(&self) -> Vec<Anomaly> {
         let mut missed = BTreeMap::<(&str, &str), (BTreeSet<u64>, [usize; 2])>::new();
+        let visible = FxHashSet::from_iter(self.sources.iter().map(|(_, writer)| writer));
         for (key, log) in &self.keys {
+            let writes = match log.writes.last() {
+                _ if self.check_key(*key, log).is_some() => &log.writes[..],
+                Some(last) if !visible.contains(&self.txns[last.1].invocation.node) => {
+                    std::slice::from_ref(last)
+                }
+                _ => continue,
+            };
             for (reader, (_, read)) in &log.final_reads {
-                for (_, write) in &log.writes {
+                for (_, write) in writes {
                     let pair = (reader.as_str(), self.txns[*write].invocation.node.as_str());
                     missed
                         .entry(pair)
