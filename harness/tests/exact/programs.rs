@@ -162,7 +162,7 @@ impl Program {
         copy_dir(&programs_dir().join(self.dir()), &build_dir);
         let (bin, mut args) = match self.language {
             "C" => (self.compile_c(&build_dir)?, vec![]),
-            "Rust" => (self.compile_rust(), vec![]),
+            "Rust" => (self.compile_rust()?, vec![]),
             "Go" => (self.compile_go(&build_dir)?, vec![]),
             "Java" => self.compile_java(&build_dir)?,
             "Python" => self.interpreter_command(
@@ -193,7 +193,9 @@ impl Program {
 
     /// Builds the program as a member of this workspace, so that `Cargo.lock` pins its
     /// dependencies.
-    fn compile_rust(&self) -> PathBuf {
+    fn compile_rust(&self) -> Result<PathBuf, String> {
+        nix::unistd::access(BINARY, nix::unistd::AccessFlags::W_OK)
+            .map_err(|_| "the build directory belongs to another user")?;
         let name = format!("rust-{}", self.stem().replace('_', "-"));
         let mut build = Command::new(env!("CARGO"));
         build.args(["build", "--quiet", "--locked", "--bin", &name]);
@@ -202,7 +204,7 @@ impl Program {
         build.args(["--workspace", "--test", "fuzz_targets"]);
         build.args((!cfg!(debug_assertions)).then_some("--release"));
         assert_success(build.current_dir(env!("CARGO_MANIFEST_DIR")));
-        Path::new(BINARY).with_file_name(name)
+        Ok(Path::new(BINARY).with_file_name(name))
     }
 
     fn compile_go(&self, build_dir: &Path) -> Result<PathBuf, String> {
