@@ -86,15 +86,10 @@ pub async fn run_transcript(
         .ids
         .iter()
         .try_for_each(|id| remove_tree(&dir.join(id)))?;
-    let program_of = |id| {
-        case.peers
-            .get(id)
-            .map_or_else(|| program.clone(), |bin| Program::new(bin, &[]))
-    };
     let spec = RunSpec {
         plan: &plan,
         scenario,
-        programs: plan.layout.ids.iter().map(program_of).collect(),
+        programs: programs_for(case, &plan, program),
         nodes_dir: dir,
         limits: NodeLimits {
             max_cpu_time: cancellation.limits.cpu_limit(NOMINAL_DURATION_S),
@@ -168,6 +163,16 @@ fn plan_for(case: &Case) -> Result<Plan, RunError> {
         case.nodes.clone()
     };
     Ok(plan)
+}
+
+/// Returns the program of each node: a peer that the case names, or the program under test.
+fn programs_for(case: &Case, plan: &Plan, program: &Program) -> Vec<Program> {
+    let program_of = |id| {
+        case.peers
+            .get(id)
+            .map_or_else(|| program.clone(), |bin| Program::new(bin, &[]))
+    };
+    plan.layout.ids.iter().map(program_of).collect()
 }
 
 /// Returns how a case ended, and the node whose stderr explains it.
