@@ -16,7 +16,7 @@ use workloads::campaign::Campaign;
 use workloads::random::Seed;
 use workloads::suite::Suite;
 use workloads::suite::transcript::Case;
-use workloads::{load_workload, workload_by_name};
+use workloads::{load_workload, scenario_by_name};
 
 /// The directory of sample runs recorded by the `seed` script.
 const SAMPLES_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/samples");
@@ -28,7 +28,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
 fn fuzz_input(input: &[u8]) -> Option<()> {
     let (head, bytes) = input.split_at(input.iter().position(|byte| *byte == b'\n')? + 1);
     let text = &*String::from_utf8_lossy(bytes);
-    let find = &workload_by_name;
+    let find = &scenario_by_name;
     match str::from_utf8(head)
         .ok()?
         .split_whitespace()
@@ -69,7 +69,7 @@ fn fuzz_input(input: &[u8]) -> Option<()> {
 
 /// Feeds `bytes` to the engine as the stdout of a single node, one line every 100 ms.
 fn fuzz_node_stdout(name: &str, bytes: &[u8]) -> Option<()> {
-    let workload = workload_by_name(name).ok()?;
+    let scenario = scenario_by_name(name).ok()?;
     let plan: Plan =
         results::run_dir::read_json(&Path::new(SAMPLES_DIR).join(name).join("plan.json")).ok()?;
     let limits = HostLimits {
@@ -77,7 +77,7 @@ fn fuzz_node_stdout(name: &str, bytes: &[u8]) -> Option<()> {
         language: None,
         max_lines_per_second: None,
     };
-    let (mut engine, mut out, mut now_ns) = (Engine::new(&plan, workload, limits), Vec::new(), 0);
+    let (mut engine, mut out, mut now_ns) = (Engine::new(&plan, scenario, limits), Vec::new(), 0);
     engine.start(&mut out);
     engine.step(0, Input::Started(0), &mut out);
     for line in bytes.split(|byte| *byte == b'\n').take(100) {

@@ -144,9 +144,11 @@ fn java_starter_handles_only_init() {
 
 #[test]
 fn rust_starter_handles_only_init() {
-    let dir = write_starter("rust");
-    build(&dir, "cargo", &["build", "--release", "--offline"]);
-    check_node(&dir, "target/release/node");
+    if is_installed("cargo", "--version") {
+        let dir = write_starter("rust");
+        build(&dir, "cargo", &["build", "--release", "--offline"]);
+        check_node(&dir, "target/release/node");
+    }
 }
 
 fn build(dir: &TempDir, program: &str, args: &[&str]) {
