@@ -186,4 +186,4 @@ raft-benchmark: build ## Measure how soon campaigns find the 17 Raft bugs (SEEDS
 
 bench: build ## Time whole commands of the release binary, then run the microbenchmarks
 	@.ci/bench $(SPLITBRAIN)
-	@$(CARGO) bench --locked --workspace
+	@$(CARGO) bench --locked --workspace --bench '*'
