@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use super::fixture::ClusterFixture;
+use crate::support::host;
 use crate::support::test_env::TestEnv;
 
 /// Returns a cluster of one Python process, with more keys for its `[[process]]` table and a check.
@@ -21,6 +22,9 @@ fn single_process(program: &str, keys: &str, check: &str) -> ClusterFixture {
 
 #[test]
 fn five_runtimes_communicate_deterministically() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let Some(env) = TestEnv::with_tools(&["go", "node", "javac"]) else {
         return;
     };

@@ -1,9 +1,13 @@
 //! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
 
+use crate::support::host;
 use crate::support::test_env::TestEnv;
 
 #[test]
 fn thirty_submissions_get_expected_points() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let Some(env) = TestEnv::with_tools(&["node", "go", "cc", "pip3"]) else {
         return;
     };

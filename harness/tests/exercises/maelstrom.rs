@@ -19,7 +19,9 @@ fn maelstrom_guide_holds_true() {
 /// must follow values through that service, or it would report a false positive.
 #[test]
 fn correct_programs_using_services_pass() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     for (workload, args) in [
         (
             "lin-kv --option service_failure=0.1 --timeout 100",

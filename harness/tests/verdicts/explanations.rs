@@ -67,7 +67,9 @@ fn lost_adds_match_dropped_messages() {
 
 #[test]
 fn value_sent_once_is_explained_by_partition() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
     let run = run(
         &env,
@@ -171,7 +173,9 @@ for number, line in enumerate(sys.stdin):
 /// Samples every eighth bug in the zoo, or all of them if `EXPLANATION_RUNS` is set.
 #[test]
 fn median_failure_report_is_short() {
-    let Some(env) = TestEnv::new() else { return };
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
     let step = std::env::var_os("EXPLANATION_RUNS").map_or(8, |_| 1);
     let workloads = nodes::NODES
         .iter()
