@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::debug::{ECHO, with_program};
+use crate::support::host;
 use crate::support::test_env::TestEnv;
 
 #[test]
@@ -39,6 +40,9 @@ fn log_merges_and_filters_events() {
 
 #[test]
 fn server_run_has_named_processes_logs_and_packets() {
+    if !host::require_exact_replay() {
+        return;
+    }
     let Some(env) = TestEnv::with_tools(&["redis-server", "tshark"]) else {
         return;
     };
