@@ -22,7 +22,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use support::{BINARY, splitbrain};
 
 fn main() {
@@ -136,10 +136,14 @@ fn run_echo(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Valu
 /// Returns the median run time of `splitbrain check` on a history of 100 operations.
 fn median_check_ms(scratch: &Path, count: usize) -> f64 {
     let file = scratch.join("history.jsonl");
-    // The operations of the two processes always overlap.
+    // One process writes, and the other reads. Their operations always overlap.
     let event = |n: usize, kind: &str| {
         let process = n % 2;
-        format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"write\",\"value\":{n}}}\n")
+        let (f, value) = (["write", "read"][process], n / 2);
+        format!(
+            "{}\n",
+            json!({"process": process, "type": kind, "f": f, "value": value})
+        )
     };
     let mut history = event(0, "invoke");
     for n in 1..100 {
