@@ -56,6 +56,8 @@ causal-violation.edn --level causal | 1 | op 9 missed a write of op 1
 kafka-duplicate.edn | 1 | message 10 was sent once
 kafka-skip.edn | 1 | Skipped message on key 1
 kafka-skip.edn | 1 | (:index 16, 17)
+kafka-rewind.edn | 1 | Non-monotonic poll on key 1
+kafka-reassign.edn | 0 | Polls returned 2 messages
 kafka-partial.edn | 1 | Lost message on key 2
 queue-late-twin.edn --model total-queue | 3 | may still be queued
 bank.edn --model kafka | 65 | unknown kafka function
