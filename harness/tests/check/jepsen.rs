@@ -34,6 +34,7 @@ txn-stale-read.jsonl --model rw-register | 1 | Stale read (G-single-realtime)
 txn-stale-read.jsonl --model rw-register --level serializable | 0 | satisfies serializable
 set-last-read-unmarked.edn --model g-set --level eventual | 0 | (of which 1 stale), 0 lost
 set-last-read-unmarked.edn --model set-full | 0 | (of which 1 stale), 0 lost
+set-read-times-out.edn --model set | 0 | PASS
 bank.edn --model bank | 1 | sum to 10, but those of op 2 sum to 6
 counter-within-bounds.edn --model counter --level bounded | 0 | within its bounds
 counter-within-bounds.edn --model counter | 1 | level that holds is bounded
