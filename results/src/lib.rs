@@ -3,6 +3,7 @@
 //! Each module imports only from those listed before it.
 //!
 //! - [`quote`]: truncation and escaping of untrusted text.
+//! - [`untrusted`]: access to directories that someone else has filled.
 //! - [`seed`]: the notation of seeds in output.
 //! - [`exit`]: process exit codes.
 //! - [`document`]: the published JSON formats, such as a run's verdict and a suite's grade.
@@ -29,6 +30,7 @@ pub mod seed;
 pub mod store;
 pub mod timeline;
 pub mod trace;
+pub mod untrusted;
 
 pub use document::{EnvironmentDocument, GradeDocument, VerdictDocument};
 pub use exit::Exit;

@@ -31,7 +31,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "results",
-        "quote seed exit document run_dir campaign schema outcome store timeline trace render",
+        "quote untrusted seed exit document run_dir campaign schema outcome store timeline trace \
+         render",
     ),
     (
         "harness/vtime",
