@@ -35,6 +35,40 @@ impl UntrustedDir {
         &self.path
     }
 
+    /// Returns the metadata of an entry, or of its target if it is a symbolic link.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the entry does not exist, or its path leaves the directory.
+    pub fn metadata(&self, name: impl AsRef<Path>) -> io::Result<cap_std::fs::Metadata> {
+        let name = Path::new(".").join(name);
+        self.handle.metadata(name).map_err(explain_escape)
+    }
+
+    /// Creates a directory and its parents, unless they exist.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the path leaves the directory, or a file is in the way.
+    pub fn create_dir_all(&self, name: impl AsRef<Path>) -> io::Result<()> {
+        match self.metadata(&name) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+            _ => self.handle.create_dir_all(name).map_err(explain_escape),
+        }
+    }
+
+    /// Removes a file or a link, if it exists.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the path leaves the directory, or names a directory.
+    pub fn remove_file(&self, name: impl AsRef<Path>) -> io::Result<()> {
+        match self.handle.remove_file(name) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(explain_escape(error)),
+            _ => Ok(()),
+        }
+    }
+
     /// Opens a regular file for reading.
     ///
     /// # Errors
@@ -79,12 +113,9 @@ impl UntrustedDir {
     pub fn write(&self, name: impl AsRef<Path>, bytes: &[u8]) -> io::Result<()> {
         let name = name.as_ref();
         if let Some(parent) = name.parent() {
-            self.handle.create_dir_all(parent).map_err(explain_escape)?;
+            self.create_dir_all(parent)?;
         }
-        match self.handle.remove_file(name) {
-            Err(error) if error.kind() != ErrorKind::NotFound => return Err(explain_escape(error)),
-            _ => {}
-        }
+        self.remove_file(name)?;
 
         let mut options = OpenOptions::new();
         options.write(true).create_new(true);

@@ -1,9 +1,9 @@
 //! The inputs and results of the drivers that run processes.
 
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
-use results::run_dir::open_regular_file;
+use results::untrusted::UntrustedDir;
 use workloads::Scenario;
 use workloads::scenario::{ProcessSpec, Role};
 use workloads::suite::transcript::Case;
@@ -11,7 +11,6 @@ use workloads::suite::transcript::Case;
 use crate::engine::{Engine, HostLimits, Setup};
 use crate::plan::Plan;
 use crate::supervisor::assertions::{self, AssertionFile};
-use crate::supervisor::sandbox_policy::is_within;
 use crate::supervisor::{ExitStatus, NodeLimits, Program, StderrLog, custom_model};
 
 /// Maximum size of a file that a scenario checks.
@@ -120,16 +119,6 @@ impl RunFiles {
     /// directory.
     pub(super) fn read(&self, host: usize, name: &str) -> io::Result<Vec<u8>> {
         let dir = self.host_dirs.get(host).ok_or(io::ErrorKind::NotFound)?;
-        let path = dir.join(name);
-        if !is_within(path.parent().unwrap_or(&path), dir) {
-            return Err(io::Error::other(
-                "a symbolic link leads out of the directory",
-            ));
-        }
-        let mut contents = Vec::new();
-        let file = open_regular_file(&path, MAX_CHECKED_FILE_BYTES)?;
-        file.take(MAX_CHECKED_FILE_BYTES)
-            .read_to_end(&mut contents)?;
-        Ok(contents)
+        UntrustedDir::open(dir)?.read(name, MAX_CHECKED_FILE_BYTES)
     }
 }

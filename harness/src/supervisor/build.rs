@@ -90,14 +90,27 @@ pub(crate) struct CommandError {
     pub(crate) failure: CommandFailure,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
+    /// Whether the command was a build without a network.
+    pub(crate) was_offline: bool,
+    /// The last lines of the download before the build, if that failed too.
+    pub(crate) download_output: Option<Vec<String>>,
+}
+
+impl CommandError {
+    fn new(failure: CommandFailure, output: Vec<String>) -> Self {
+        Self {
+            failure,
+            output,
+            was_offline: false,
+            download_output: None,
+        }
+    }
 }
 
 impl From<io::Error> for CommandError {
     fn from(error: io::Error) -> Self {
-        Self {
-            failure: CommandFailure::Host(StopReason::HostFailure(error.to_string())),
-            output: Vec::new(),
-        }
+        let reason = StopReason::HostFailure(error.to_string());
+        Self::new(CommandFailure::Host(reason), Vec::new())
     }
 }
 
@@ -195,10 +208,10 @@ pub(crate) fn classify_end(
         None => Stalled(period),
     };
     let host_failure = host_failure.or_else(|| StopReason::detect_full_disk(logs));
-    Err(CommandError {
-        failure: host_failure.map_or(failure, CommandFailure::Host),
+    Err(CommandError::new(
+        host_failure.map_or(failure, CommandFailure::Host),
         output,
-    })
+    ))
 }
 
 /// Waits until the supervisor's only node has been almost idle for a whole `period`.

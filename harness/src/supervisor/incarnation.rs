@@ -279,7 +279,7 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
     std::fs::create_dir_all(directory)?;
     let mut command = Command::new(&program.bin);
     command
-        .args(&program.args)
+        .args(program.all_args())
         .env_clear()
         .envs(program_environment(program, &home))
         .env(assertions::ENV_VAR, assertions::path(&home, node))

@@ -20,6 +20,7 @@ mod diagnose;
 mod disk;
 mod event;
 mod executable;
+mod grant;
 mod incarnation;
 mod lifecycle;
 mod limits;
@@ -50,13 +51,14 @@ pub use diagnose::stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use diagnose::test_output::{describe_failed_test, find_empty_test_run};
 pub(crate) use disk::{discard_large_dir, exceeds_disk_limit};
 pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};
+pub use grant::{DerivedArgs, Grant};
 pub(crate) use incarnation::BUILD_DISK_FACTOR;
 pub use lifecycle::{ProcessState, Transition};
 pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
 pub(crate) use model_process::{MODEL_TIMEOUT, start_model};
 pub use outbox::SendError;
-pub use program::{GoCacheAccess, Program, program_argv};
+pub use program::{Program, program_argv};
 pub(crate) use program::{
     fill_placeholders, find_in_path, has_placeholder, join_entry, split_entry,
 };

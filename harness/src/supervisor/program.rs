@@ -3,12 +3,16 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
+use super::grant::{DerivedArgs, Grant};
+
 /// The program that the user asked to run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Program {
     /// A path, or a bare name that is looked up in `PATH`.
     pub bin: PathBuf,
-    /// The command-line arguments.
+    /// The first arguments, which Splitbrain has derived from the files of a project.
+    pub derived_args: DerivedArgs,
+    /// The remaining arguments, which the user wrote. The program may read the paths among them.
     pub args: Vec<String>,
     /// Environment variables to set in addition to those that every program gets.
     pub env: Vec<(String, String)>,
@@ -18,15 +22,14 @@ pub struct Program {
     /// The submission directory, which the program may read. Defaults to the directory that
     /// contains the program.
     pub folder: Option<PathBuf>,
-    /// Further directories that the program may read.
-    #[serde(default)]
-    pub readable_dirs: Vec<PathBuf>,
+    /// Further paths that the program may access.
+    pub grants: Vec<Grant>,
     /// The directory of the programs that a scenario runs. If `bin` is not empty, it replaces the
     /// scenario's background processes.
     #[serde(default)]
     pub cluster_dir: Option<PathBuf>,
-    /// The program's access to the shared Go caches.
-    pub go_cache: GoCacheAccess,
+    /// Whether the program has no network although it has a `dir`.
+    pub is_offline: bool,
     /// Whether the program runs as the user `nobody` when Splitbrain is root, because some servers
     /// refuse root. It then owns all of root's files. Requires user namespaces.
     #[serde(default)]
@@ -34,17 +37,6 @@ pub struct Program {
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,
-}
-
-/// A program's access to the Go caches that all programs share. Without these caches, every build
-/// would compile the standard library.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub enum GoCacheAccess {
-    /// No access. The program uses private caches.
-    #[default]
-    Own,
-    /// Write access, for `go build`, which does not execute the code that it builds.
-    Fills,
 }
 
 impl Program {
@@ -56,6 +48,43 @@ impl Program {
             args: args.to_vec(),
             ..Default::default()
         }
+    }
+
+    /// Creates a program whose arguments depend on a project, and therefore grant nothing.
+    #[must_use]
+    pub fn with_derived_args(bin: impl Into<PathBuf>, args: Vec<String>) -> Self {
+        Self {
+            bin: bin.into(),
+            derived_args: args.into(),
+            ..Default::default()
+        }
+    }
+
+    /// Appends arguments that the user wrote, also to the form that a plan records.
+    pub fn push_args(&mut self, args: &[String]) {
+        self.args.extend_from_slice(args);
+        if let Some(source) = &mut self.source {
+            source.push_args(args);
+        }
+    }
+
+    /// Returns the arguments with which the program starts.
+    #[must_use]
+    pub fn all_args(&self) -> Vec<String> {
+        self.derived_args.followed_by(&self.args)
+    }
+
+    /// Returns `grants`, and those that the user's words make. The paths must be absolute.
+    #[must_use]
+    pub fn all_grants(&self) -> Vec<Grant> {
+        let mut grants = self.grants.clone();
+        if self.bin.is_absolute() {
+            grants.push(Grant::Named(self.bin.clone()));
+        }
+        for arg in &self.args {
+            grants.extend(Grant::from_user_word(arg));
+        }
+        grants
     }
 
     /// Sets the directory of a scenario's programs.
@@ -227,7 +256,7 @@ fn normalize(path: PathBuf) -> PathBuf {
 pub fn program_argv(program: &Program) -> Vec<String> {
     let bin = program.bin.to_string_lossy().into_owned();
     (program.has_bin().then_some(bin).into_iter())
-        .chain(program.args.iter().cloned())
+        .chain(program.all_args())
         .collect()
 }
 

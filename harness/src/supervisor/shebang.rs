@@ -1,9 +1,8 @@
 //! Finds the interpreters that a script names in its shebang line.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use super::executable::{HEAD_BYTES, read_head};
 use super::find_in_path;
 
 /// Returns the interpreter in a script's shebang line. For `env`, also returns the program it runs.
@@ -26,9 +25,7 @@ pub(crate) fn shebang_interpreters(script: &Path) -> Vec<PathBuf> {
 
 /// Returns the rest of the first line, if the file starts with `#!`.
 fn read_shebang(script: &Path) -> Option<String> {
-    let mut head = Vec::new();
-    let script = script.is_file().then(|| File::open(script))?;
-    script.ok()?.take(256).read_to_end(&mut head).ok()?;
+    let head = read_head(script, HEAD_BYTES)?;
     let line = head.strip_prefix(b"#!")?.split(|b| *b == b'\n').next()?;
     String::from_utf8(line.to_vec()).ok()
 }

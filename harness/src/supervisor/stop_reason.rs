@@ -4,6 +4,8 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+use nix::libc::SIGKILL;
+
 use super::{ExitStatus, StartError};
 
 /// The reason why a run stopped early.
@@ -80,6 +82,15 @@ impl StopReason {
     pub fn depends_on_machine(&self) -> bool {
         matches!(self, Self::WallLimit(_) | Self::HostFailure(_))
     }
+}
+
+/// Returns whether SIGKILL ended a process, or the last command of a shell.
+pub(super) fn is_kill(status: ExitStatus) -> bool {
+    const SHELL_CODE: i32 = 128 + SIGKILL;
+    matches!(
+        status,
+        ExitStatus::Signal(SIGKILL) | ExitStatus::Code(SHELL_CODE)
+    )
 }
 
 impl fmt::Display for StopReason {

@@ -234,7 +234,7 @@ fn c_project_uses_its_own_build() {
     assert_eq!(grade_class(&env, ""), expected);
     env.write("class/3/lib/script.h", &(header + "#define FLAG 0"));
     assert_eq!(
-        env.run_json("grade gossip-glomers --item 1 --bin class/3/src/echo.c")["points"],
+        env.run_json("grade gossip-glomers --item 1 --bin 'class/3#src/echo.c'")["points"],
         5
     );
 }

@@ -25,11 +25,10 @@ fn shipped_files() -> Vec<(&'static str, String)> {
         ("suite", "suites"),
     ];
     let read = |(format, dir)| {
-        let pattern = format!(
-            "{}/../workloads/{dir}/**/*.toml",
-            env!("CARGO_MANIFEST_DIR")
-        );
-        let paths = glob::glob(&pattern).expect("a pattern").flatten();
+        let top = format!("{}/../workloads/{dir}", env!("CARGO_MANIFEST_DIR"));
+        let entries = walkdir::WalkDir::new(top).sort_by_file_name().into_iter();
+        let paths = entries.map(|entry| entry.expect("a readable directory").into_path());
+        let paths = paths.filter(|path| path.extension() == Some("toml".as_ref()));
         paths.map(move |path| (format, std::fs::read_to_string(path).expect("a file")))
     };
     dirs.into_iter().flat_map(read).collect()

@@ -137,7 +137,7 @@ impl Submission {
     /// are special in paths, class paths or placeholders are percent-encoded.
     #[must_use]
     pub fn dir_name(&self) -> String {
-        let encode = |(at, c): (usize, char)| match "%/:{".contains(c) || (at, c) == (0, '.') {
+        let encode = |(at, c): (usize, char)| match "#%/:{".contains(c) || (at, c) == (0, '.') {
             true => format!("%{:02X}", u32::from(c)),
             false => c.to_string(),
         };

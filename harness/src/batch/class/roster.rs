@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
 
 use crate::batch::error::FatalError;
-use crate::supervisor::prepare::{BuildOptions, Upload, decode_name};
+use crate::supervisor::prepare::{BuildOptions, PathPattern, Upload, decode_name};
 
 /// Entries that learning management systems and operating systems add to an export.
 const NOT_SUBMISSIONS: [&str; 5] = [
@@ -139,7 +139,7 @@ pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result
             let known = roster.iter().map(|entry| entry.name.as_str());
             return Err(invalid(unknown_name_message("submission", &name, known)));
         };
-        if let Some(Err(error)) = program.as_deref().map(glob::Pattern::new) {
+        if let Some(Err(error)) = program.as_deref().map(PathPattern::new) {
             return Err(invalid(format!("`program` of {name}: {error}")));
         }
         roster[at].args = args;

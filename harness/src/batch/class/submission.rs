@@ -18,8 +18,8 @@ use crate::batch::grade::{
 };
 use crate::driver::cancellation::{Cancellation, RunLimits};
 use crate::run::report::save_grade_reports;
+use crate::supervisor::Program;
 use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
-use crate::supervisor::{Program, join_entry};
 
 /// Maximum size of the logs, journals and reports of a submission while it is being graded.
 const MAX_RESULT_BYTES: u64 = 256 << 20;
@@ -193,19 +193,14 @@ impl<S: SuiteSource> GradeTask<S> {
         let workspace = Workspace::stage(uploads, dir, &self.layout.expected)?;
         workspace.run_custom_build(options).await?;
         let has_item_programs = self.layout.has_item_programs(&workspace, options);
-        // A replay builds the program again, unless that needs `--build`.
-        let source = options.build.is_none().then_some(&*workspace.root);
+
         let mut program = None;
         if has_item_programs {
             program = Some(Program::new(&workspace.root, args));
         } else if self.layout.needs_program(&workspace.root) {
             let recipe = workspace.detect(&suite.name, options)?;
             let built = program.insert(workspace.build(&recipe, options).await?);
-            built.args.extend_from_slice(args);
-            let entry = source
-                .filter(|_| recipe.build_tool().is_some())
-                .map(|it| join_entry(it, &recipe.entry));
-            built.source = entry.map(|it| Box::new(Program::new(it, args)));
+            built.push_args(args);
         }
         let target = GradeTarget {
             program,
@@ -218,7 +213,7 @@ impl<S: SuiteSource> GradeTask<S> {
             .map_err(|it| PrepareError::new(PrepareErrorKind::NoProgram, it.message))?;
         if has_item_programs {
             request
-                .prepare_from(&workspace, source, options, limits)
+                .prepare_from(&workspace, None, options, limits)
                 .await?;
         }
         Ok((request, workspace))

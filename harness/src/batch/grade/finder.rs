@@ -255,7 +255,7 @@ impl<'a> Finder<'a> {
             self.built.insert(recipe.entry.clone(), result);
         }
         let mut program = self.built[&recipe.entry].clone()?;
-        program.args.extend_from_slice(self.args);
+        program.push_args(self.args);
         Ok(program)
     }
 }

@@ -112,10 +112,11 @@ impl GradeRequest {
                 Err(error) => return error.into(),
             };
             let program = finder.build(&recipe).await.map(|mut program| {
-                let args = [&args, subcommand.as_slice()].concat();
-                program.source =
-                    source.map(|it| Box::new(Program::new(join_entry(it, &recipe.entry), &args)));
-                program.args.extend(subcommand.clone());
+                if let Some(project) = source {
+                    let entry = join_entry(project, &recipe.entry);
+                    program.source = Some(Box::new(Program::new(entry, &args)));
+                }
+                program.push_args(subcommand.as_slice());
                 program
             });
             let mut name = recipe.entry.display().to_string();

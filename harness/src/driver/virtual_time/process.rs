@@ -28,7 +28,8 @@ pub(super) fn spawn(
     let directory = program.dir.as_deref().unwrap_or(node_dir);
     program.validate()?;
     let bin = to_c_string(program.bin.as_os_str());
-    let args = program.args.iter().map(|arg| to_c_string(OsStr::new(arg)));
+    let args = program.all_args();
+    let args = args.iter().map(|arg| to_c_string(OsStr::new(arg)));
     let mut environment = program_environment(program, STABLE_CWD_PATH.as_ref());
     environment.insert(
         assertions::ENV_VAR.to_owned(),

@@ -20,10 +20,10 @@ use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::process;
 use crate::run::ClockMode;
 use crate::run::environment::VIRTUAL_CLOCK;
-use crate::supervisor::prepare::{CacheEntry, Upload, hash_uploads};
-use crate::supervisor::sandbox_policy::path_aliases;
+use crate::supervisor::prepare::{Builder, CacheEntry, Dependencies, Upload, hash_uploads};
+use crate::supervisor::sandbox_policy::{builds_offline, path_aliases};
 use crate::supervisor::{
-    CommandError, CommandFailure, GoCacheAccess, Program, StopReason, copy_tree, run_to_completion,
+    CommandError, CommandFailure, Program, StopReason, copy_tree, program_argv,
 };
 
 /// The file that marks a cache entry as complete. It is recreated on each use, and contains
@@ -61,6 +61,8 @@ struct Step {
     process: usize,
     /// Whether it comes from a `[[prepare]]` table, rather than from `build` or `go run`.
     is_prepare: bool,
+    /// Whether it is `go build`, which reads only sources.
+    is_go_build: bool,
     /// The seed with which it runs in virtual time, or `None` for real time.
     seed: Option<u64>,
     /// The command as the scenario gives it.
@@ -88,9 +90,7 @@ pub(super) async fn build(
     }
     let mut files = programs.files(root);
     // Go reads no input files except sources, so scenarios with different ones share its builds.
-    let is_go = steps
-        .iter()
-        .all(|step| step.program.go_cache == GoCacheAccess::Fills);
+    let is_go = steps.iter().all(|step| step.is_go_build);
     files.retain(|path, _| !is_go || path.ends_with(".go") || path.ends_with("go.mod"));
     files.retain(|path, _| !staging::is_in_copy(programs.scenario, path));
     for (index, step) in steps
@@ -99,7 +99,7 @@ pub(super) async fn build(
         .filter(|(_, it)| it.is_prepare && clock.is_virtual())
     {
         // Nodes that run different commands must not generate the same keys.
-        let label = format!("{:?}", (index, &step.program.args, &files));
+        let label = format!("{:?}", (index, step.program.all_args(), &files));
         let label = programs
             .project()
             .iter()
@@ -141,8 +141,9 @@ fn cache_key(source: Option<&Path>, steps: &[Step], files: &BTreeMap<String, Str
     // An upgraded server or an edited script invalidates the entry.
     let words = programs
         .iter()
-        .flat_map(|it| it.args.iter().map(Path::new).chain([it.bin.as_path()]));
-    let version = |path: &Path| {
+        .flat_map(|program| program_argv(program))
+        .map(PathBuf::from);
+    let version = |path: PathBuf| {
         let metadata = path.metadata().ok().filter(fs::Metadata::is_file)?;
         Some((metadata.len(), metadata.modified().ok()?))
     };
@@ -175,6 +176,7 @@ fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
                 .map(|step| Step {
                     process: node,
                     is_prepare: true,
+                    is_go_build: false,
                     seed: None,
                     text: step.command.join(" "),
                     program: Program {
@@ -215,7 +217,6 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
         let mut program = programs.expand(process, &command, &table.env);
         program.dir.clone_from(&dir);
         if go::is_build(&command) {
-            program.go_cache = GoCacheAccess::Fills;
             program
                 .env
                 .retain(|(name, _)| name.starts_with("GO") || name.starts_with("CGO"));
@@ -228,6 +229,7 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
         Step {
             process,
             is_prepare: false,
+            is_go_build: go::is_build(&command),
             seed: None,
             text: written.join(" "),
             program,
@@ -247,14 +249,20 @@ async fn run_steps(
 ) -> Result<(), (usize, BuildError)> {
     let (root, logs) = (entry.join(PROGRAMS_DIR), entry.join(LOGS_DIR));
     let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
+    let builder = Builder::new(&root, entry, programs.project().is_some_and(builds_offline));
     for step in steps {
+        let dir = step
+            .program
+            .dir
+            .as_ref()
+            .map_or(root.clone(), |dir| root.join(dir));
+        let dependencies = if step.is_go_build {
+            Dependencies::Go(dir.clone())
+        } else {
+            Dependencies::Declared
+        };
         let program = Program {
-            dir: Some(
-                step.program
-                    .dir
-                    .as_ref()
-                    .map_or(root.clone(), |dir| root.join(dir)),
-            ),
+            dir: Some(dir),
             folder: Some(root.clone()),
             ..step.program.clone()
         };
@@ -265,7 +273,9 @@ async fn run_steps(
         };
         let execution = async {
             let Some(seed) = step.seed else {
-                return run_to_completion(&program, &name, &logs, cpu_limit).await;
+                return builder
+                    .run(program, Some(&dependencies), &name, &logs, cpu_limit)
+                    .await;
             };
             let mut world = World::new(
                 Settings {

@@ -29,7 +29,7 @@ use super::{ClockMode, RunError};
 use crate::driver::RunSpec;
 use crate::driver::cancellation::Cancellation;
 use crate::engine::Setup;
-use crate::supervisor::{Program, StopReason, copy_tree};
+use crate::supervisor::{Grant, Program, StopReason, copy_tree};
 use build::{BuildError, BuiltTree};
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
@@ -169,9 +169,11 @@ impl<'a> Preparation<'a> {
             let built =
                 built.filter(|_| process.dir.is_some() && !self.programs.is_replaced(index));
             program
-                .readable_dirs
-                .extend(built.map(|it| it.output.dir.clone()));
-            program.readable_dirs.extend_from_slice(&linked_dirs);
+                .grants
+                .extend(built.map(|tree| Grant::Read(tree.output.dir.clone())));
+            program
+                .grants
+                .extend(linked_dirs.iter().cloned().map(Grant::Read));
             spec.programs[index] = program;
         }
         spec.setup = self.into_setup(&spec.host_dirs);

@@ -12,7 +12,7 @@ use super::packages::find_command;
 use super::{Root, go};
 use crate::run::RunError;
 use crate::run::host::Host;
-use crate::supervisor::Program;
+use crate::supervisor::{Grant, Program};
 
 /// The programs of one run of a scenario.
 pub(super) struct Programs<'a> {
@@ -98,15 +98,26 @@ impl<'a> Programs<'a> {
         let bin = PathBuf::from(words.next().expect("a command is not empty"));
         let is_named = || self.scenario.uses_variable(|name| name == "project");
         let readable = self.project().filter(|_| outside.is_some() || is_named());
+        let mut grants = Vec::from_iter(readable.map(|dir| Grant::Read(dir.to_owned())));
+        // The path of the project can contain names from a submission, so it is left out here.
+        let own_words = Variables::new(
+            self.scenario,
+            self.layout,
+            self.layout.node_of(process),
+            ".",
+        );
+        for word in command {
+            grants.extend(Grant::from_user_word(&own_words.expand(word)));
+        }
         Program {
             env: env
                 .iter()
-                .map(|(name, it)| (name.clone(), variables.expand(it)))
+                .map(|(name, value)| (name.clone(), variables.expand(value)))
                 .collect(),
-            readable_dirs: Vec::from_iter(readable.map(Path::to_owned)),
-            ..Program::new(
+            grants,
+            ..Program::with_derived_args(
                 find_command(&bin, self.scenario).unwrap_or(bin),
-                &Vec::from_iter(words),
+                words.collect(),
             )
         }
     }
@@ -121,7 +132,15 @@ impl<'a> Programs<'a> {
                     self.expand(process, &["-".into()], &table.env).env,
                 ]
                 .concat(),
-                readable_dirs: Vec::from_iter(self.given.folder.clone()),
+                grants: self
+                    .given
+                    .folder
+                    .clone()
+                    .map(Grant::Read)
+                    .into_iter()
+                    .chain(self.given.grants.clone())
+                    .collect(),
+                derived_args: self.given.derived_args.clone(),
                 ..Program::new(&self.given.bin, &self.given.args)
             },
             (Some(table), _) => Program {

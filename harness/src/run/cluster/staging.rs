@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use results::run_dir::tree_entries;
+use results::untrusted::UntrustedDir;
 use workloads::Scenario;
 use workloads::scenario::CheckTarget;
 
@@ -90,6 +91,7 @@ pub(super) fn stage(
     };
     fs::create_dir_all(to)?;
     copy_to(to)?;
+    let handle = UntrustedDir::open(to)?;
     let mut files = programs.files(root);
     if root == Root::Project {
         for copy in copies(programs.scenario) {
@@ -101,12 +103,12 @@ pub(super) fn stage(
         let processes = programs.layout.processes.iter().enumerate();
         let replaced = processes.filter(|(index, _)| programs.is_replaced(*index));
         for dir in replaced.filter_map(|(_, process)| process.dir.as_ref()) {
-            fs::create_dir_all(to.join(dir))?;
+            handle.create_dir_all(dir)?;
         }
         for check in &programs.scenario.checks {
             match &check.target {
                 CheckTarget::File { path, .. } if !files.contains_key(path) => {
-                    remove_if_exists(path, to)?;
+                    handle.remove_file(path)?;
                 }
                 _ => {}
             }
@@ -127,23 +129,6 @@ pub(super) fn is_in_copy(scenario: &Scenario, path: &str) -> bool {
         .any(|it| Path::new(path).starts_with(it))
 }
 
-/// Removes a file if it exists. Fails if a symlink in the submission leads outside `to`.
-fn remove_if_exists(file: &str, to: &Path) -> io::Result<()> {
-    let path = to.join(file);
-    let directory = path.parent().unwrap_or(to);
-    if !directory.exists() {
-        return Ok(());
-    }
-    if !directory.canonicalize()?.starts_with(to.canonicalize()?) {
-        let message = format!("the path {file} leaves the directory through a symbolic link");
-        return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
-    }
-    match fs::remove_file(&path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
-}
-
 /// Writes input files to `to`, the directory of `root`. Skips a file if the directory of its
 /// program is missing, which is reported later.
 pub(super) fn write_files(
@@ -155,12 +140,12 @@ pub(super) fn write_files(
     let dirs = programs.layout.processes.iter().flat_map(|it| &it.dir);
     let missing =
         Vec::from_iter(dirs.filter(|dir| root == Root::Project && !to.join(dir).is_dir()));
+    let handle = UntrustedDir::open(to)?;
     for (name, text) in files {
         if missing.iter().all(|dir| !Path::new(name).starts_with(dir)) {
-            let path = to.join(name);
-            fs::create_dir_all(path.parent().unwrap_or(to))?;
-            remove_if_exists(name, to)?;
-            fs::write(path, text)?;
+            handle.write(name, text.as_bytes()).map_err(|error| {
+                io::Error::new(error.kind(), format!("cannot write {name}: {error}"))
+            })?;
         }
     }
     Ok(())

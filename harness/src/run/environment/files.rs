@@ -48,7 +48,8 @@ pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
             None => break,
         }
     }
-    let arguments = program.args.iter().map(Path::new);
+    let arguments = program.all_args();
+    let arguments = arguments.iter().map(Path::new);
     let is_file = |path: &&Path| path.is_absolute() && path.is_file();
     files.extend(
         arguments

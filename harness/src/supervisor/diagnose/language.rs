@@ -2,9 +2,8 @@
 
 use workloads::event::Language;
 
+use crate::supervisor::executable::read_head;
 use crate::supervisor::program::Program;
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 /// The file extensions and interpreter names that identify each language.
@@ -54,10 +53,9 @@ impl Program {
     /// identify it.
     #[must_use]
     pub fn language(&self) -> Option<Language> {
-        let mut head = [0; 128];
-        let read = File::open(&self.bin).and_then(|mut file| file.read(&mut head));
-        let head = String::from_utf8_lossy(&head[..read.unwrap_or(0)]);
-        detect_language(&self.bin, head.lines().next(), &self.args)
+        let head = read_head(&self.bin, 128).unwrap_or_default();
+        let head = String::from_utf8_lossy(&head);
+        detect_language(&self.bin, head.lines().next(), &self.all_args())
     }
 }
 

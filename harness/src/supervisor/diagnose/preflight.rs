@@ -3,11 +3,13 @@
 //! The operating system's error ("no such file") often suggests the wrong cause, and the C library
 //! silently runs a shell for a file of unknown format.
 
-use crate::supervisor::executable::{is_executable_format, missing_interpreter, suggest_shebang};
+use crate::supervisor::executable::{
+    HEAD_BYTES, is_executable_format, missing_interpreter, read_head, suggest_shebang,
+};
 use crate::supervisor::program::{Program, is_executable_file};
 use crate::supervisor::start_error::StartError;
 use std::fs;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 impl Program {
@@ -82,7 +84,7 @@ fn similar_names(file: &Path) -> Vec<String> {
 /// Checks that the file has an executable format or a valid shebang line.
 fn check_format(file: &Path) -> Result<(), StartError> {
     // A file may be executable without being readable.
-    let Some(head) = read_head(file) else {
+    let Some(head) = read_head(file, HEAD_BYTES) else {
         return Ok(());
     };
     let file = file.to_owned();
@@ -102,15 +104,4 @@ fn check_format(file: &Path) -> Result<(), StartError> {
         None if line.ends_with('\r') => Err(StartError::CrlfLineEndings { file }),
         None => Ok(()),
     }
-}
-
-/// Reads up to the first 256 bytes of the file.
-fn read_head(file: &Path) -> Option<Vec<u8>> {
-    let mut head = Vec::new();
-    fs::File::open(file)
-        .ok()?
-        .take(256)
-        .read_to_end(&mut head)
-        .ok()?;
-    Some(head)
 }

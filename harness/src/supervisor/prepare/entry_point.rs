@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use checker::formatting::format_truncated_list;
-use glob::{MatchOptions, Pattern};
+use walkdir::{DirEntry, WalkDir};
 
 use super::error::{PrepareError, PrepareErrorKind};
 use super::language::Language;
+use super::pattern::PathPattern;
 use super::project::{Project, SourceFile};
 use super::upload::walk;
 
@@ -18,6 +19,10 @@ use super::upload::walk;
 const CONVENTIONAL_STEMS: [&str; 2] = ["main", "index"];
 /// Number of candidates that an error lists.
 const MAX_LISTED: usize = 5;
+/// Maximum number of paths that are compared with a glob. A build can add any number of files.
+const MAX_SEARCHED: usize = 500_000;
+/// Maximum number of files that are read because they match a glob.
+const MAX_MATCHES: usize = 100;
 
 /// Returns the entry point of `project`. `exercise` is the name of the suite or workload.
 pub(super) fn find<'a>(
@@ -149,35 +154,33 @@ fn is_conventional(file: &SourceFile, exercise: &str) -> bool {
 
 /// Returns the only file that matches `pattern`, a glob relative to the project's root.
 pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFile, PrepareError> {
-    let glob = Pattern::new(pattern.trim_start_matches("./")).unwrap_or_default();
-    let options = MatchOptions {
-        require_literal_separator: true,
-        ..MatchOptions::new()
+    let glob = PathPattern::new(pattern)
+        .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.to_string()))?;
+    let load = |path: &Path| {
+        let relative = path.strip_prefix(&project.root).ok()?;
+        if !glob.matches(relative) || !project.is_file(relative) {
+            return None;
+        }
+        let language = Language::detect_file(path).unwrap_or(Language::Executable);
+        Some(project.load(relative, language))
     };
-    let matching = |paths: Vec<PathBuf>| {
-        let load = |path: &PathBuf| {
-            let relative = path.strip_prefix(&project.root).ok()?;
-            let is_match = glob.matches_path_with(relative, options)
-                && path.is_file()
-                && crate::supervisor::sandbox_policy::is_within(path, &project.root);
-            let language = || Language::detect_file(path).unwrap_or(Language::Executable);
-            is_match.then(|| project.load(relative, language()))
-        };
-        paths.iter().filter_map(load).collect::<Vec<_>>()
+    let search = |entries: &mut dyn Iterator<Item = walkdir::Result<DirEntry>>| {
+        let entries = entries.take(MAX_SEARCHED).flatten();
+        Vec::from_iter(
+            entries
+                .filter_map(|entry| load(entry.path()))
+                .take(MAX_MATCHES),
+        )
     };
-    let mut files = matching(
-        walk(&project.root)
-            .flatten()
-            .map(|e| e.into_path())
-            .collect(),
-    );
-    // The pattern may be the submission's own, and this search follows links without a limit.
-    let wildcard_parts = pattern.split('/').filter(|it| it.contains(['*', '?', '[']));
-    if files.is_empty() && !pattern.contains("..") && wildcard_parts.count() <= 2 {
-        // The walk skips build output, such as `target/release/`.
-        let root = Pattern::escape(&project.root.to_string_lossy());
-        let found = glob::glob(&format!("{root}/{}", pattern.replace("**", "*")));
-        files = matching(found.into_iter().flatten().flatten().collect());
+
+    let mut files = search(&mut walk(&project.root));
+    if files.is_empty() {
+        // No search follows a link to a directory, such as SwiftPM's `.build/release`.
+        files.extend(load(&project.root.join(pattern)));
+    }
+    if files.is_empty() {
+        // The first search skips build output, such as `target/release/`.
+        files = search(&mut WalkDir::new(&project.root).sort_by_file_name().into_iter());
     }
     match files.len() {
         1 => Ok(files.remove(0)),

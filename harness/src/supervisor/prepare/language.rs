@@ -1,9 +1,8 @@
 //! The kinds of files that can be a program.
 
-use std::io::Read;
 use std::path::Path;
 
-use crate::supervisor::executable::is_executable_format;
+use crate::supervisor::executable::{HEAD_BYTES, is_executable_format, read_head};
 
 /// The language of a source file, or the format of a compiled one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,9 +39,7 @@ impl Language {
     /// Classifies the file at `path`, following symbolic links. Returns `None` for anything but a
     /// regular file.
     pub(super) fn detect_file(path: &Path) -> Option<Self> {
-        let mut head = Vec::new();
-        let file = path.is_file().then(|| std::fs::File::open(path))?.ok()?;
-        file.take(256).read_to_end(&mut head).ok()?;
+        let head = read_head(path, HEAD_BYTES)?;
         Self::from_extension(path).or_else(|| {
             let text = String::from_utf8_lossy(&head);
             if let Some(shebang) = Shebang::parse(&text) {

@@ -7,22 +7,25 @@
 //!
 //! - `upload`, `related_files`, `archive`, `stage`: list the files, and copy or unpack them within
 //!   limits.
-//! - `language`, `project`, `entry_point`: classify the source files and choose the one to run.
+//! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
 //! - `recipe`, `python`, `scripts/`: the build command and the command line for each language.
 //! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
+//! - `download`: provides the dependencies of a build that has no network.
 //! - `cache`: keeps the workspaces of `--bin` programs between commands.
 //!
-//! File names and contents are untrusted. The sandbox exposes every absolute path on a command
-//! line, so only paths inside the submission and validated identifiers may become arguments.
+//! File names and contents are untrusted. They reach a command line only as
+//! [`DerivedArgs`](super::DerivedArgs), which grant no access.
 
 mod archive;
 mod cache;
 mod candidates;
+mod download;
 mod entry_point;
 mod error;
 mod failure;
 mod language;
+mod pattern;
 mod project;
 mod project_file;
 mod python;
@@ -39,8 +42,10 @@ use std::path::Path;
 pub use archive::is_archive;
 pub(crate) use cache::CacheEntry;
 pub use candidates::Candidates;
+pub(crate) use download::{Builder, Dependencies};
 pub use error::{PrepareError, PrepareErrorKind};
 pub use failure::find_missing_library;
+pub(crate) use pattern::PathPattern;
 pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
@@ -48,7 +53,8 @@ pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
 pub use workspace::{BuildOptions, Workspace};
 
-use super::{Program, split_entry};
+use super::sandbox_policy::{is_shared, submission_root};
+use super::{Program, join_entry, split_entry};
 use language::Language;
 use project::Project;
 
@@ -101,51 +107,112 @@ pub async fn prepare_program(
     if !given.has_bin() || resolved.is_bare_name() || is_executable() {
         return Ok(given);
     }
-    let language = Language::detect_file(path);
-    let build = async |uploads: &[Upload], options: &BuildOptions| {
-        let workspace = Workspace::open_cached(uploads, options).await?;
-        workspace
-            .build(&workspace.detect(exercise, options)?, options)
-            .await
-    };
-    let mut program = match language {
-        _ if let (project, Some(entry)) = split_entry(path) => {
-            build(&[Upload::new(project)], &options.with_entry(entry)).await?
-        }
-        _ if path.is_dir() => match run_in_place(path, exercise, options) {
-            Some(recipe) => recipe.into_program()?,
-            None => build(&[Upload::new(path)], options).await?,
-        },
-        _ if is_archive(path) && path.exists() => build(&[Upload::new(path)], options).await?,
-        None | Some(Language::Executable) => return Ok(given),
-        Some(language) if language.runs_in_place() && options.build.is_none() => {
-            Recipe::for_file(path, language).into_program()?
-        }
-        Some(language) => {
-            let (uploads, entry) = related_files::project_of(path, language);
-            build(&uploads, &options.with_entry(&entry)).await?
-        }
-    };
-    program.args.extend(given.args.iter().cloned());
-    program.cluster_dir.clone_from(&given.cluster_dir);
+
     // With an explicit directory, the name cannot be mistaken for a program in `PATH` later.
-    let bin = match given.is_bare_name() {
-        true => Path::new(".").join(&given.bin),
-        false => given.bin.clone(),
+    let mut source = given.clone();
+    if given.is_bare_name() {
+        source.bin = Path::new(".").join(&given.bin);
+    }
+    let mut program = if let (project, Some(entry)) = split_entry(path) {
+        match find_in_copy(project, entry) {
+            Some(recipe) => recipe.into_program()?,
+            None => {
+                build(
+                    &[Upload::new(project)],
+                    exercise,
+                    &options.with_entry(entry),
+                )
+                .await?
+            }
+        }
+    } else if is_project(&resolved) {
+        match run_in_place(path, exercise, options) {
+            Some(recipe) => recipe.into_program()?,
+            None => build(&[Upload::new(path)], exercise, options).await?,
+        }
+    } else {
+        match Language::detect_file(path) {
+            None | Some(Language::Executable) => return Ok(given),
+            Some(language) => {
+                prepare_file(&resolved, language, &mut source, exercise, options).await?
+            }
+        }
     };
-    // `--bin` alone would not reproduce a custom build, so record the built program instead.
-    program.source = options
-        .is_automatic()
-        .then(|| Box::new(Program { bin, ..given }));
+
+    // `--bin` alone would not reproduce a custom build, so record the built copy instead.
+    if let Some(built) = program.source.take().filter(|_| !options.is_automatic()) {
+        source.bin = built.bin;
+    }
+    program.source = Some(Box::new(source));
+    program.args = given.args;
+    program.cluster_dir = given.cluster_dir;
     Ok(program)
+}
+
+/// Prepares a single source file, whose path is absolute. Updates `source` if a replay needs more
+/// than that file.
+async fn prepare_file(
+    file: &Program,
+    language: Language,
+    source: &mut Program,
+    exercise: &str,
+    options: &BuildOptions,
+) -> Result<Program, PrepareError> {
+    if language.runs_in_place() && options.build.is_none() {
+        return Ok(Program {
+            folder: file.folder.clone(),
+            ..Recipe::for_file(&file.bin, language).into_program()?
+        });
+    }
+
+    let needs_more = related_files::refers_to_parent_dirs(&file.bin, language);
+    if needs_more
+        && let Some(folder) = &file.folder
+        && let Ok(entry) = file.bin.strip_prefix(folder)
+    {
+        source.bin = join_entry(folder, entry);
+        return build(&[Upload::new(folder)], exercise, &options.with_entry(entry)).await;
+    }
+
+    let (uploads, entry) = related_files::project_of(&file.bin, language);
+    let result = build(&uploads, exercise, &options.with_entry(&entry)).await;
+    result.map_err(|mut error| {
+        if needs_more {
+            error.message += ". To use files above its directory, pass --bin 'PROJECT#FILE'";
+        }
+        error
+    })
+}
+
+/// Builds a program in the user's cache.
+async fn build(
+    uploads: &[Upload],
+    exercise: &str,
+    options: &BuildOptions,
+) -> Result<Program, PrepareError> {
+    let workspace = Workspace::open_cached(uploads, options).await?;
+    let recipe = workspace.detect(exercise, options)?;
+    workspace.build(&recipe, options).await
 }
 
 /// Returns the recipe for the project in `dir` if it needs neither a build nor a repaired copy.
 fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
     let is_automatic = options.is_automatic() && !dir.join(PROJECT_FILE).exists();
-    let project = is_automatic.then(|| Project::scan(dir))?;
+    if !is_automatic || !dir.is_dir() || is_shared(dir) {
+        return None;
+    }
+    let project = Project::scan(dir);
     let entry = entry_point::find(&project, exercise).ok()?;
     let recipe = Recipe::new(&project, entry);
     let is_utf8 = dir.join(&entry.path).to_str().is_some();
     (entry.language.runs_in_place() && recipe.build.is_none() && is_utf8).then_some(recipe)
+}
+
+/// Returns the recipe of `entry` if `dir` is a copy from an earlier command, in which that program
+/// is ready to run.
+fn find_in_copy(dir: &Path, entry: &Path) -> Option<Recipe> {
+    submission_root(dir)?;
+    let project = Project::scan(dir);
+    let file = entry_point::find_matching(&project, &globset::escape(entry.to_str()?)).ok()?;
+    Some(Recipe::new(&project, &file)).filter(|recipe| recipe.build.is_none())
 }

@@ -1,12 +1,13 @@
 //! The source files of a submission, and what their text says about their roles.
 
 use std::collections::BTreeSet;
-use std::io::Read;
+use std::fs::File;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 
 use regex::Regex;
 use results::run_dir::open_regular_file;
+use results::untrusted::UntrustedDir;
 use serde_json::Value;
 
 use super::language::Language;
@@ -27,13 +28,14 @@ const OTHER_LANGUAGES: [&str; 11] = [
 ];
 
 /// Compiles a constant pattern on first use.
-macro_rules! regex {
+macro_rules! static_regex {
     ($pattern:literal) => {{
-        static REGEX: LazyLock<Regex> =
-            LazyLock::new(|| Regex::new($pattern).expect("the pattern is valid"));
+        static REGEX: std::sync::LazyLock<regex::Regex> =
+            std::sync::LazyLock::new(|| regex::Regex::new($pattern).expect("the pattern is valid"));
         &*REGEX
     }};
 }
+pub(super) use static_regex;
 
 /// The programs and modules in a directory tree.
 pub(super) struct Project {
@@ -131,13 +133,20 @@ impl Project {
 
     /// Returns the start of a file, or an empty string if it is not a readable regular file.
     pub(super) fn read(&self, path: &Path) -> String {
-        read_source(&self.root.join(path))
+        let root = UntrustedDir::open(&self.root);
+        read_text(root.and_then(|root| root.open_file(path, u64::MAX)))
+    }
+
+    /// Returns whether a relative path leads to a regular file of the project.
+    pub(super) fn is_file(&self, path: &Path) -> bool {
+        let metadata = UntrustedDir::open(&self.root).and_then(|root| root.metadata(path));
+        metadata.is_ok_and(|metadata| metadata.is_file())
     }
 
     /// Returns the relative path of the nearest ancestor of `file` that contains `manifest`.
     pub(super) fn find_manifest<'a>(&self, file: &'a Path, manifest: &str) -> Option<&'a Path> {
         let mut dirs = file.ancestors().skip(1);
-        dirs.find(|dir| self.root.join(dir).join(manifest).is_file())
+        dirs.find(|dir| self.is_file(&dir.join(manifest)))
     }
 
     /// Like [`Self::find_manifest`], but returns the outermost such directory.
@@ -173,7 +182,7 @@ impl Project {
             Language::from_extension(path) == Some(Language::JavaScript)
                 && package["scripts"]["build"].is_string()
         };
-        let existing = paths.iter().find(|path| self.root.join(path).is_file());
+        let existing = paths.iter().find(|path| self.is_file(path));
         let path = existing.or_else(|| paths.iter().find(is_javascript))?;
         Some(self.load(path, Language::JavaScript))
     }
@@ -190,9 +199,9 @@ impl Project {
         };
         let mut names: BTreeSet<&str> = match file.language {
             Language::Python => self.python_imports(text),
-            Language::JavaScript => quoted(regex!(r#"['"`](\.{1,2}/[^'"`\n]+)['"`]"#)),
-            Language::Ruby => quoted(regex!(r#"(?:require|load)\w*[ (]*['"]([^'"\n]+)"#)),
-            Language::Java => quoted(regex!(r"\bnew (\w+)\(")),
+            Language::JavaScript => quoted(static_regex!(r#"['"`](\.{1,2}/[^'"`\n]+)['"`]"#)),
+            Language::Ruby => quoted(static_regex!(r#"(?:require|load)\w*[ (]*['"]([^'"\n]+)"#)),
+            Language::Java => quoted(static_regex!(r"\bnew (\w+)\(")),
             _ => BTreeSet::new(),
         };
         names.retain(|name| *name != file.stem() && self.has_module(name));
@@ -200,7 +209,8 @@ impl Project {
     }
 
     fn python_imports<'a>(&self, text: &'a str) -> BTreeSet<&'a str> {
-        let statement = regex!(r"(?m)^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^#;\n]+)");
+        let statement =
+            static_regex!(r"(?m)^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^#;\n]+)");
         let words = |text: &'a str| text.split(|c: char| !c.is_alphanumeric() && c != '_');
         let mut names = BTreeSet::new();
         for found in statement.captures_iter(text) {
@@ -237,10 +247,10 @@ impl SourceFile {
     /// Returns whether the file can be started: it defines `main`, or its language needs none.
     pub(super) fn has_main(&self) -> bool {
         let main = match self.language {
-            Language::Go => regex!(r"(?m)^func main\s*\("),
-            Language::Rust => regex!(r"(?m)^(pub\S* )?(async )?fn main\s*\("),
-            Language::Java => regex!(r"(?m)^[^/*\n]*\bvoid\s+main\s*\("),
-            Language::C | Language::Cpp => regex!(r"(?m)^\s*((int|void|auto)\s+)?main\s*\("),
+            Language::Go => static_regex!(r"(?m)^func main\s*\("),
+            Language::Rust => static_regex!(r"(?m)^(pub\S* )?(async )?fn main\s*\("),
+            Language::Java => static_regex!(r"(?m)^[^/*\n]*\bvoid\s+main\s*\("),
+            Language::C | Language::Cpp => static_regex!(r"(?m)^\s*((int|void|auto)\s+)?main\s*\("),
             _ => return self.stem() != "__init__",
         };
         main.is_match(&self.text)
@@ -249,7 +259,7 @@ impl SourceFile {
     /// Returns whether the path is that of a test, an example, a backup or a build script.
     pub(super) fn is_auxiliary(&self) -> bool {
         let path = self.path.with_extension("");
-        let auxiliary = regex!(
+        let auxiliary = static_regex!(
             r"(?x)(^|/)(__tests__|archived?|backup|benches|examples?|old|spec|tests?|xtask)/
             | (^|/)(build|conftest|gradlew|mvnw|setup|tests?|test_[^/]*|Test[A-Z][^/]*)$
             | ([._-](backup|bak|config|old|spec|tests?|wrapper)|Tests?)$"
@@ -260,18 +270,18 @@ impl SourceFile {
 
     /// Returns whether the text mentions a way to read standard input.
     pub(super) fn mentions_stdin(&self) -> bool {
-        regex!(r"(?i)stdin|maelstrom|\b(input\(|fileinput|gets\b|ARGF|open\(0|read\w*\(0)")
+        static_regex!(r"(?i)stdin|maelstrom|\b(input\(|fileinput|gets\b|ARGF|open\(0|read\w*\(0)")
             .is_match(&self.text)
     }
 
     /// Returns whether the file is a shell script that only starts a program next to itself.
     pub(super) fn is_launcher(&self) -> bool {
-        let tools = regex!(
+        let tools = static_regex!(
             r"\b(go (build|run)|cargo|make|mvn|gradlew?|javac?|gcc|g\+\+|npm|pip3?)\b|(maelstrom|splitbrain)\S* (test|grade)"
         );
         self.language == Language::Shell
-            && regex!(r"\$\{?(0|BASH_SOURCE)").is_match(&self.text)
-            && regex!(r"\.(py|[cm]?js|rb)\b").is_match(&self.text)
+            && static_regex!(r"\$\{?(0|BASH_SOURCE)").is_match(&self.text)
+            && static_regex!(r"\.(py|[cm]?js|rb)\b").is_match(&self.text)
             && !tools.is_match(&self.text)
     }
 }
@@ -299,34 +309,38 @@ pub(super) fn is_part_of_maelstrom(path: &Path) -> bool {
 
 /// Returns the first name of each absolute import in Python source, such as `a` for `import a.b`.
 pub(super) fn python_top_level_imports(text: &str) -> impl Iterator<Item = &str> {
-    let statements = regex!(r"(?m)^[ \t]*(?:from|import) +(\w+)").captures_iter(text);
+    let statements = static_regex!(r"(?m)^[ \t]*(?:from|import) +(\w+)").captures_iter(text);
     statements.filter_map(|found| Some(found.get(1)?.as_str()))
 }
 
 /// Reads the start of a source file, which need not be UTF-8. A file that cannot be read is empty
 /// here, and the compiler or interpreter reports the error.
 pub(super) fn read_source(path: &Path) -> String {
+    read_text(open_regular_file(path, u64::MAX))
+}
+
+fn read_text(file: io::Result<File>) -> String {
     let mut bytes = Vec::new();
-    let file = open_regular_file(path, u64::MAX);
     let _ = file.and_then(|file| file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Returns the package that a Java source file declares.
 pub(super) fn java_package(text: &str) -> Option<&str> {
-    let found = regex!(r"(?m)^\s*package\s+([\w.]+)\s*;").captures(text)?;
+    let found = static_regex!(r"(?m)^\s*package\s+([\w.]+)\s*;").captures(text)?;
     Some(found.get(1)?.as_str())
 }
 
 /// Returns the name of the public class of a Java source file.
 pub(super) fn java_public_class(text: &str) -> Option<&str> {
-    let found = regex!(r"(?m)^public\s+(?:final\s+)?class\s+(\w+)").captures(text)?;
+    let found = static_regex!(r"(?m)^public\s+(?:final\s+)?class\s+(\w+)").captures(text)?;
     Some(found.get(1)?.as_str())
 }
 
 /// Returns the name of the class whose `main` method a Java source file defines.
 pub(super) fn java_main_class(text: &str) -> Option<&str> {
-    let before_main = &text[..regex!(r"\bvoid\s+main\s*\(").find(text)?.start()];
-    let classes = regex!(r"(?m)^(?:public\s+|final\s+)*class\s+(\w+)").captures_iter(before_main);
+    let before_main = &text[..static_regex!(r"\bvoid\s+main\s*\(").find(text)?.start()];
+    let classes =
+        static_regex!(r"(?m)^(?:public\s+|final\s+)*class\s+(\w+)").captures_iter(before_main);
     Some(classes.last()?.get(1)?.as_str())
 }

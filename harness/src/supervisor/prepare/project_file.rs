@@ -11,8 +11,7 @@ use super::project::read_source;
 /// The name of the file, which is in the top directory of the project.
 pub const PROJECT_FILE: &str = "splitbrain.toml";
 
-/// The contents of the file. It cannot set arguments, because the sandbox exposes the paths on a
-/// command line.
+/// The contents of the file.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ProjectFile {

@@ -5,14 +5,16 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use super::download::Dependencies;
 use super::error::{PrepareError, PrepareErrorKind};
 use super::language::{Language, Shebang};
 use super::project::{
     Project, SourceFile, java_main_class, java_package, python_top_level_imports,
 };
 use super::python::PythonNeeds;
-use crate::supervisor::sandbox_policy::env_var;
-use crate::supervisor::{Program, StartError, find_in_path, program_argv};
+use crate::supervisor::executable::{HEAD_BYTES, read_head};
+use crate::supervisor::sandbox_policy::{env_var, submission_root};
+use crate::supervisor::{Grant, Program, StartError, find_in_path, program_argv};
 
 /// The directory for build output, below the project's root. Each program has a subdirectory,
 /// which its script gets as `$OUT`.
@@ -24,20 +26,8 @@ pub(super) const SCRATCH_DIR: &str = ".built/scratch";
 /// Maximum number of directories that a C compiler searches for headers.
 const MAX_HEADER_DIRS: usize = 50;
 
-/// Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
-const GO_SCRIPT: &str = r#"test -f go.mod || go mod init node 2>&-
-test -z "$MODULES" || export GOPROXY="file://$MODULES|$(go env GOPROXY)" GOCACHE="$SCRATCH/go" GOMODCACHE="$SCRATCH/mod"
-go list -m >"$OUT/module" 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
-test -d vendor && mode=vendor || mode=mod
-case $(go env GOWORK) in *go.work) go list -m >"$OUT/module" 2>&1 && mode=readonly || export GOWORK=off; esac
-go build -mod=$mode -buildvcs=false -o "$OUT/node" "$@""#;
-/// Packages that are copies of each other would share their output unless their sources look new.
-const CARGO_SCRIPT: &str = r#"export CARGO_HOME="$SCRATCH/cargo" CARGO_TARGET_DIR="$SCRATCH/target"
-test "$(cat "$SCRATCH/package" 2>&-)" = "$PWD" || find . -name .built -prune -o -name '*.rs' -exec touch {} +
-mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
-cargo build --quiet --release --bin="$NAME" --config profile.release.debug=true \
-    --config 'profile.release.package."*".debug=false' &&
-    cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node""#;
+const GO_SCRIPT: &str = include_str!("scripts/go.sh");
+const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
 const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O -g --crate-name node -o "$OUT/node" "$1""#;
 const JAVA_SCRIPT: &str = include_str!("scripts/java.sh");
 const C_SCRIPT: &str = include_str!("scripts/c.sh");
@@ -69,16 +59,22 @@ pub(super) struct BuildStep {
     /// The arguments of the script, which are absolute paths inside the project.
     pub(super) files: Vec<PathBuf>,
     pub(super) env: Vec<(&'static str, String)>,
+    /// The packages that the script would download if it had a network.
+    pub(super) dependencies: Option<Dependencies>,
 }
 
 impl Recipe {
-    /// Returns the recipe for a script or a jar that runs where it is. `path` is absolute.
+    /// Returns the recipe for a script or a jar that the user named. `path` is absolute.
     pub(super) fn for_file(path: &Path, language: Language) -> Self {
-        let text = String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into_owned();
+        let head = read_head(path, HEAD_BYTES).unwrap_or_default();
+        let text = String::from_utf8_lossy(&head);
         Self {
             entry: path.to_owned(),
             build: None,
-            program: interpreter(language, &text, &[path.display().to_string()]),
+            program: Program {
+                grants: vec![Grant::Named(path.to_owned())],
+                ..interpreter(language, &text, &[path.display().to_string()])
+            },
         }
     }
 
@@ -109,7 +105,11 @@ impl Recipe {
             entry: entry.path.clone(),
             build,
             program: Program {
-                folder: Some(project.root.clone()),
+                folder: Some(
+                    submission_root(&project.root)
+                        .unwrap_or(&project.root)
+                        .to_owned(),
+                ),
                 ..program
             },
         }
@@ -197,7 +197,7 @@ fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
     let options = shebang.iter().flat_map(|it| it.options.iter().copied());
     let options = options.chain((language == Language::Jar).then_some("-jar"));
     let all: Vec<String> = options.map(str::to_owned).chain(args.to_vec()).collect();
-    Program::new(bin, &all)
+    Program::with_derived_args(bin, all)
 }
 
 fn is_installed(name: &str) -> bool {
@@ -251,6 +251,7 @@ impl BuildStep {
             dir,
             files,
             env: Vec::new(),
+            dependencies: None,
         }
     }
 }
@@ -275,11 +276,17 @@ fn with_modules(
 fn python_step(project: &Project, entry: &SourceFile, program: &Program) -> Option<BuildStep> {
     let needs = PythonNeeds::find(project, entry)?;
     let packages = output_dir(&project.root, needs.dir).display().to_string();
+    let imports = Vec::from_iter(needs.imports).join(" ");
     Some(BuildStep {
+        dependencies: Some(Dependencies::Pip {
+            python: program.bin.display().to_string(),
+            requirements: needs.requirements.clone(),
+            imports: Some(imports.clone()),
+        }),
         env: vec![
             ("PYTHON", program.bin.display().to_string()),
             ("MIN_MINOR", needs.min_minor.to_string()),
-            ("IMPORTS", Vec::from_iter(needs.imports).join(" ")),
+            ("IMPORTS", imports),
             ("REQUIREMENTS", needs.requirements),
             ("PACKAGES", packages),
         ],
@@ -302,7 +309,12 @@ fn go_step(project: &Project, entry: &SourceFile) -> BuildStep {
         false => vec![project.root.join(entry.dir())],
     };
     let dir = project.root.join(module.unwrap_or(entry.dir()));
-    BuildStep::new("go", GO_SCRIPT, dir, files)
+    let mut step = BuildStep::new("go", GO_SCRIPT, dir.clone(), files);
+    step.dependencies = Some(Dependencies::Go(dir));
+    if project.find_manifest(&entry.path, "go.work").is_some() {
+        step.env.push(("HAS_WORKSPACE", "1".to_owned()));
+    }
+    step
 }
 
 fn rust_step(project: &Project, entry: &SourceFile) -> BuildStep {
@@ -328,6 +340,7 @@ fn rust_step(project: &Project, entry: &SourceFile) -> BuildStep {
     let name = name.unwrap_or("node").trim_end_matches(".rs");
     BuildStep {
         env: vec![("NAME", name.to_owned())],
+        dependencies: Some(Dependencies::Cargo),
         ..BuildStep::new("cargo", CARGO_SCRIPT, project.root.join(dir), Vec::new())
     }
 }
@@ -387,6 +400,10 @@ fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildStep> {
     };
     Some(BuildStep {
         env: vec![("OMIT", omit.to_owned())],
+        dependencies: Some(Dependencies::Npm {
+            dir: dir.clone(),
+            omits_dev: !omit.is_empty(),
+        }),
         ..BuildStep::new("npm", NPM_SCRIPT, dir, vec![file])
     })
 }
@@ -452,5 +469,5 @@ fn java_command(entry: &SourceFile, out: &Path) -> Program {
     if let Some(shared) = env_var("CLASSPATH") {
         class_path += &format!(":{}", shared.display());
     }
-    Program::new("java", &["-cp".to_owned(), class_path, package + &class])
+    Program::with_derived_args("java", vec!["-cp".to_owned(), class_path, package + &class])
 }

@@ -8,13 +8,14 @@ use walkdir::{DirEntry, WalkDir};
 use super::language::Language;
 use super::project::{java_package, read_source};
 use super::upload::{MAX_ENTRIES, Upload, decode_name, is_clutter};
-use crate::supervisor::sandbox_policy::is_shared;
+use crate::supervisor::sandbox_policy::{is_shared, submission_root};
 
 /// Returns the files that are needed to build or run the source file at the absolute path `file`,
 /// and its path among them.
 ///
 /// These are the enclosing Go module, Cargo workspace or Maven project if there is one, and
-/// otherwise the nearby files that the language can refer to.
+/// otherwise the files in and below its directory that the language can refer to. The text of the
+/// file has no influence, because it could otherwise select a classmate's files.
 pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathBuf) {
     let dir = file.parent().unwrap_or(file);
     let dir = dir.canonicalize().unwrap_or(dir.to_owned());
@@ -23,16 +24,11 @@ pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathB
     if let Some(root) = manifest_root(&dir, language) {
         return (vec![Upload::new(root)], relative(&file, root));
     }
-    let text = read_source(file.canonicalize().as_ref().unwrap_or(&file));
-    let package_depth = match language {
-        Language::Java => java_package(&text).map_or(0, |name| name.split('.').count()),
-        Language::C | Language::Cpp => include_depth(&text),
-        _ => 0,
-    };
-    let root = dir.ancestors().nth(package_depth).unwrap_or(&dir);
-    let max_depth = match language {
-        _ if is_shared(root) || language == Language::Go => 1 + package_depth,
-        _ => 4 + package_depth,
+    let root = dir.as_path();
+    let max_depth = if is_shared(root) || language == Language::Go {
+        1
+    } else {
+        4
     };
     let is_related = |entry: &DirEntry| {
         let extension = entry.path().extension().and_then(OsStr::to_str);
@@ -58,20 +54,23 @@ pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathB
     (uploads, relative(&file, root))
 }
 
-/// Returns the number of directories that the `#include` lines of C source go up.
-fn include_depth(text: &str) -> usize {
-    let includes = text
-        .lines()
-        .filter(|line| line.trim_start().starts_with("#include"));
-    includes
-        .map(|line| line.matches("../").count())
-        .max()
-        .unwrap_or(0)
+/// Returns whether a source file may need files from above its own directory.
+pub(super) fn refers_to_parent_dirs(file: &Path, language: Language) -> bool {
+    let text = read_source(file);
+    let goes_up = |line: &str| line.trim_start().starts_with("#include") && line.contains("../");
+    match language {
+        Language::Java => java_package(&text).is_some(),
+        Language::C | Language::Cpp => text.lines().any(goes_up),
+        _ => false,
+    }
 }
 
 /// Returns the root of the project that contains `dir`, as identified by its build manifest.
 fn manifest_root(dir: &Path, language: Language) -> Option<&Path> {
-    let mut ancestors = dir.ancestors().take_while(|dir| !is_shared(dir));
+    let top = submission_root(dir).unwrap_or(Path::new("/"));
+    let mut ancestors = dir
+        .ancestors()
+        .take_while(|dir| dir.starts_with(top) && !is_shared(dir));
     match language {
         Language::Go => ancestors.find(|dir| dir.join("go.mod").is_file()),
         Language::Java => ancestors.find(|dir| dir.join("pom.xml").is_file()),
@@ -79,10 +78,8 @@ fn manifest_root(dir: &Path, language: Language) -> Option<&Path> {
             let package = ancestors
                 .clone()
                 .find(|dir| dir.join("Cargo.toml").is_file())?;
-            let is_workspace = |dir: &&Path| {
-                let manifest = std::fs::read_to_string(dir.join("Cargo.toml"));
-                manifest.is_ok_and(|text| text.contains("[workspace]"))
-            };
+            let is_workspace =
+                |dir: &&Path| read_source(&dir.join("Cargo.toml")).contains("[workspace]");
             Some(ancestors.find(is_workspace).unwrap_or(package))
         }
         _ => None,

@@ -7,6 +7,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use results::run_dir::open_regular_file;
+use results::untrusted::UntrustedDir;
 
 use super::upload::is_clutter;
 
@@ -113,9 +114,10 @@ impl Stager {
     pub(super) fn finish(self) -> io::Result<()> {
         let links = self.links.iter();
         let created: Vec<_> = links.filter(|(at, to)| symlink(to, at).is_ok()).collect();
+        let root = UntrustedDir::open(&self.root)?;
         let is_inside = |link: &Path| {
-            link.canonicalize()
-                .is_ok_and(|to| to.starts_with(&self.root))
+            link.strip_prefix(&self.root)
+                .is_ok_and(|name| root.metadata(name).is_ok())
         };
         let outside: Vec<_> = created.iter().filter(|(at, _)| !is_inside(at)).collect();
         outside.iter().try_for_each(|(at, _)| fs::remove_file(at))

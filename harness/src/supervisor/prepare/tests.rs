@@ -127,8 +127,10 @@ fn java_file_in_latin_1_has_its_package_and_class_name() {
         file
     };
     let packaged = write("hw1/edu/Node.java", &format!("package edu;\n{JAVA}"));
-    let (_, entry) = related_files::project_of(&packaged, language::Language::Java);
-    assert_eq!(entry, Path::new("edu/Node.java"));
+    assert!(related_files::refers_to_parent_dirs(
+        &packaged,
+        Language::Java
+    ));
 
     write("in/rene.java", JAVA);
     let workspace = stage(&temp.path().join("in")).unwrap();

@@ -6,23 +6,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use glob::Pattern;
 use results::run_dir::{PROGRAMS_DIR, read_json, remove_tree, write_json};
 use serde::{Deserialize, Serialize};
 
 use super::cache::CacheEntry;
 use super::candidates::Candidates;
+use super::download::{Builder, Dependencies, shell_program};
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
 use super::language::Language;
+use super::pattern::PathPattern;
 use super::project::{Project, is_part_of_maelstrom, java_public_class, read_source};
 use super::project_file::ProjectFile;
 use super::recipe::{OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, hash_uploads};
 use super::{entry_point, is_archive};
-use crate::supervisor::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, go_caches};
-use crate::supervisor::{GoCacheAccess, Program, StopReason, has_placeholder, run_to_completion};
+use crate::supervisor::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline};
+use crate::supervisor::{Grant, Program, StopReason, has_placeholder, join_entry};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
 const DEFAULT_BUILD_LIMIT_S: u32 = 600;
@@ -30,25 +31,16 @@ const DEFAULT_BUILD_LIMIT_S: u32 = 600;
 const MAX_NESTED_FOLDERS: usize = 8;
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
-/// Variables that let package managers verify TLS certificates behind a proxy.
-const CERTIFICATE_VARS: [&str; 4] = [
-    "NODE_EXTRA_CA_CERTS",
-    "PIP_CERT",
-    "SSL_CERT_DIR",
-    "SSL_CERT_FILE",
-];
+
 /// The file that marks a cached workspace as complete. It holds the path of the project, and is
 /// rewritten on each use.
 const ROOT_FILE: &str = "root.json";
-/// The file that marks a workspace in which a build may have run the submission's code. That code
-/// could make a later `go build` corrupt the caches that all submissions share.
-const TAINTED_FILE: &str = ".tainted";
 
 /// Options for finding and building a program.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
 pub struct BuildOptions {
     /// A glob for the program inside each submission, such as '{item}/*.py' [default: detect it]
-    #[arg(long = "program", value_name = "PATTERN", value_parser = |text: &str| Pattern::new(text).map(|_| text.to_owned()))]
+    #[arg(long = "program", value_name = "PATTERN", value_parser = |text: &str| PathPattern::new(text).map(|_| text.to_owned()))]
     pub pattern: Option<String>,
 
     /// Shell command that builds each submission. It runs in a copy of the submission.
@@ -86,7 +78,7 @@ impl BuildOptions {
     pub(super) fn with_entry(&self, entry: &Path) -> Self {
         let mut options = self.clone();
         if self.is_automatic() {
-            options.pattern = Some(Pattern::escape(&super::decode_name(entry.as_os_str())));
+            options.pattern = Some(globset::escape(&super::decode_name(entry.as_os_str())));
         }
         options
     }
@@ -100,6 +92,7 @@ pub struct Workspace {
     pub root: PathBuf,
     /// The project's own settings.
     pub file: ProjectFile,
+    builder: Builder,
     /// The lock of a workspace in the cache.
     cache_entry: Option<CacheEntry>,
 }
@@ -172,11 +165,13 @@ impl Workspace {
                 ),
             }
         })?;
-        Self::open(dir, root)
+        Self::open(dir, root, uploads)
     }
 
-    fn open(dir: PathBuf, root: PathBuf) -> Result<Self, PrepareError> {
+    fn open(dir: PathBuf, root: PathBuf, uploads: &[Upload]) -> Result<Self, PrepareError> {
+        let is_offline = uploads.iter().any(|upload| builds_offline(upload.path()));
         Ok(Self {
+            builder: Builder::new(&root, &dir, is_offline),
             file: ProjectFile::load(&root)?,
             dir,
             root,
@@ -198,7 +193,11 @@ impl Workspace {
             CacheEntry::lock(&(hash_uploads(uploads), &options.build)).map_err(write_error)?;
         let marker = entry.dir.join(ROOT_FILE);
         let mut workspace = if let Ok(root) = read_json(&marker) {
-            Self::open(entry.dir.canonicalize().map_err(write_error)?, root)?
+            Self::open(
+                entry.dir.canonicalize().map_err(write_error)?,
+                root,
+                uploads,
+            )?
         } else {
             entry.clear().map_err(write_error)?;
             let workspace = Self::stage(uploads, &entry.dir, &[])?;
@@ -299,7 +298,15 @@ impl Workspace {
         let Some(command) = self.custom_build(options) else {
             return Ok(());
         };
-        self.run_build(self.shell(command), options).await
+        let mut shell = self.shell(command, Vec::new());
+        // Only the user's own command can name further files to read.
+        shell.grants = options
+            .build
+            .as_deref()
+            .map(Grant::from_user_word)
+            .unwrap_or_default();
+        self.run_build(shell, Some(&Dependencies::Declared), options)
+            .await
     }
 
     /// Compiles a program of this workspace, unless that is unnecessary or already done.
@@ -316,13 +323,9 @@ impl Workspace {
         // The marker is outside the project, where no build can write.
         let marker = output_dir(&self.dir, &recipe.entry);
         if let Some(step) = recipe.build.as_ref().filter(|_| !marker.exists()) {
-            let mut shell = self.shell(&format!(
-                "mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}",
-                step.script
-            ));
-            shell
-                .args
-                .extend(step.files.iter().map(|file| file.display().to_string()));
+            let script = format!("mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}", step.script);
+            let files = step.files.iter().map(|file| file.display().to_string());
+            let mut shell = self.shell(&script, files.collect());
             let dirs = [
                 ("OUT", output_dir(&self.root, &recipe.entry)),
                 ("SCRATCH", self.root.join(SCRATCH_DIR)),
@@ -336,47 +339,42 @@ impl Workspace {
             shell
                 .env
                 .extend(env.map(|(name, value)| (name.to_owned(), value)));
-            if step.tools == ["go"] && !self.dir.join(TAINTED_FILE).exists() {
-                shell.go_cache = GoCacheAccess::Fills;
-            } else if step.tools == ["go"]
-                && let Some((_, modules)) = go_caches().find(|it| it.0 == "GOMODCACHE")
-            {
-                // The shared downloads can still serve as a read-only module proxy.
-                let downloads = modules.join("cache/download");
-                shell
-                    .env
-                    .push(("MODULES".to_owned(), downloads.display().to_string()));
-                shell.readable_dirs.push(downloads);
-            }
-            self.run_build(shell, options).await?;
+            self.run_build(shell, step.dependencies.as_ref(), options)
+                .await?;
             fs::create_dir_all(marker).map_err(write_error)?;
         }
-        recipe.clone().into_program()
+        // A plan records the source, because a replay would take any other words for the user's.
+        let source = Program::new(join_entry(&self.root, &recipe.entry), &[]);
+        Ok(Program {
+            source: Some(Box::new(source)),
+            ..recipe.clone().into_program()?
+        })
     }
 
-    fn shell(&self, script: &str) -> Program {
-        let certificates = CERTIFICATE_VARS
-            .iter()
-            .filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?)));
+    fn shell(&self, script: &str, args: Vec<String>) -> Program {
         Program {
             dir: Some(self.root.clone()),
             folder: Some(self.dir.join(PROGRAMS_DIR)),
-            env: certificates.collect(),
-            ..Program::new("sh", &["-c", script, "sh"].map(String::from))
+            ..shell_program(script, args)
         }
     }
 
-    async fn run_build(&self, shell: Program, options: &BuildOptions) -> Result<(), PrepareError> {
-        if shell.go_cache == GoCacheAccess::Own {
-            fs::write(self.dir.join(TAINTED_FILE), "").map_err(write_error)?;
-        }
+    async fn run_build(
+        &self,
+        shell: Program,
+        dependencies: Option<&Dependencies>,
+        options: &BuildOptions,
+    ) -> Result<(), PrepareError> {
         let logs = ["build.stderr.log", "build.stdout.log"].map(|name| self.dir.join(name));
         // The errors of an earlier program must not be blamed on this one.
         logs.iter()
             .try_for_each(|log| fs::write(log, ""))
             .map_err(write_error)?;
         let limit = Duration::from_secs(options.build_limit.into());
-        let Err(error) = run_to_completion(&shell, "build", &self.dir, limit).await else {
+        let build = self
+            .builder
+            .run(shell, dependencies, "build", &self.dir, limit);
+        let Err(error) = build.await else {
             return Ok(());
         };
         let logs = logs.map(|log| fs::read(log).unwrap_or_default());

@@ -7,7 +7,7 @@ use vtime::PathAliases;
 
 use super::env_vars::{restored_environment, runtime_dirs};
 use super::files::{installation_root, is_shared, submission_root};
-use crate::supervisor::Program;
+use crate::supervisor::{Grant, Program};
 
 /// Returns the names for the directory that contains the nodes' own, and for the directories of
 /// `programs`, whose paths are absolute.
@@ -22,7 +22,7 @@ pub(crate) fn path_aliases<'a>(
         .filter(|it| !is_shared(it));
     let is_in_cwd = |path: &Path| cwd.as_ref().is_some_and(|it| path.starts_with(it));
     let mut aliases = PathAliases::new(&canonical(nodes_dir));
-    let mut paths = Vec::from_iter(programs.flat_map(named_paths).map(Path::to_owned));
+    let mut paths = Vec::from_iter(programs.flat_map(named_paths));
     // `python3 -m` finds its program through a variable.
     paths.extend(runtime_dirs().filter(|it| is_in_cwd(it)));
     let mut seen = BTreeSet::new();
@@ -52,19 +52,19 @@ pub(crate) fn path_aliases<'a>(
 }
 
 /// Returns the absolute paths of a program. A script comes before its interpreter.
-fn named_paths(program: &Program) -> impl Iterator<Item = &Path> {
-    let args = program
-        .args
-        .iter()
-        .flat_map(|it| it.split([':', '=']))
-        .map(Path::new);
-    let all = program
-        .readable_dirs
-        .iter()
-        .map(PathBuf::as_path)
-        .chain(args)
-        .chain([&*program.bin]);
-    all.filter(|it| it.is_absolute())
+fn named_paths(program: &Program) -> Vec<PathBuf> {
+    let mut paths = Vec::new();
+    for grant in &program.grants {
+        if let Grant::Read(dir) = grant {
+            paths.push(dir.clone());
+        }
+    }
+    for arg in program.all_args() {
+        paths.extend(arg.split([':', '=']).map(PathBuf::from));
+    }
+    paths.push(program.bin.clone());
+    paths.retain(|path| path.is_absolute());
+    paths
 }
 
 /// Returns whether a path belongs to the system or to the installation of a runtime.

@@ -10,7 +10,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, OnceLock};
 
-use crate::supervisor::{GoCacheAccess, Program};
+use crate::supervisor::Program;
 
 /// Variables that name the directories of runtimes and packages, which programs may read.
 const LOCATION_VARS: &str = "ASDF_DATA_DIR ASDF_DIR BUNDLE_PATH CLASSPATH DOTNET_ROOT GEM_HOME GEM_PATH \
@@ -171,24 +171,6 @@ pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
     dirs.filter(|dir| dir.is_absolute())
 }
 
-/// Returns `(environment variable, directory)` for Go's build cache and module cache. Creates the
-/// directories, and omits any that cannot be created.
-pub(crate) fn go_caches() -> impl Iterator<Item = (&'static str, PathBuf)> {
-    let modules = env::var_os("GOMODCACHE")
-        .map(PathBuf::from)
-        .or_else(|| Some(env::home_dir()?.join("go/pkg/mod")));
-    let cache_dir = |name| Some(super::cache_dir()?.join(name));
-    let all = [
-        ("GOCACHE", cache_dir("go-build")),
-        (
-            "GOMODCACHE",
-            modules.filter(|dir| dir.exists()).or(cache_dir("go-mod")),
-        ),
-    ];
-    let known = all.into_iter().filter_map(|(name, dir)| Some((name, dir?)));
-    known.filter(|(_, dir)| std::fs::create_dir_all(dir).is_ok())
-}
-
 /// Returns the complete environment of a program, with `HOME` and `TMPDIR` set to `home`.
 pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
     let is_traced = home == Path::new(STABLE_CWD_PATH);
@@ -201,9 +183,7 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
     vars.extend(FIXED_VARS.map(|(name, value)| (name.to_owned(), value.into())));
     vars.extend(["HOME", "TMPDIR"].map(|name| (name.to_owned(), home.into())));
     vars.extend(super::grading::marker_variable());
-    if program.go_cache != GoCacheAccess::Own {
-        vars.extend(go_caches().map(|(name, dir)| (name.to_owned(), dir.into())));
-    }
+
     if !is_traced
         && super::active_layers()
             .is_some_and(|layers| !layers.namespaces && layers.landlock_abi > 0)

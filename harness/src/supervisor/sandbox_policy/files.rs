@@ -1,17 +1,17 @@
 //! Selects the files that a sandboxed program can read: the system, runtimes with their packages,
 //! and its own folder.
 
-use std::collections::BTreeSet;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::{env, fs, io};
 
+use results::untrusted::UntrustedDir;
 use sandbox::{Access, View};
 
 use super::Settings;
-use super::env_vars::{go_caches, runtime_dirs};
-use crate::supervisor::{GoCacheAccess, Program, find_in_path, shebang_interpreters};
+use super::env_vars::runtime_dirs;
+use crate::supervisor::{Grant, Program, find_in_path, shebang_interpreters};
 
 /// Executables in `PATH` that are often symlinks into an installation elsewhere.
 const RUNTIMES: [&str; 7] = [
@@ -45,6 +45,9 @@ static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
         add_interpreter(&mut view, &runtime);
     }
     view.set_access(Access::Read, runtime_dirs().filter(|dir| !is_shared(dir)));
+    // A virtual environment links to its interpreter, but the links of a project grant nothing.
+    let uv_interpreters = env::home_dir().map(|home| home.join(".local/share/uv/python"));
+    view.set_access(Access::Read, uv_interpreters);
     view.set_access(Access::Read, env::current_exe());
     view
 });
@@ -65,10 +68,7 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
         .chain(nodes_dir.parent());
     view.set_access(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
     add_program(&mut view, program);
-    view.set_access(Access::Read, &program.readable_dirs);
-    if program.go_cache == GoCacheAccess::Fills {
-        view.set_access(Access::Write, go_caches().map(|(_, dir)| dir));
-    }
+
     view.set_access(
         Access::Read,
         program.dir.as_ref().map(|_| "/etc/resolv.conf"),
@@ -93,47 +93,60 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
     view
 }
 
-/// Exposes the paths on a program's command line. File names, symlinks and shebang lines in a
-/// submission are untrusted, so they expose only the submission itself.
+/// Exposes the folder and the grants of a program.
 fn add_program(view: &mut View, program: &Program) {
+    let grants = program.all_grants();
+    let mut own_dirs = Vec::new();
     if let Some(folder) = &program.folder {
         add_folder(view, folder);
+        own_dirs.push(folder);
     }
-    for arg in crate::supervisor::program_argv(program) {
-        let folder = program
-            .folder
-            .as_deref()
-            .filter(|it| Path::new(&arg).starts_with(it));
-        // The outer directory sorts first.
-        if let Some(submission) = submission_root(arg.as_ref())
-            .into_iter()
-            .chain(folder)
-            .min()
-        {
-            add_folder(view, submission);
-            if is_shared(submission) {
-                add_folder(view, arg.as_ref());
+    for grant in &grants {
+        match grant {
+            Grant::Read(dir) => {
+                view.set_access(Access::Read, [dir]);
+                add_node_packages(view, dir);
+                own_dirs.push(dir);
             }
-            continue;
-        }
-        // A Java class path can contain several paths and wildcards.
-        let parts = arg.split([':', '=']).chain([&*arg]);
-        let paths: BTreeSet<&Path> = parts
-            .map(|part| Path::new(part.trim_end_matches('*')))
-            .collect();
-        for path in paths.into_iter().filter(|path| path.is_absolute()) {
-            add_folder(view, path);
-            if let Some(real) = path.canonicalize().ok().filter(|real| real != path) {
-                add_folder(view, &real);
-            }
-            for interpreter in shebang_interpreters(path)
-                .into_iter()
-                .chain([path.to_owned()])
-            {
-                add_interpreter(view, &interpreter);
-            }
+            Grant::Write(dir) => view.set_access(Access::Write, [dir]),
+            Grant::Named(_) => {}
         }
     }
+
+    // Inside a project, the project decides where a path leads. Such a path grants nothing more.
+    own_dirs.retain(|dir| !is_shared(dir));
+    for grant in &grants {
+        let Grant::Named(path) = grant else { continue };
+        if let Some(dir) = own_dirs.iter().find(|dir| path.starts_with(dir)) {
+            add_folder(view, submission_root(dir).unwrap_or(dir));
+        } else if let Some(root) = submission_root(path) {
+            add_folder(view, root);
+        } else {
+            add_named_path(view, path);
+        }
+    }
+}
+
+/// Exposes a path that the user named, with the files next to it.
+fn add_named_path(view: &mut View, path: &Path) {
+    add_folder(view, path);
+    if let Some(real) = path.canonicalize().ok().filter(|real| real != path) {
+        add_folder(view, &real);
+    }
+    add_interpreter(view, path);
+
+    // A tool from pipx needs its own virtual environment. Any other `#!` line may be a student's.
+    if is_in_search_path(path) {
+        for interpreter in shebang_interpreters(path) {
+            add_interpreter(view, &interpreter);
+        }
+    }
+}
+
+/// Returns whether the directory of `file` is in `PATH`.
+fn is_in_search_path(file: &Path) -> bool {
+    let search_path = super::env_var("PATH").unwrap_or_default();
+    env::split_paths(&search_path).any(|dir| file.parent() == Some(&dir))
 }
 
 /// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
@@ -169,6 +182,11 @@ fn add_folder(view: &mut View, path: &Path) {
                 .filter(|path| should_hide(path)),
         );
     }
+    add_node_packages(view, folder);
+}
+
+/// Exposes the packages that Node.js finds from `folder`.
+fn add_node_packages(view: &mut View, folder: &Path) {
     let packages = folder
         .ancestors()
         .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
@@ -182,7 +200,7 @@ fn should_hide(path: &Path) -> bool {
 }
 
 /// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
-/// one. The path may be untrusted, so nothing is exposed unless it looks like a known runtime.
+/// one. Nothing is exposed unless it looks like a known runtime.
 fn add_interpreter(view: &mut View, interpreter: &Path) {
     let Ok(real) = interpreter.canonicalize() else {
         return;
@@ -235,13 +253,19 @@ pub(crate) fn is_shared(dir: &Path) -> bool {
         .any(|shared| shared.starts_with(&dir))
 }
 
-/// Returns whether `path` is inside `dir` after resolving symlinks. Returns `true` if `path` does
-/// not exist.
+/// Returns whether `path` stays beneath `dir` while its symbolic links are resolved. That includes
+/// a path that does not exist.
 pub(crate) fn is_within(path: &Path, dir: &Path) -> bool {
-    let both = path
-        .canonicalize()
-        .and_then(|path| Ok((path, dir.canonicalize()?)));
-    both.map_or_else(|_| !path.exists(), |(path, dir)| path.starts_with(dir))
+    let Ok(relative) = path.strip_prefix(dir) else {
+        return false;
+    };
+    match UntrustedDir::open(dir).and_then(|dir| dir.metadata(relative)) {
+        Ok(_) => true,
+        Err(error) => matches!(
+            error.kind(),
+            io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
+        ),
+    }
 }
 
 /// Returns the directory for Splitbrain's private per-user state, which is hidden from programs.

@@ -28,8 +28,8 @@ use shadow_memory::has_shadow_memory;
 
 pub(crate) use aliases::{is_installed, path_aliases};
 pub(crate) use env_vars::{
-    RecordedVariables, STABLE_CWD_PATH, env_var, go_caches, program_environment,
-    recorded_environment, restore_environment, restored_environment,
+    RecordedVariables, STABLE_CWD_PATH, env_var, program_environment, recorded_environment,
+    restore_environment, restored_environment,
 };
 pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
@@ -56,6 +56,13 @@ pub(crate) struct SandboxFlags {
     /// Pass this environment variable to the programs under test. Can be repeated.
     #[arg(long, value_name = "NAME", value_parser = env_vars::parse_var_name)]
     env: Vec<String>,
+
+    /// Let the builds of submissions use the network.
+    ///
+    /// Go, Cargo, npm and pip projects do not need this, because Splitbrain downloads their
+    /// dependencies before the build.
+    #[arg(long)]
+    build_network: bool,
 
     /// Memory limit for each sandboxed process, in MiB [default: 8192]
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(16..))]
@@ -93,6 +100,16 @@ fn active_layers() -> Option<Layers> {
 /// Returns the variable names given by `--env`.
 fn env_flag_names() -> &'static [String] {
     SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
+}
+
+/// Returns whether the project at `source` is built without a network. That applies to `grade`, and
+/// to any later command on the copy of a submission.
+pub(crate) fn builds_offline(source: &Path) -> bool {
+    let is_allowed = SETTINGS
+        .get()
+        .is_none_or(|settings| settings.flags.build_network);
+    let is_graded = is_grading_submissions() || submission_root(source).is_some();
+    is_graded && !is_allowed && active_layers().is_some()
 }
 
 /// Returns the maximum size of one node's files.
@@ -161,7 +178,9 @@ pub(crate) fn format_flags() -> String {
         .memory_limit
         .map(|mib| format!(" --memory-limit {mib}"));
     let disk = flags.disk_limit.map(|mib| format!(" --disk-limit {mib}"));
+    let network = flags.build_network.then(|| " --build-network".to_owned());
     read.chain(env)
+        .chain(network)
         .chain(memory)
         .chain(disk)
         .chain(off)
@@ -308,7 +327,7 @@ impl SandboxFactory {
     /// disabled and the program is not unprivileged.
     ///
     /// Builds and cluster programs can also write to their source directory. In real time, they
-    /// can use the network of the host.
+    /// can use the network of the host, unless they are offline.
     ///
     /// # Errors
     ///
@@ -334,7 +353,7 @@ impl SandboxFactory {
         let policy = Policy {
             view,
             working_dir: directory,
-            has_network: dir.is_some() && !self.is_traced,
+            has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
             is_traced: self.is_traced,
             is_unprivileged,
             max_memory_bytes: if self.has_shadow_memory {

@@ -19,7 +19,7 @@ use std::{env, io};
 use clap::Args;
 use workloads::Variant;
 
-use crate::supervisor::Program;
+use crate::supervisor::{Program, program_argv};
 use node::Behavior;
 pub use process::run;
 
@@ -43,8 +43,7 @@ pub struct WrapperConfig {
 impl WrapperConfig {
     /// Returns the command that runs `program` as this variant.
     pub(super) fn wrap(&self, program: &Program) -> io::Result<Program> {
-        let bin = program.to_absolute(&env::current_dir()?).bin;
-        // With `=`, no value is mistaken for the name of a file.
+        let program = program.to_absolute(&env::current_dir()?);
         let mut args = vec![
             "variant".to_owned(),
             format!("--name={}", self.variant.as_str()),
@@ -52,12 +51,16 @@ impl WrapperConfig {
         ];
         args.extend(self.requests.iter().map(|kind| format!("--request={kind}")));
         args.extend(self.players.iter().map(|name| format!("--player={name}")));
-        args.extend(["--".to_owned(), bin.to_string_lossy().into_owned()]);
-        args.extend(program.args.iter().cloned());
+        args.push("--".to_owned());
+        args.extend(program_argv(&Program {
+            args: Vec::new(),
+            ..program.clone()
+        }));
         Ok(Program {
             bin: env::current_exe()?,
-            args,
-            ..program.clone()
+            derived_args: args.into(),
+            grants: program.all_grants(),
+            ..program
         })
     }
 

@@ -1,0 +1,10 @@
+# Builds the binary $NAME of the package in the current directory, and copies it to $OUT/node.
+export CARGO_HOME="${CARGO_HOME:-$SCRATCH/cargo}" CARGO_TARGET_DIR="$SCRATCH/target"
+
+# Packages that are copies of each other would share their output unless their sources look new.
+test "$(cat "$SCRATCH/package" 2>&-)" = "$PWD" || find . -name .built -prune -o -name '*.rs' -exec touch {} +
+mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
+
+cargo build --quiet --release --bin="$NAME" --config profile.release.debug=true \
+    --config 'profile.release.package."*".debug=false' &&
+    cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node"

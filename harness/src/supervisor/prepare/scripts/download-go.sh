@@ -1,0 +1,20 @@
+# Downloads and compiles the imports of ./main.go into the shared caches, with the build flags in the
+# arguments. Creates ./complete if it has found all of them.
+export GOWORK=off
+
+# Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
+go list -m >/dev/null 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
+
+go list -mod=mod -e -deps "$@" -f '
+    {{- if .Error}}missing {{.Error}}
+    {{- else if or .DepsErrors (eq .Name "main")}}
+    {{- else if .Standard}}standard {{.ImportPath}}
+    {{- else if or .CgoFiles .SwigFiles .SwigCXXFiles}}native {{.ImportPath}}
+    {{- else}}module {{.ImportPath}}
+    {{- end}}' . >packages || exit
+
+# A C compiler must not process a stranger's code while it can write to the shared caches.
+grep -q '^native ' packages && kinds=standard || kinds='standard|module'
+go build -mod=mod -buildvcs=false "$@" errors $(sed -nE "s/^($kinds) ([A-Za-z0-9][^ ]*)\$/\\2/p" packages)
+
+! grep '^missing ' packages >&2 && touch complete

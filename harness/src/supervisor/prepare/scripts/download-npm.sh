@@ -1,0 +1,16 @@
+# Downloads the dependencies of the packages whose directories are the arguments into ./cache.
+export npm_config_cache="$PWD/cache"
+
+# npm runs the `prepare` script of a Git or directory dependency even if scripts are ignored, so it
+# gets neither Git nor a shell. Unlike flags, variables also reach the npm processes that it starts.
+export npm_config_ignore_scripts=true npm_config_git=/bin/false npm_config_script_shell=/bin/false
+export npm_config_bin_links=false
+
+# Each package starts from the bare manifests, because an installed one could contain an `.npmrc`.
+status=0
+for dir; do
+    mkdir copy && cp -R project copy || exit
+    (cd "copy/$dir" && npm install --no-audit --no-fund --loglevel=error) || status=1
+    rm -rf copy
+done
+exit $status
