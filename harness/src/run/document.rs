@@ -125,7 +125,7 @@ fn base_verdict(
         schema: VerdictDocument::SCHEMA.to_owned(),
         verdict: match is_complete {
             // A failure of the host may have caused the violations.
-            _ if matches!(cause, Some(StopReason::HostFailure(_))) => Verdict::Unknown,
+            _ if cause.is_some_and(StopReason::excuses_violations) => Verdict::Unknown,
             true => verdict,
             false => verdict.max(Verdict::Unknown),
         },
@@ -136,7 +136,8 @@ fn base_verdict(
         limit: cause
             .filter(|c| !c.is_interrupt())
             .map(StopReason::to_string),
-        machine_failed: error.is_some() || cause.is_some_and(StopReason::depends_on_machine),
+        machine_failed: error.is_some() || matches!(cause, Some(StopReason::HostFailure(_))),
+        machine_suspected: cause.is_some_and(StopReason::suspects_machine),
         error,
         run_dir: directory.path().to_string_lossy().into_owned(),
         checks,
@@ -160,7 +161,7 @@ fn summary(
 ) -> String {
     let check_summary = VerdictDocument::summarize(checks);
     match (cause, error) {
-        (Some(cause @ StopReason::HostFailure(_)), _) => {
+        (Some(cause), _) if cause.excuses_violations() => {
             format!("the program could not be tested: {cause}")
         }
         _ if verdict == Verdict::Invalid => check_summary,

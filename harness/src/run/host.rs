@@ -13,6 +13,7 @@ use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::engine::EngineOutcome;
 use crate::plan::Plan;
+use crate::supervisor::StopReason;
 
 /// The machine that the programs of a run see.
 pub(super) enum Host {
@@ -85,6 +86,23 @@ impl Host {
                 real_time::run(spec, *proxy, sink, &mut stop).await
             }
         }
+    }
+
+    /// Returns the fault of the machine that may have made the finished run fail, if there is one.
+    pub(super) fn find_fault(
+        &self,
+        spec: &RunSpec<'_>,
+        nodes: &[NodeReport],
+    ) -> Option<StopReason> {
+        let full_disk = StopReason::detect_full_disk(self.work_dir(0).unwrap_or(spec.nodes_dir));
+        // The tracer knows why a process has ended, and reports the faults of the host by itself.
+        if full_disk.is_some() || matches!(self, Self::Virtual(..)) {
+            return full_disk;
+        }
+        let mut nodes = spec.plan.layout.ids.iter().zip(nodes);
+        nodes.find_map(|(id, node)| {
+            StopReason::from_untraced_exit(id, node.exit?, &node.stderr_tail)
+        })
     }
 
     /// Returns the determinism level of the finished run.

@@ -48,7 +48,7 @@ use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
 use crate::engine::{Milestones, Setup};
 use crate::plan::{Plan, PlanError};
-use crate::supervisor::{NodeLimits, Program, StopReason, program_argv};
+use crate::supervisor::{NodeLimits, Program, program_argv};
 
 pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;
@@ -242,7 +242,7 @@ pub(crate) async fn run_with_probes(
     let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
     let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
-        cause = StopReason::detect_full_disk(host.work_dir(0).unwrap_or(&nodes_dir));
+        cause = host.find_fault(&spec, &nodes);
     }
     let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {

@@ -2,13 +2,15 @@
 
 use std::io;
 
-use nix::libc::{E2BIG, EACCES, EISDIR, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR};
+use nix::libc::{
+    E2BIG, EACCES, EIO, EISDIR, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR, ETXTBSY,
+};
 pub use workloads::event::StartError;
 
 use super::program::Program;
 
 /// The `execve` errors that are caused by the program's file or arguments, and not by the host.
-const PROGRAM_ERRNOS: [i32; 8] = [
+const PROGRAM_ERRNOS: &[i32] = &[
     E2BIG,
     EACCES,
     EISDIR,
@@ -17,6 +19,11 @@ const PROGRAM_ERRNOS: [i32; 8] = [
     ENOENT,
     ENOEXEC,
     ENOTDIR,
+    ETXTBSY,
+    // The executable names a truncated or malformed file as its dynamic linker.
+    EIO,
+    #[cfg(target_os = "linux")]
+    nix::libc::ELIBBAD,
 ];
 
 impl Program {

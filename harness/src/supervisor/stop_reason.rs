@@ -19,6 +19,8 @@ pub enum StopReason {
     WallLimit(String),
     /// The harness or the host failed, so the run does not show whether the program is correct.
     HostFailure(String),
+    /// A process failed in a way that either the host or the program itself can cause.
+    HostOrProgram(String),
 }
 
 /// A file system with less free space than this counts as full.
@@ -51,6 +53,32 @@ impl StopReason {
         )))
     }
 
+    /// Returns a `HostOrProgram` reason if a process that was not traced has ended as it would on a
+    /// machine that is out of memory or processes.
+    #[must_use]
+    pub fn from_untraced_exit(name: &str, status: ExitStatus, stderr: &[String]) -> Option<Self> {
+        const FORK_ERRORS: [&str; 5] = [
+            "Cannot fork",
+            "Resource temporarily unavailable",
+            "can't start new thread",
+            "failed to create new OS thread",
+            "unable to create native thread",
+        ];
+        if is_kill(status) {
+            return Some(Self::HostOrProgram(format!(
+                "{name} was killed by SIGKILL, possibly for lack of memory"
+            )));
+        }
+        let error = FORK_ERRORS
+            .iter()
+            .find(|error| stderr.iter().any(|line| line.contains(*error)))?;
+        status.is_failure().then(|| {
+            Self::HostOrProgram(format!(
+                "{name} reported \"{error}\", so the machine may be out of processes"
+            ))
+        })
+    }
+
     /// Returns a `HostFailure` reason if the host, and not the program, caused this start error.
     #[must_use]
     pub fn from_start_error(error: &StartError) -> Option<Self> {
@@ -77,10 +105,16 @@ impl StopReason {
         matches!(self, Self::Interrupt(_))
     }
 
-    /// Returns true if the state of the machine may be the cause, so that a retry could succeed.
+    /// Returns true if the machine may be the cause, but the program could bring it about too.
     #[must_use]
-    pub fn depends_on_machine(&self) -> bool {
-        matches!(self, Self::WallLimit(_) | Self::HostFailure(_))
+    pub fn suspects_machine(&self) -> bool {
+        matches!(self, Self::WallLimit(_) | Self::HostOrProgram(_))
+    }
+
+    /// Returns true if the machine may have caused the violations that the run has found.
+    #[must_use]
+    pub fn excuses_violations(&self) -> bool {
+        matches!(self, Self::HostFailure(_) | Self::HostOrProgram(_))
     }
 }
 
@@ -97,7 +131,10 @@ impl fmt::Display for StopReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Interrupt(text) => text,
-            Self::Limit(text) | Self::WallLimit(text) | Self::HostFailure(text) => text,
+            Self::Limit(text)
+            | Self::WallLimit(text)
+            | Self::HostFailure(text)
+            | Self::HostOrProgram(text) => text,
         })
     }
 }

@@ -197,7 +197,7 @@ fn python_project_gets_its_packages_or_is_not_graded() {
         "cd wheel && python3 -m zipfile -c ../class/0/answer-1-py3-none-any.whl *",
         "",
     );
-    let excused = "main.py machine-failed";
+    let excused = "main.py machine-or-program";
     assert_eq!(
         grade_class(&env, ""),
         ["main.py", excused, excused, excused]
@@ -230,7 +230,8 @@ fn c_project_uses_its_own_build() {
         ];
         write_repository(&env, &format!("class/{number}"), &files);
     }
-    let expected = ["", "", " machine-failed", " build-failed"].map(|it| format!("src/echo.c{it}"));
+    let expected =
+        ["", "", " machine-or-program", " build-failed"].map(|it| format!("src/echo.c{it}"));
     assert_eq!(grade_class(&env, ""), expected);
     env.write("class/3/lib/script.h", &(header + "#define FLAG 0"));
     assert_eq!(

@@ -222,6 +222,9 @@ pub struct RunRecord {
     /// Whether the verdict is unknown only because the run exercised too little.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub untested: bool,
+    /// Whether the verdict may be unknown because of the machine. A resume repeats such a run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machine_failed: bool,
     /// The ID of the anomaly, or the name of the check, that kept the run from passing.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,

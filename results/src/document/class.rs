@@ -99,6 +99,14 @@ impl ClassDocument {
         if scores.len() < all {
             text += &format!(" Not graded: {}.", all - scores.len());
         }
+        let is_partial = |submission: &&Submission| {
+            let mut items = submission.grade.items.iter().flat_map(ItemResult::leaves);
+            submission.grade.score().is_some() && items.any(|item| item.verdict == Verdict::Unknown)
+        };
+        let partial = self.submissions.iter().filter(is_partial).count();
+        if partial > 0 {
+            text += &format!(" Partly graded: {partial}.");
+        }
         text
     }
 
@@ -163,10 +171,11 @@ impl Submission {
     #[must_use]
     pub fn first_failure(&self) -> String {
         let mut leaves = self.grade.items.iter().flat_map(ItemResult::leaves);
-        if self.grade.score().is_none()
-            && let Some(item) = leaves.find(|item| item.verdict == Verdict::Unknown)
-        {
-            return format!("not graded: {}", item.note);
+        if let Some(item) = leaves.find(|item| item.verdict == Verdict::Unknown) {
+            return match self.grade.score() {
+                Some(_) => format!("{} not graded: {}", item.id, item.note),
+                None => format!("not graded: {}", item.note),
+            };
         }
         if let Some(start) = &self.grade.start {
             return start.summary.clone();

@@ -49,6 +49,7 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         interrupted: false,
         limit: None,
         machine_failed: false,
+        machine_suspected: false,
         error: None,
         run_dir: "runs/g-counter/20261121T031745-0x2a".to_owned(),
     }

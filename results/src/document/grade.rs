@@ -8,6 +8,11 @@ use super::VerdictDocument;
 
 /// The `cause` of an item that could not be decided because of the machine. A retry may succeed.
 pub const MACHINE_FAILED: &str = "machine-failed";
+/// The `cause` of an item for which either the machine or the program is to blame, as with a missing
+/// library or the wall-clock limit. A retry may succeed.
+pub const MACHINE_OR_PROGRAM: &str = "machine-or-program";
+/// The `cause` of an item for which the submission has no program.
+pub const NOT_ATTEMPTED: &str = "not-attempted";
 
 /// The result of running a suite, as printed by `grade --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -77,24 +82,26 @@ impl GradeDocument {
         leaves.any(|item| item.cause == MACHINE_FAILED)
     }
 
-    /// Returns the points, or `None` if the program was not graded: its verdict is unknown, or the
-    /// machine or a program that was not found may have cost it points.
+    /// Returns whether the state of the machine may have kept any item from being decided.
+    #[must_use]
+    pub fn is_worth_retrying(&self) -> bool {
+        self.items.iter().any(ItemResult::is_worth_retrying)
+    }
+
+    /// Returns the points, or `None` if the program was not graded: the machine is known to have
+    /// failed, or none of the attempted items was decided.
+    ///
+    /// Any other undecided item only earns no points. A program can cause that on purpose, so it
+    /// must not affect the remaining items.
     #[must_use]
     pub fn score(&self) -> Option<u32> {
-        let is_unprepared = |it: &ItemResult| {
-            it.verdict == Verdict::Unknown
-                && it.runs.is_empty()
-                && it.kind.is_empty()
-                && !it.cause.is_empty()
-        };
-        let is_graded = self.verdict != Verdict::Unknown
-            && !self.has_machine_failure()
-            && !self
-                .items
+        let leaves = self.items.iter().flat_map(ItemResult::leaves);
+        let attempted = Vec::from_iter(leaves.filter(|item| item.cause != NOT_ATTEMPTED));
+        let is_decided = attempted.is_empty()
+            || attempted
                 .iter()
-                .flat_map(ItemResult::leaves)
-                .any(is_unprepared);
-        is_graded.then_some(self.points)
+                .any(|item| item.verdict != Verdict::Unknown);
+        (is_decided && !self.has_machine_failure()).then_some(self.points)
     }
 
     /// Returns whether any item must not be shown to students.
@@ -203,6 +210,15 @@ impl ItemResult {
             runs: Vec::new(),
             visibility: None,
         }
+    }
+
+    /// Returns whether the state of the machine may have kept this item from being decided.
+    #[must_use]
+    pub fn is_worth_retrying(&self) -> bool {
+        let causes = [MACHINE_FAILED, MACHINE_OR_PROGRAM];
+        self.leaves()
+            .iter()
+            .any(|item| causes.contains(&item.cause.as_str()))
     }
 
     /// Returns the leaf items of a nested suite, or just this item if it has no children.
@@ -327,6 +343,22 @@ mod tests {
             GradeDocument::new("s", "", &[], vec![failed.clone(), undecided]).score()
         };
         assert_eq!([score(""), score(MACHINE_FAILED)], [Some(0), None]);
+    }
+
+    #[test]
+    fn undecided_item_does_not_withhold_the_others() {
+        let item = |verdict, cause: &str| ItemResult {
+            cause: cause.to_owned(),
+            ..ItemResult::new("a", "", verdict, 5)
+        };
+        let score_next_to = |other| {
+            let undecided = item(Verdict::Unknown, MACHINE_OR_PROGRAM);
+            GradeDocument::new("s", "", &[], vec![undecided, other]).score()
+        };
+        assert_eq!(score_next_to(item(Verdict::Valid, "")), Some(5));
+        assert_eq!(score_next_to(item(Verdict::Invalid, "")), Some(0));
+        assert_eq!(score_next_to(item(Verdict::Invalid, NOT_ATTEMPTED)), None);
+        assert_eq!(score_next_to(item(Verdict::Unknown, "")), None);
     }
 
     #[test]

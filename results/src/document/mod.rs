@@ -23,7 +23,9 @@ pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks,
     StderrExcerpt, ThreadStack, TrafficSummary,
 };
-pub use grade::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch};
+pub use grade::{
+    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NOT_ATTEMPTED,
+};
 pub use multi_run::MultiRunDocument;
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::{Stats, TrafficCounts};

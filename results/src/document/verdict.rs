@@ -64,10 +64,13 @@ pub struct VerdictDocument {
     /// The limit that stopped the run early, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
-    /// Whether the machine may have kept the run from finishing, for example because it was
-    /// overloaded or its disk was full.
+    /// Whether the machine kept the run from finishing, for example because its disk was full.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub machine_failed: bool,
+    /// Whether the run ended in a way that either the machine or the program can cause, such as at
+    /// the wall-clock limit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machine_suspected: bool,
     /// An error in the harness itself, if one occurred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
@@ -137,6 +140,12 @@ impl VerdictDocument {
     #[must_use]
     pub fn is_complete(&self) -> bool {
         !self.interrupted && self.limit.is_none()
+    }
+
+    /// Returns whether the state of the machine may have kept this run from being decided.
+    #[must_use]
+    pub fn is_worth_retrying(&self) -> bool {
+        self.verdict == Verdict::Unknown && (self.machine_failed || self.machine_suspected)
     }
 
     /// Returns whether the run would have passed if it had given every check something to examine.

@@ -61,6 +61,7 @@ pub(crate) fn run(
     let path = result_dir(path, &format!("campaign-{}", manifest.name), campaign.seed)?;
     let (dir, lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
     let mut records = directory::load_existing_records(dir, manifest)?;
+    records.runs.retain(|_, run| !run.machine_failed);
     if !records.runs.is_empty() {
         let completed = pluralize(records.runs.len(), "run");
         (executor.reporter).info(&format!(

@@ -74,6 +74,9 @@ impl Task for RunTask {
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, FatalError> {
         let dir = dir.join(&self.record.id);
         let mut run = self.run_or_reuse(&dir, executor)?;
+        if run.machine_failed {
+            run = self.run_or_reuse(&dir, executor)?;
+        }
         let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
         let mut flaky = false;
         if is_unexpected {
@@ -102,6 +105,7 @@ impl Task for RunTask {
             verdict: run.verdict,
             flaky,
             untested: run.is_untested(),
+            machine_failed: run.is_worth_retrying(),
             cause: run.cause().to_owned(),
             summary: if is_valid {
                 String::new()
@@ -133,6 +137,7 @@ impl RunTask {
     ) -> Result<VerdictDocument, FatalError> {
         if let Ok(earlier) = read_json::<VerdictDocument>(&dir.join(VERDICT_FILE))
             && !earlier.interrupted
+            && !earlier.is_worth_retrying()
             && earlier.error.is_none()
         {
             return Ok(earlier);

@@ -105,7 +105,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not run yet"),
             };
             match read_saved_grade(&self.dir, &submission) {
-                Some(saved) if saved.inputs_hash == inputs_hash && !saved.has_machine_failure() => {
+                Some(saved) if saved.inputs_hash == inputs_hash && !saved.is_worth_retrying() => {
                     submission.grade = saved;
                 }
                 _ => {
@@ -218,7 +218,7 @@ impl<S: SuiteSource> Batch for SubmissionBatch<'_, '_, S> {
             let _ = save_grade_reports(&dir, &grade);
             grade
         });
-        if grade.has_machine_failure() && !self.is_retrying {
+        if grade.is_worth_retrying() && !self.is_retrying {
             self.retries.push_back(index);
             return Ok(());
         }

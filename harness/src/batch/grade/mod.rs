@@ -18,6 +18,7 @@ mod start;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use checker::Verdict;
@@ -33,7 +34,7 @@ use workloads::suite::{Item, ItemKind, RunItem, Suite};
 
 use crate::driver::cancellation::Cancellation;
 use crate::run::transcript::{Termination, run_transcript};
-use crate::run::{ClockMode, RunLocation, RunRequest, calibrate, run};
+use crate::run::{ClockMode, RunError, RunLocation, RunRequest, calibrate, run};
 use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
 pub(crate) use finder::Finder;
@@ -266,6 +267,9 @@ impl<'a> Grader<'a> {
         };
         let result = run_transcript(case, &program, &dir, request.clock, self.stop).await;
         match result.as_ref().map(|run| &run.termination) {
+            Ok(Termination::Cancelled(cause)) if cause.suspects_machine() => {
+                points::suspected_machine_failure(item, cause.to_string())
+            }
             Ok(Termination::Cancelled(cause)) if !matches!(cause, StopReason::Limit(_)) => {
                 self.interrupted = cause.is_interrupt();
                 points::machine_failure(item, cause.to_string())
@@ -328,7 +332,7 @@ impl<'a> Grader<'a> {
                 calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
             let timing = match timing {
                 Ok(timing) => timing.unwrap_or_default(),
-                Err(error) => return points::machine_failure(item, error.to_string()),
+                Err(error) => return points::suspected_machine_failure(item, error.to_string()),
             };
             self.observer.on_calibration(timing);
             self.timing = Some(timing);
@@ -355,6 +359,12 @@ impl<'a> Grader<'a> {
             self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
             let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
             self.stop.limits.has_looped = false;
+            // A submission can put a link or a file in the way of the scenario's own files.
+            if let Err(error @ RunError::Copy { source, .. }) = &result
+                && source.kind() != ErrorKind::StorageFull
+            {
+                return points::suspected_machine_failure(item, error.to_string());
+            }
             let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
             self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
             runs.push(result.map_err(|error| error.to_string()));

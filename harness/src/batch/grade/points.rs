@@ -3,7 +3,9 @@
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
-use results::document::{GradeDocument, ItemResult, MACHINE_FAILED, Mismatch, NodeReport};
+use results::document::{
+    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NodeReport,
+};
 use results::quote::escape_and_truncate_end;
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
@@ -86,9 +88,6 @@ fn first_difference(result: &TranscriptResult) -> String {
 
 /// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
 fn failure_cause(run: &VerdictDocument) -> String {
-    if run.machine_failed && run.verdict == Verdict::Unknown {
-        return MACHINE_FAILED.to_owned();
-    }
     let Some(check) = VerdictDocument::primary_failure(&run.checks) else {
         return String::new();
     };
@@ -143,6 +142,15 @@ pub(super) fn score_runs(
     let has_machine_failure = *verdict == Verdict::Unknown
         && (runs.iter()).any(|run| !run.as_ref().is_ok_and(|run| !run.machine_failed));
     let run = run.filter(|_| expect != Verdict::Invalid);
+    let is_machine_suspected =
+        *verdict == Verdict::Unknown && runs.iter().flatten().any(|run| run.machine_suspected);
+    let cause = if has_machine_failure {
+        MACHINE_FAILED.to_owned()
+    } else if is_machine_suspected {
+        MACHINE_OR_PROGRAM.to_owned()
+    } else {
+        run.map_or(String::new(), failure_cause)
+    };
     let credit = |run: &Result<_, _>| run.as_ref().map_or(0, |run| partial_credit(item, run));
     let base = base_result(item, *verdict);
     ItemResult {
@@ -150,10 +158,7 @@ pub(super) fn score_runs(
             Verdict::Valid => runs.iter().map(credit).min().unwrap_or(0),
             _ => base.points,
         },
-        cause: match has_machine_failure {
-            true => MACHINE_FAILED.to_owned(),
-            false => run.map_or(String::new(), failure_cause),
-        },
+        cause,
         note,
         runs: runs.into_iter().filter_map(Result::ok).collect(),
         ..base
@@ -281,7 +286,7 @@ pub(super) fn excuse_missing_library(
         escape_and_truncate_end(line, 200)
     );
     (result.verdict == Verdict::Invalid && !item.is_sub_suite())
-        .then(|| machine_failure(item, note))
+        .then(|| suspected_machine_failure(item, note))
 }
 
 /// Returns an `unknown` result for an item that could not be run or checked.
@@ -296,6 +301,14 @@ pub(super) fn unknown_result(item: &Item, note: String) -> ItemResult {
 pub(super) fn machine_failure(item: &Item, note: String) -> ItemResult {
     ItemResult {
         cause: MACHINE_FAILED.to_owned(),
+        ..unknown_result(item, note)
+    }
+}
+
+/// Returns an `unknown` result for an item that either the machine or the program has spoiled.
+pub(super) fn suspected_machine_failure(item: &Item, note: String) -> ItemResult {
+    ItemResult {
+        cause: MACHINE_OR_PROGRAM.to_owned(),
         ..unknown_result(item, note)
     }
 }

@@ -77,6 +77,12 @@ impl Prober {
         let counts = &run.stats.by_f;
         Ok(match run.verdict {
             _ if run.machine_failed => return Err(failed(run.summary)),
+            _ if run.is_worth_retrying() => {
+                return Err(PrepareError::new(
+                    PrepareErrorKind::MachineOrProgram,
+                    run.summary,
+                ));
+            }
             _ if !is_ready => ProbeResult::NotStarted,
             _ if counts.is_empty() || counts.values().any(|it| it.ok == 0) => ProbeResult::Started,
             Verdict::Valid => ProbeResult::Passed,

@@ -40,6 +40,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         interrupted: false,
         limit: None,
         machine_failed: false,
+        machine_suspected: false,
         error: None,
         run_dir: String::new(),
     }

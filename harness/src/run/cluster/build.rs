@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use results::quote::escape_and_truncate_end;
 use results::run_dir::PROGRAMS_DIR;
 use vtime::{Impact, Settings, World};
 use workloads::event::{OutputTail, Symptom};
@@ -20,7 +21,9 @@ use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::process;
 use crate::run::ClockMode;
 use crate::run::environment::VIRTUAL_CLOCK;
-use crate::supervisor::prepare::{Builder, CacheEntry, Dependencies, Upload, hash_uploads};
+use crate::supervisor::prepare::{
+    Builder, CacheEntry, Dependencies, Upload, find_excuse, hash_uploads,
+};
 use crate::supervisor::sandbox_policy::{builds_offline, path_aliases};
 use crate::supervisor::{
     CommandError, CommandFailure, Program, StopReason, copy_tree, program_argv,
@@ -311,6 +314,7 @@ impl BuildError {
     /// Classifies the failure of `command`, which either builds a program or prepares a directory.
     fn new(command: String, is_preparation: bool, error: CommandError) -> Self {
         let stopped = |text| Self::Stopped(StopReason::Limit(text));
+        let excuse = find_excuse(&error, &error.output.join("\n"));
         match error.failure {
             CommandFailure::Host(cause) => Self::Stopped(cause),
             CommandFailure::Limit(limit) => stopped(limit.describe_for(&format!("`{command}`"))),
@@ -318,6 +322,11 @@ impl BuildError {
                 "`{command}` was stopped because it made no progress for {} s",
                 period.as_secs()
             )),
+            CommandFailure::Failed(_) if let Some(excuse) = excuse.filter(|_| !is_preparation) => {
+                Self::Stopped(StopReason::HostOrProgram(escape_and_truncate_end(
+                    &excuse, 400,
+                )))
+            }
             CommandFailure::Failed(failure) => Self::Failed(Box::new(Symptom::BuildFailed {
                 is_preparation,
                 command,

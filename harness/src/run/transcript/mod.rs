@@ -115,7 +115,7 @@ pub async fn run_transcript(
     let mut result = case.check(&output.lines);
     let report = worst_self_report(outcome.report.checks);
     if cause.is_none() && result.verdict == Verdict::Invalid {
-        cause = StopReason::detect_full_disk(host.work_dir(0).unwrap_or(dir));
+        cause = host.find_fault(&spec, &nodes);
     }
     // The files only help with debugging, so the result stands without them.
     let _ = host.close();

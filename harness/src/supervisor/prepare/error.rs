@@ -1,7 +1,7 @@
 //! The errors that keep a program from being run.
 
 use checker::Verdict;
-use results::document::MACHINE_FAILED;
+use results::document::{MACHINE_FAILED, MACHINE_OR_PROGRAM, NOT_ATTEMPTED};
 use results::quote::escape_and_truncate_middle;
 
 /// Maximum length of a message, which may quote file names and compiler output.
@@ -34,7 +34,9 @@ pub enum PrepareErrorKind {
     BuildFailed,
     /// The build reached its CPU time limit or disk limit, or stalled.
     BuildLimit,
-    /// A tool is missing, a download failed, or the machine ran out of a resource.
+    /// The project needs a tool, a library or a download that seems to be unavailable.
+    MachineOrProgram,
+    /// The machine ran out of a resource.
     MachineFailed,
 }
 
@@ -62,10 +64,11 @@ impl PrepareErrorKind {
         match self {
             Self::Unreadable => "unreadable",
             Self::NoProgram => "no-program",
-            Self::NotAttempted => "not-attempted",
+            Self::NotAttempted => NOT_ATTEMPTED,
             Self::AmbiguousProgram => "ambiguous-program",
             Self::BuildFailed => "build-failed",
             Self::BuildLimit => "build-limit",
+            Self::MachineOrProgram => MACHINE_OR_PROGRAM,
             Self::MachineFailed => MACHINE_FAILED,
         }
     }

@@ -145,7 +145,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
 
 /// Decides whose fault a failed build is, and describes it.
 pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32) -> PrepareError {
-    use PrepareErrorKind::{BuildFailed, BuildLimit, MachineFailed};
+    use PrepareErrorKind::{BuildFailed, BuildLimit, MachineOrProgram};
     let lines = output.lines().filter(|line| !line.trim().is_empty());
     let lines = lines.filter(|line| {
         !line.starts_with('#')
@@ -168,7 +168,7 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
             BuildLimit,
             format!("the build made no progress for {limit_s} s (--build-limit)"),
         ),
-        (CommandFailure::Failed(_), Some(excuse)) => (MachineFailed, excuse),
+        (CommandFailure::Failed(_), Some(excuse)) => (MachineOrProgram, excuse),
         (CommandFailure::Failed(failure), None) => {
             let reason = failure.to_string();
             let line = first_error.or(lines.clone().next()).unwrap_or(&reason);

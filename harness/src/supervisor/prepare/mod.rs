@@ -44,6 +44,7 @@ pub(crate) use cache::CacheEntry;
 pub use candidates::Candidates;
 pub(crate) use download::{Builder, Dependencies};
 pub use error::{PrepareError, PrepareErrorKind};
+pub(crate) use failure::find_excuse;
 pub use failure::find_missing_library;
 pub(crate) use pattern::PathPattern;
 pub use project_file::{PROJECT_FILE, ProjectFile};

@@ -147,7 +147,7 @@ impl Recipe {
         match all.find(|tool| find_in_path(tool, Path::new("/")).is_none()) {
             None => Ok(()),
             Some(tool) => Err(PrepareError::new(
-                PrepareErrorKind::MachineFailed,
+                PrepareErrorKind::MachineOrProgram,
                 format!(
                     "{} needs `{}`, which is not installed on this machine",
                     self.entry.display(),
@@ -162,7 +162,7 @@ impl Recipe {
         self.check_tools()?;
         match self.program.validate() {
             Err(error @ StartError::MissingInterpreter { .. }) => Err(PrepareError::new(
-                PrepareErrorKind::MachineFailed,
+                PrepareErrorKind::MachineOrProgram,
                 error.to_string(),
             )),
             _ => Ok(self.program),

@@ -13,7 +13,7 @@ use crate::document::{GradeDocument, ItemResult};
 #[must_use]
 pub fn grade_to_gradescope(grade: &GradeDocument) -> String {
     let is_unknown = |item: &ItemResult| item.verdict == Verdict::Unknown;
-    if grade.has_machine_failure() || grade.items.iter().all(is_unknown) {
+    if grade.score().is_none() {
         let visible = grade.without_hidden_items();
         let reason = visible.items.iter().find(|item| is_unknown(item));
         let reason = reason.map_or("the autograder could not finish", |item| &item.note);
