@@ -9,7 +9,7 @@ use super::process_tree::{ProcessTree, sweep_until_gone};
 use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
 use super::task::task_output;
-use super::{ResourceLimit, SharedState, assertions, child, exceeds_disk_limit, lock};
+use super::{ResourceLimit, SharedState, assertions, child, exceeded_disk_limit, lock};
 use crate::supervisor::os::MARKER_ENV_VAR;
 use crate::supervisor::sandbox_policy::{disk_limit_bytes, program_environment};
 use nix::sys::signal::Signal;
@@ -146,8 +146,8 @@ impl Incarnation {
             }
             let pids = self.pids(&table);
             let mut dirs = dir.into_iter().chain([&*home]);
-            if dirs.any(|dir| exceeds_disk_limit(dir, &pids, max_bytes)) {
-                return ResourceLimit::Disk(max_bytes);
+            if let Some(limit) = dirs.find_map(|dir| exceeded_disk_limit(dir, &pids, max_bytes)) {
+                return limit;
             }
             if let Some(limit) = shared.sandboxes[node].exceeded_memory_limit(&pids) {
                 return limit;

@@ -49,7 +49,7 @@ pub(crate) use build::{
 pub(crate) use diagnose::stack_dump::parse_stack_dump;
 pub use diagnose::stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use diagnose::test_output::{describe_failed_test, find_empty_test_run};
-pub(crate) use disk::{discard_large_dir, exceeds_disk_limit};
+pub(crate) use disk::{discard_large_dir, exceeded_disk_limit};
 pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};
 pub use grant::{DerivedArgs, Grant};
 pub(crate) use incarnation::BUILD_DISK_FACTOR;

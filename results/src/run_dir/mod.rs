@@ -22,6 +22,7 @@ mod node_log;
 mod remove;
 mod tail;
 mod traffic;
+mod trim;
 mod usage;
 
 use std::path::{Path, PathBuf};
@@ -44,7 +45,8 @@ pub use node_log::OutputLine;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
 pub use tail::read_tail;
-pub use usage::{disk_usage, exceeds_size, tree_entries, trim_to_size};
+pub use trim::trim_to_size;
+pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 
 use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
 

@@ -132,6 +132,8 @@ pub enum ResourceLimit {
     Disk(u64),
     /// The resident memory of one process, in bytes.
     Memory(u64),
+    /// A directory whose size cannot be measured.
+    UnreadableDirectory,
 }
 
 impl ResourceLimit {
@@ -140,7 +142,9 @@ impl ResourceLimit {
     pub fn describe_for(self, subject: &str) -> String {
         match self {
             Self::Cpu(_) => format!("{subject} {self}"),
-            Self::Disk(_) | Self::Memory(_) => format!("{subject} ended with {self}"),
+            Self::Disk(_) | Self::Memory(_) | Self::UnreadableDirectory => {
+                format!("{subject} ended with {self}")
+            }
         }
     }
 }
@@ -159,6 +163,10 @@ impl fmt::Display for ResourceLimit {
                 f,
                 "more than {} MiB of memory (--memory-limit)",
                 bytes >> 20
+            ),
+            Self::UnreadableDirectory => f.write_str(
+                "a folder that cannot be listed, so --disk-limit cannot be checked. It is nested \
+                 too deeply, or its mode lacks u+rx (modes are octal: write 0o755, not 755)",
             ),
             Self::Disk(bytes) => write!(f, "more than {} MiB of files (--disk-limit)", bytes >> 20),
         }

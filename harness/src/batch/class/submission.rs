@@ -171,10 +171,10 @@ impl<S: SuiteSource> GradeTask<S> {
             }
         };
         document.bin = vec![self.entry.name.clone()];
-        trim_to_size(dir, None, fair_share(dir));
+        trim_to_size(dir, &[], fair_share(dir));
         // Best effort: the score does not depend on the saved reports.
         let _ = save_grade_reports(dir, &document);
-        trim_to_size(dir, None, MAX_KEPT_BYTES);
+        trim_to_size(dir, &[], MAX_KEPT_BYTES);
         Ok(document)
     }
 
@@ -226,7 +226,7 @@ struct ResultTrimmer<'a>(&'a Path);
 impl GradeObserver for ResultTrimmer<'_> {
     fn on_item_finish(&mut self, _: &ItemResult) {
         let max_bytes = fair_share(self.0).min(MAX_RESULT_BYTES);
-        trim_to_size(self.0, Some(&self.0.join(PROGRAMS_DIR)), max_bytes);
+        trim_to_size(self.0, &[PROGRAMS_DIR], max_bytes);
     }
 }
 

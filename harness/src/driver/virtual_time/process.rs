@@ -14,7 +14,7 @@ use crate::supervisor::sandbox_policy::{
 };
 use crate::supervisor::{
     BUILD_DISK_FACTOR, CommandError, ExitStatus, NodeLimits, Program, ResourceLimit, StartError,
-    StderrLog, assertions, classify_end, exceeds_disk_limit,
+    StderrLog, assertions, classify_end, exceeded_disk_limit,
 };
 
 /// Starts the program of `factory` as `node`. It works in `node_dir` unless it has a `dir`.
@@ -72,9 +72,7 @@ pub(super) fn exceeded_limit(
         return Some(ResourceLimit::Cpu(max_time));
     }
     let pids = Vec::from_iter(world.pids(node).into_iter().map(Pid::from_raw));
-    exceeds_disk_limit(dir, &pids, max_bytes)
-        .then_some(ResourceLimit::Disk(max_bytes))
-        .or_else(|| factory.exceeded_memory_limit(&pids))
+    exceeded_disk_limit(dir, &pids, max_bytes).or_else(|| factory.exceeded_memory_limit(&pids))
 }
 
 pub(super) fn exit_status(exit: vtime::ExitStatus) -> ExitStatus {

@@ -77,7 +77,7 @@ impl WorkDirs {
 
     /// Deletes the largest files down to [`MAX_KEPT_BYTES`], and lists them in `run_dir`.
     pub(crate) fn trim(&self, run_dir: &Path) {
-        trim_to_size(&self.slot, None, MAX_KEPT_BYTES);
+        trim_to_size(&self.slot, &[], MAX_KEPT_BYTES);
         // The list is missing if nothing was deleted.
         let _ = fs::copy(self.slot.join(REMOVED_FILE), run_dir.join(REMOVED_FILE));
     }

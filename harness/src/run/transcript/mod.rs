@@ -118,6 +118,7 @@ pub async fn run_transcript(
         cause = host.find_fault(&spec, &nodes);
     }
     // The files only help with debugging, so the result stands without them.
+    host.trim_files(dir);
     let _ = host.close();
     let (termination, node) = classify_end(case, end, cause, &nodes);
     let stderr_tail = nodes[node].stderr_tail.clone();
