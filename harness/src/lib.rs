@@ -2,6 +2,7 @@
 //!
 //! Each module imports only from those listed before it.
 //!
+//! - `terminal`: escapes and prints everything that goes to stdout and stderr.
 //! - [`plan`]: the options, nodes and faults of a run, as data.
 //! - [`engine`]: a run as a deterministic state machine without I/O.
 //! - [`supervisor`]: real processes, their sandbox policy, and the diagnosis of crashes.
@@ -21,3 +22,4 @@ pub mod explore;
 pub mod plan;
 pub mod run;
 pub mod supervisor;
+mod terminal;

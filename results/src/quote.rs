@@ -50,8 +50,8 @@ pub fn escape_and_truncate_bytes(bytes: &[u8], max: usize) -> String {
     escape_and_truncate_middle(&format!("{head}{tail}"), max)
 }
 
-/// Escapes control and invisible characters, so that `text` cannot break a table or move the
-/// cursor. Tabs become spaces.
+/// Escapes control and invisible characters, so that `text` stays on one line and has a known
+/// width. Tabs become spaces.
 #[must_use]
 pub fn escape_control(text: &str) -> Cow<'_, str> {
     if !text.chars().any(is_invisible) {
@@ -101,7 +101,7 @@ pub(crate) fn is_message_log(line: &str) -> bool {
 }
 
 /// Returns whether `c` is a control character, or one that hides text or changes its direction.
-fn is_invisible(c: char) -> bool {
+pub(crate) fn is_invisible(c: char) -> bool {
     c.is_control()
         || matches!(
             c,

@@ -4,6 +4,8 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use crate::terminal::{self, Stream};
+
 /// The environment variable that holds the log filter.
 const LOG_ENV_VAR: &str = "SPLITBRAIN_LOG";
 
@@ -17,14 +19,14 @@ pub(super) fn init() {
     };
     let value = value.to_string_lossy();
     let Some(filter) = parse_filter(&value) else {
-        anstream::eprintln!(
+        terminal::eprintln(&format!(
             "splitbrain: warning: invalid {LOG_ENV_VAR} value {value:?}, so logging is off. \
              Expected a level such as `debug` or `trace`, or levels by module such as \
              `harness::engine=debug,vtime=trace`."
-        );
+        ));
         return;
     };
-    let format = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    let format = tracing_subscriber::fmt::layer().with_writer(|| Stream::Stderr);
     let subscriber = tracing_subscriber::registry().with(format).with(filter);
     // This fails only if a program that embeds the CLI has installed its own subscriber.
     let _ = subscriber.try_init();

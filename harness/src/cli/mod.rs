@@ -29,11 +29,13 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
 use crate::batch::error::{FatalError, catch_internal};
+use crate::terminal;
 use args::{Cli, Command};
 
 /// Parses the command line, runs the subcommand and returns its exit code.
 #[must_use]
 pub fn main() -> ExitCode {
+    std::panic::set_hook(Box::new(terminal::print_panic));
     // Exits with code 2 on a usage error, and with code 0 after printing help or the version.
     let matches = output::help::get_matches(Cli::command);
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
@@ -47,10 +49,7 @@ pub fn main() -> ExitCode {
     let exit = match catch_internal(|| run(&cli)) {
         Ok(exit) => exit,
         Err(FatalError { exit, message }) => {
-            anstream::eprintln!(
-                "splitbrain: {}",
-                results::render::escape_workflow_commands(&message)
-            );
+            terminal::eprintln(&format!("splitbrain: {message}"));
             exit
         }
     };

@@ -23,7 +23,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness",
-        "plan engine supervisor driver run explore batch dashboard cli",
+        "terminal plan engine supervisor driver run explore batch dashboard cli",
     ),
     (
         "nodes",

@@ -130,6 +130,32 @@ fn pure_modules_do_no_io() {
 }
 
 #[test]
+fn output_passes_through_the_terminal_module() {
+    // The last two run as nodes, whose stdout is a pipe to the harness.
+    const WRITERS: [&str; 3] = [
+        "harness/src/terminal.rs",
+        "harness/src/batch/mutation/wrapper/process.rs",
+        "harness/src/cli/commands/node.rs",
+    ];
+    let stream = regex::Regex::new(r"(io|anstream)::std(out|err)|print(ln)?!").unwrap();
+
+    let mut violations = Vec::new();
+    for source in rust_sources() {
+        let is_exempt = source.is_test() || WRITERS.contains(&source.path.as_str());
+        if is_exempt || !source.path.starts_with("harness/src") {
+            continue;
+        }
+        for line in source.without_tests().lines() {
+            let is_query = line.contains("is_terminal()") || line.contains("AutoStream::choice");
+            if stream.is_match(line) && !is_query {
+                violations.push(format!("{}: {line}", source.path));
+            }
+        }
+    }
+    assert_no_violations(&violations);
+}
+
+#[test]
 fn crates_have_only_allowed_dependencies() {
     let mut violations = Vec::new();
     let mut earlier = BTreeSet::new();

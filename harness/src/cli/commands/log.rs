@@ -9,7 +9,7 @@ use checker::formatting::format_truncated_list;
 use clap::Args;
 use protocol::Service;
 use results::Exit;
-use results::quote::{escape_and_truncate_end, escape_control};
+use results::quote::escape_and_truncate_end;
 use results::timeline::{Entry, Timeline, select_causes};
 use workloads::Event;
 
@@ -70,7 +70,7 @@ pub(super) fn find_name(name: &str, valid: &[String]) -> Result<usize, FatalErro
     let error = || {
         FatalError::usage(format!(
             "the run has no node `{name}`. It has {}.",
-            escape_control(&valid.join(", "))
+            valid.join(", ")
         ))
     };
     valid.iter().position(|it| it == name).ok_or_else(error)

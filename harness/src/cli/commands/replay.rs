@@ -8,7 +8,7 @@ use checker::formatting::pluralize;
 use clap::Args;
 use results::Exit;
 use results::document::TimeMode;
-use results::quote::{escape_and_truncate_end, escape_control};
+use results::quote::escape_and_truncate_end;
 use results::run_dir::{ENVIRONMENT_FILE, PLAN_FILE, REPORT_FILE, VERDICT_FILE};
 use results::store::is_bundle;
 
@@ -179,11 +179,7 @@ fn replay_plans(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> 
             replayer.out = replayer.out.map(|it| it.join(number.to_string()));
         }
         let (run, nearby) = replayer.replay_plan(plan)?;
-        let mut lines = vec![format!(
-            "{:7}  {}",
-            run.verdict.label(),
-            escape_control(&file.to_string_lossy())
-        )];
+        let mut lines = vec![format!("{:7}  {}", run.verdict.label(), file.display())];
         lines.extend(nearby.describe());
         lines.extend(
             (run.time_mode == TimeMode::Real).then(|| "It ran once, in real time.".to_owned()),

@@ -15,6 +15,7 @@ use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
 use crate::supervisor::sandbox_policy::restore_environment;
 use crate::supervisor::{Program, program_argv, split_entry};
+use crate::terminal::Stream;
 
 /// Arguments that replace the recorded program.
 #[derive(Debug, Args, Default)]
@@ -157,7 +158,7 @@ impl RerunProgram {
         );
         let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {lines}");
         if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-            anstream::eprint!("{warning}\nRun it? [y/N] ");
+            Stream::Stderr.print(&format!("{warning}\nRun it? [y/N] "))?;
             let answer = std::io::stdin().lines().next().transpose()?;
             if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
                 return Ok(true);

@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 use clap::builder::PossibleValue;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command};
+use results::render::escape_for_terminal;
 use serde::Deserialize;
 
 static HELP: LazyLock<HelpFile> =
@@ -58,11 +59,19 @@ pub(crate) fn get_matches(root: fn() -> Command) -> ArgMatches {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
                 Layout::Brief
             }
-            _ => error.exit(),
+            _ => escaped_usage_error(root(), error.kind()).exit(),
         };
         let help = build_command(root(), layout).try_get_matches().err();
         help.unwrap_or(error).exit()
     })
+}
+
+/// Repeats a usage error with escaped arguments. `clap` prints them by itself, and a wildcard may
+/// have expanded to the name of someone else's file.
+fn escaped_usage_error(root: Command, kind: ErrorKind) -> clap::Error {
+    let args = std::env::args_os().map(|arg| escape_for_terminal(&arg.to_string_lossy()));
+    let error = root.try_get_matches_from(args).err();
+    error.unwrap_or_else(|| clap::Error::new(kind))
 }
 
 /// Writes the man page of `root`, followed by a page for each subcommand.

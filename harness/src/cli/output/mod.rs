@@ -4,16 +4,17 @@
 pub(super) mod help;
 pub(super) mod progress;
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use results::Exit;
 use results::document::{CheckDocument, GradeDocument, VerdictDocument};
-use results::render::{self, Style, escape_workflow_commands};
+use results::render::{self, Style};
 use results::run_dir::write_atomically;
 
 use super::FatalError;
 use super::flags::format::Format;
+use crate::terminal::{self, Stream};
 
 /// The output settings of a command, derived from its flags and the terminal.
 #[derive(Debug, Clone, Copy)]
@@ -53,31 +54,23 @@ impl Output {
         }
     }
 
-    /// Prints a result to stdout. Escapes any text that a CI runner would interpret as a workflow
-    /// command.
+    /// Prints a result to stdout.
     pub(crate) fn print(&self, text: &str) -> Result<(), FatalError> {
-        Self::write_stdout(&escape_workflow_commands(text))
+        ignore_broken_pipe(Stream::Stdout.print(text))
     }
 
-    /// Prints workflow commands for a CI runner, unescaped. With JSON output they go to stderr, so
-    /// that stdout remains valid JSON.
+    /// Prints workflow commands for a CI runner. With JSON output they go to stderr, so that stdout
+    /// remains valid JSON.
     pub(crate) fn print_ci_commands(&self, text: &str, format: Format) -> Result<(), FatalError> {
         match format {
             Format::Human => Self::write_stdout(text),
-            Format::Json => Ok(io::stderr().write_all(text.as_bytes())?),
+            Format::Json => Ok(Stream::Stderr.print_ci_commands(text)?),
         }
     }
 
-    /// Writes to stdout, ignoring a broken pipe (as with `| head`).
+    /// Like [`Self::print`], but leaves text that looks like a workflow command unchanged.
     pub(crate) fn write_stdout(text: &str) -> Result<(), FatalError> {
-        let mut stdout = anstream::stdout().lock();
-        match stdout
-            .write_all(text.as_bytes())
-            .and_then(|()| stdout.flush())
-        {
-            Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-            other => other.map_err(FatalError::from),
-        }
+        ignore_broken_pipe(Stream::Stdout.print_ci_commands(text))
     }
 
     /// Renders the report for a run, in full if `--verbose` is set.
@@ -132,8 +125,16 @@ impl Output {
     /// Prints an informational line to stderr, unless `--quiet` is set.
     pub(crate) fn info(&self, text: &str) {
         if !self.quiet {
-            anstream::eprintln!("{}", escape_workflow_commands(text));
+            terminal::eprintln(text);
         }
+    }
+}
+
+/// Accepts that the reader has stopped reading, as with `| head`.
+fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), FatalError> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        other => Ok(other?),
     }
 }
 

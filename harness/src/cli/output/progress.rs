@@ -5,12 +5,13 @@ use std::time::Duration;
 use checker::Verdict;
 use checker::formatting::pluralize;
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
-use results::render::escape_workflow_commands;
+use results::render::escape_for_terminal;
 use workloads::Event;
 use workloads::event::{MessageEventKind, NodeEventKind};
 
 use super::Output;
 use crate::batch::executor::{ProgressLine, Reporter};
+use crate::terminal;
 
 /// The minimum interval between progress updates, measured on the run's clock.
 const REDRAW_INTERVAL_NS: u64 = 100_000_000;
@@ -58,7 +59,7 @@ impl Progress {
         };
         let style = ProgressStyle::with_template("{spinner} {elapsed} {wide_msg}");
         bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-        bar.set_message(format!("{label}: starting"));
+        set_message(&bar, &format!("{label}: starting"));
         bar.enable_steady_tick(Duration::from_millis(100));
         Self {
             bar,
@@ -84,8 +85,13 @@ impl Progress {
         for fault in &self.faults {
             text.push_str(&format!(" | {fault}"));
         }
-        self.bar.set_message(text);
+        set_message(&self.bar, &text);
     }
+}
+
+/// Sets the text of a bar. `indicatif` moves the cursor, so it writes to the terminal by itself.
+fn set_message(bar: &ProgressBar, text: &str) {
+    bar.set_message(escape_for_terminal(text));
 }
 
 impl ProgressLine for Progress {
@@ -136,19 +142,22 @@ impl ProgressLine for Progress {
             Some(limit) => (String::new(), estimate.min(limit.saturating_sub(elapsed))),
             None => (format!(" of {total}"), estimate),
         };
-        self.bar.set_message(format!(
-            "{done}{total_text} {}, {} did not pass, {} left",
-            self.label,
-            self.jobs.failed,
-            HumanDuration(remaining)
-        ));
+        set_message(
+            &self.bar,
+            &format!(
+                "{done}{total_text} {}, {} did not pass, {} left",
+                self.label,
+                self.jobs.failed,
+                HumanDuration(remaining)
+            ),
+        );
         if self.verbose {
             self.println(&format!("{name}: {}", verdict.label()));
         }
     }
 
     fn set_status(&self, status: &str) {
-        self.bar.set_message(format!("{}: {status}", self.label));
+        set_message(&self.bar, &format!("{}: {status}", self.label));
     }
 
     fn elapsed(&self) -> Duration {
@@ -156,8 +165,7 @@ impl ProgressLine for Progress {
     }
 
     fn println(&self, text: &str) {
-        self.bar
-            .suspend(|| anstream::eprintln!("{}", escape_workflow_commands(text)));
+        self.bar.suspend(|| terminal::eprintln(text));
     }
 }
 

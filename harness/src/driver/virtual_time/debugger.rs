@@ -15,6 +15,7 @@ use workloads::scenario::Role;
 use super::backend::VirtualBackend;
 use super::stacks::gdb_command;
 use crate::supervisor::os;
+use crate::terminal;
 
 /// Makes gdb load the extensions of an installed Go, and stop before a crash, which is no signal.
 const GO_SETUP: [&str; 3] = [
@@ -78,7 +79,7 @@ pub(crate) struct Session {
 }
 
 pub(super) fn say(text: &str) {
-    anstream::eprintln!("{}", escape_and_truncate_end(text, 300));
+    terminal::eprintln(&escape_and_truncate_end(text, 300));
 }
 
 impl Session {

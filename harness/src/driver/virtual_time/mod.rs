@@ -64,7 +64,7 @@ pub(crate) async fn run(
         .as_ref()
         .is_some_and(|it| matches!(it.0.tool, None | Some(debugger::Tool::Pdb)))
     {
-        world.enable_pdb()?;
+        world.enable_pdb(|text| crate::terminal::Stream::Stdout.print(text))?;
     }
     let nodes = VirtualBackend::new(spec, world, work_dirs, probes)?;
     // Startup takes no virtual time, and a host-specific limit on starts would break determinism.

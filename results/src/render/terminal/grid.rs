@@ -173,8 +173,7 @@ impl Grid {
                 .enumerate()
                 .filter(|(_, cell)| cell.tone != Tone::Plain)
             {
-                let codes = cell.tone.ansi_style();
-                let colour = Color::new(codes.render().to_string(), format!("{codes:#}"));
+                let colour = Color::new(cell.tone.start_code(), cell.tone.end_code());
                 table.modify(At::new(y, x), colour);
             }
         }

@@ -3,11 +3,13 @@
 use anstyle::{AnsiColor, Effects};
 use checker::Verdict;
 
+use super::escape::mark_as_own;
+
 /// The width and colour settings for terminal output. The caller is responsible for detecting the
 /// terminal's capabilities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Style {
-    /// Whether colours are used.
+    /// Whether colours are used. If so, the text must pass through `escape_for_terminal`.
     pub colour: bool,
     /// The terminal's width in columns.
     pub width: usize,
@@ -32,8 +34,7 @@ impl Style {
     /// Wraps `text` in the ANSI codes for `tone`, if colour is enabled.
     pub(super) fn paint(self, tone: Tone, text: &str) -> String {
         if self.colour && tone != Tone::Plain {
-            let style = tone.ansi_style();
-            format!("{style}{text}{style:#}")
+            format!("{}{text}{}", tone.start_code(), tone.end_code())
         } else {
             text.to_owned()
         }
@@ -68,8 +69,17 @@ impl Tone {
         }
     }
 
-    /// Returns the ANSI style for this tone.
-    pub(super) fn ansi_style(self) -> anstyle::Style {
+    /// Returns the code that switches to this tone.
+    pub(super) fn start_code(self) -> String {
+        mark_as_own(&self.ansi_style().render().to_string())
+    }
+
+    /// Returns the code that switches back to plain text.
+    pub(super) fn end_code(self) -> String {
+        mark_as_own(&self.ansi_style().render_reset().to_string())
+    }
+
+    fn ansi_style(self) -> anstyle::Style {
         let plain = anstyle::Style::new();
         match self {
             Self::Plain => plain,

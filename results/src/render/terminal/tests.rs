@@ -21,7 +21,10 @@ fn failed_run() {
 
 #[test]
 fn failed_run_in_colour() {
-    insta::assert_snapshot!(run_report(&fixtures::invalid_verdict(), COLOUR));
+    insta::assert_snapshot!(escape_for_terminal(&run_report(
+        &fixtures::invalid_verdict(),
+        COLOUR
+    )));
 }
 
 #[test]
@@ -46,7 +49,10 @@ fn suite_report() {
 
 #[test]
 fn suite_report_in_colour() {
-    insta::assert_snapshot!(grade_report(&fixtures::grade(), COLOUR));
+    insta::assert_snapshot!(escape_for_terminal(&grade_report(
+        &fixtures::grade(),
+        COLOUR
+    )));
 }
 
 /// Returns a document with adversarial program output: wide characters, escape sequences and very
@@ -123,7 +129,7 @@ fn colour_does_not_affect_layout() {
         fixtures::valid_verdict(),
         adversarial_run(),
     ] {
-        let colourful = run_report(&run, COLOUR);
+        let colourful = escape_for_terminal(&run_report(&run, COLOUR));
         assert!(colourful.contains("\u{1b}["));
         let stripped: String = crate::quote::strip_ansi(&colourful)
             .lines()

@@ -3,7 +3,7 @@
 //! That file calls `preadv` on a descriptor that cannot exist, and the offset selects a request.
 //! The program therefore needs no hole in its sandbox.
 
-use std::io::{self, Write};
+use std::io;
 use std::os::unix::ffi::OsStrExt;
 
 use crate::command::TimeNs;
@@ -25,22 +25,28 @@ const THAW: u64 = 2;
 const WRITE: u64 = 3;
 const READ: u64 = 4;
 
-#[derive(Default)]
 pub(super) struct Console {
     /// The node that must stop, and the argument of [`World::start_pdb`].
     request: Option<(usize, String)>,
     /// The thread that runs pdb's own code, and the local time at which it stays.
     frozen: Option<(ThreadId, TimeNs)>,
     prompt_count: u64,
+    print: fn(&str) -> io::Result<()>,
 }
 
 impl World {
-    /// Lets Python programs that start from now on use pdb, on this process's stdin and stdout.
+    /// Lets Python programs that start from now on use pdb. It reads lines from this process's
+    /// stdin. Its output goes to `print`, which must escape it.
     ///
     /// # Errors
     /// Fails if a temporary file cannot be written.
-    pub fn enable_pdb(&mut self) -> io::Result<()> {
-        self.debug.pdb = Some(Console::default());
+    pub fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) -> io::Result<()> {
+        self.debug.pdb = Some(Console {
+            request: None,
+            frozen: None,
+            prompt_count: 0,
+            print,
+        });
         let dir = self
             .stubs
             .ensure_directory()
@@ -52,7 +58,10 @@ impl World {
     /// message with this JSON `body`. With `null`, it stops at the next line of its own code.
     pub fn start_pdb(&mut self, body: &str) {
         let (id, node) = (self.debug.focus, self.node_index(self.debug.focus));
-        self.debug.pdb.get_or_insert_default().request = Some((node, body.to_owned()));
+        let Some(console) = &mut self.debug.pdb else {
+            return;
+        };
+        console.request = Some((node, body.to_owned()));
         // An interpreter that is not running yet fetches the request at startup.
         if self.thread_process(id).signal_actions.get(STOP_SIGNAL) != SignalAction::Default {
             self.signal_process(self.thread(id).process, STOP_SIGNAL);
@@ -122,12 +131,7 @@ pub(in crate::tracer) fn handle(world: &mut World, call: &Syscall) -> Option<i64
             let bytes = world
                 .aliases
                 .real_text(&call.memory.read_vec(address, length)?);
-            let text = String::from_utf8_lossy(&bytes)
-                .replace(|it: char| it.is_control() && !"\n\t".contains(it), "?");
-            world.debug.has_quit = io::stdout()
-                .write_all(text.as_bytes())
-                .and(io::stdout().flush())
-                .is_err();
+            world.debug.has_quit = (console.print)(&String::from_utf8_lossy(&bytes)).is_err();
         }
         READ if !world.debug.has_quit => {
             console.prompt_count += 1;
