@@ -25,7 +25,7 @@ const SIGNALS_TO_RESET: [Signal; 6] = [
 ///
 /// On Linux, the child is also killed when the spawning thread exits, so spawn it from a thread
 /// that lives as long as the run.
-pub(super) fn configure_pre_exec(command: &mut Command) {
+pub(crate) fn configure_pre_exec(command: &mut Command) {
     let harness = getpid();
     // SAFETY: `set_up_child` only makes async-signal-safe system calls (setsid, sigaction, prctl,
     // getppid). It takes no locks and does not allocate, even on errors.

@@ -46,6 +46,7 @@ pub(crate) mod tests;
 pub(crate) use build::{
     CommandError, CommandFailure, classify_end, copy_tree, copy_tree_with_links, run_to_completion,
 };
+pub(crate) use child::configure_pre_exec;
 pub(crate) use diagnose::stack_dump::parse_stack_dump;
 pub use diagnose::stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use diagnose::test_output::{describe_failed_test, find_empty_test_run};

@@ -241,6 +241,8 @@ pub(crate) fn debug(
         .await
     });
     let (_, mut session) = probes.debugger.expect("the run keeps its probes");
-    session.gdb.as_mut().map(|it| it.wait()).transpose()?;
+    if let Some(gdb) = session.gdb.take() {
+        gdb.wait()?;
+    }
     Ok((session, result?.0))
 }

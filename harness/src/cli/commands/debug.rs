@@ -107,7 +107,8 @@ pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError>
             render_stacks(stacks, usize::MAX, output.style())
         ))?;
     }
-    if !verdict.interrupted && (!session.is_over || session.gdb.is_some()) {
+    let has_used_gdb = matches!(session.started, Some(Ok(Tool::Gdb)));
+    if !verdict.interrupted && (!session.is_over || has_used_gdb) {
         output.print(&format!(
             "\nThe replay ended.\n{}",
             output.wrap(&format!("{}: {}", verdict.verdict.label(), verdict.summary))

@@ -1,7 +1,7 @@
 //! Stops a replay at a chosen point, and hands the cluster to one of the user's tools.
 
 use std::io;
-use std::process::{Child, Command};
+use std::process::Command;
 
 use checker::formatting::format_seconds;
 use results::document::NodeStacks;
@@ -13,13 +13,12 @@ use workloads::event::{Language, MessageEvent, MessageEventKind};
 use workloads::scenario::Role;
 
 use super::backend::VirtualBackend;
-use super::stacks::gdb_command;
+use super::gdb::InteractiveGdb;
 use crate::supervisor::os;
 use crate::terminal;
 
-/// Makes gdb load the extensions of an installed Go, and stop before a crash, which is no signal.
-const GO_SETUP: [&str; 3] = [
-    "-iex=add-auto-load-safe-path /usr",
+/// Makes gdb stop before the crash of a Go program, which is no signal.
+const GO_SETUP: [&str; 2] = [
     "-ex=break runtime.fatalpanic",
     "-ex=break runtime.fatalthrow",
 ];
@@ -67,7 +66,7 @@ pub(crate) struct Session {
     /// The tool, once the point has been reached, or the reason why it could not start.
     pub(crate) started: Option<io::Result<Tool>>,
     pub(crate) stacks: Vec<NodeStacks>,
-    pub(crate) gdb: Option<Child>,
+    pub(crate) gdb: Option<InteractiveGdb>,
     pub(crate) pdb_prompt_count: u64,
     /// Whether the run is no longer needed.
     pub(crate) is_over: bool,
@@ -216,7 +215,7 @@ impl Session {
                 );
             }
             (Tool::Gdb, Some(debuggee)) => {
-                let (mut command, socket) = gdb_command(&debuggee, "")?;
+                let (mut command, socket) = cluster.gdb_command(request.node, &debuggee, "")?;
                 if debuggee.runtime == Runtime::Go {
                     command.args(GO_SETUP);
                 }
@@ -224,8 +223,7 @@ impl Session {
                     "Debugging {id}. Try `break FILE:LINE`, then `continue`. Files: {}",
                     files.display()
                 ));
-                self.gdb = Some(os::spawn_in_foreground(&mut command)?);
-                drop(command);
+                self.gdb = Some(InteractiveGdb::spawn(command)?);
                 cluster.world.attach_gdb(socket);
             }
             (Tool::Pdb, Some(_)) if runtime == Some(Runtime::Python) => {

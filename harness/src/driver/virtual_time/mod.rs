@@ -7,6 +7,7 @@
 mod backend;
 pub(crate) mod capture;
 pub(crate) mod debugger;
+mod gdb;
 pub(crate) mod process;
 mod stacks;
 pub(crate) mod work_dirs;

@@ -1,55 +1,21 @@
 //! Takes the stack traces of a node, from its runtime or with gdb.
 
 use std::io::{self, Read, Seek};
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt;
-use std::path::Path;
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 use results::document::NodeStacks;
 use results::quote::escape_and_truncate_middle;
 use vtime::{Debuggee, Runtime};
 
 use super::backend::VirtualBackend;
+use super::gdb::kill_group;
+use crate::supervisor::parse_stack_dump;
 use crate::supervisor::sandbox_policy::is_installed;
-use crate::supervisor::{find_in_path, parse_stack_dump};
 
 /// The time for which gdb may be silent while it unwinds, and the limit on its CPU time.
 const UNWIND_TIMEOUT_S: u64 = 30;
 const MAX_OUTPUT_BYTES: u64 = 4 << 20;
-
-/// Returns a command that runs gdb, and the stub's end of its connection. The socket has no name,
-/// so nobody else can connect. `prefix` is shell code that runs first.
-pub(super) fn gdb_command(debuggee: &Debuggee, prefix: &str) -> io::Result<(Command, UnixStream)> {
-    let gdb = find_in_path("gdb".as_ref(), Path::new("/"))
-        .ok_or_else(|| io::Error::other("gdb is not installed"))?;
-    let ((ours, theirs), mut command) = (UnixStream::pair()?, Command::new("/bin/sh"));
-    let script = format!(r#"{prefix} SHELL=/bin/sh exec "$0" "$@" 3<&2 2>&1"#);
-    command
-        .args(["-c", &script])
-        .arg(gdb)
-        .arg("-q")
-        .arg(&debuggee.executable)
-        .stderr(OwnedFd::from(theirs));
-    for setting in [
-        "sysroot /",
-        "displaced-stepping off",
-        "can-use-hw-watchpoints 0",
-        "may-call-functions off",
-        "print thread-events off",
-        "confirm off",
-        "print symbol-loading off",
-    ] {
-        command.args(["-iex", &format!("set {setting}")]);
-    }
-    command.args(["-ex", "target remote | cat <&3 & cat >&3; kill $! 2>&-"]);
-    Ok((command, ours))
-}
 
 /// Returns the first anomaly that shows that a node was silent for too long.
 pub(crate) fn find_hang(checks: &[CheckResult]) -> Option<&Anomaly> {
@@ -119,11 +85,11 @@ impl VirtualBackend<'_> {
         })
     }
 
-    /// Runs gdb in a sandbox like the node's, because it parses the node's files and memory.
+    /// Returns the backtraces that gdb prints.
     fn unwind(&mut self, node: usize, debuggee: &Debuggee) -> io::Result<String> {
         let (mut command, socket) =
-            gdb_command(debuggee, &format!("ulimit -t {UNWIND_TIMEOUT_S};"))?;
-        command.args(["-nx", "-batch", "-iex", "set auto-load off"]);
+            self.gdb_command(node, debuggee, &format!("ulimit -t {UNWIND_TIMEOUT_S};"))?;
+        command.arg("-batch");
         for line in [
             "set print frame-arguments presence",
             "set filename-display absolute",
@@ -134,21 +100,12 @@ impl VirtualBackend<'_> {
             command.args(["-ex", line]);
         }
         let mut output = tempfile::tempfile()?;
-        command
-            .env_clear()
-            .env("PATH", "/usr/bin:/bin")
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .process_group(0);
-        let dir = self.work_dirs.directory(self.layout.processes[node].host);
-        if let Some(sandbox) = self.sandboxes[node].without_tracer().create(dir)? {
-            sandbox.wrap_command(&mut command);
-        }
+        command.stdout(output.try_clone()?);
         socket.set_read_timeout(Some(Duration::from_secs(UNWIND_TIMEOUT_S)))?;
         let mut child = { command }.spawn()?;
         self.world.attach_gdb(socket);
         // gdb has printed everything before it detaches, and may have exited.
-        let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
+        kill_group(&child);
         child.wait()?;
         output.rewind()?;
         io::read_to_string(output.take(MAX_OUTPUT_BYTES))

@@ -7,10 +7,10 @@
 
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
-use nix::sys::signal::{SigHandler, Signal};
+use nix::sys::signal::{SigHandler, Signal, killpg};
 use nix::unistd::Pid;
 
 cfg_if::cfg_if! {
@@ -113,6 +113,16 @@ pub(crate) fn catch_interrupts() {
     set_action(Signal::SIGINT, SigHandler::Handler(on_signal));
 }
 
+/// Passes Ctrl-C on to a process group that has no terminal.
+pub(crate) fn forward_interrupts(group: Pid) {
+    static GROUP: AtomicI32 = AtomicI32::new(0);
+    extern "C" fn on_signal(_: i32) {
+        let _ = killpg(Pid::from_raw(GROUP.load(Ordering::SeqCst)), Signal::SIGINT);
+    }
+    GROUP.store(group.as_raw(), Ordering::SeqCst);
+    set_action(Signal::SIGINT, SigHandler::Handler(on_signal));
+}
+
 /// Returns whether Ctrl-C was caught since the last call.
 pub(crate) fn take_interrupt() -> bool {
     IS_INTERRUPTED.swap(false, Ordering::Relaxed)
@@ -120,7 +130,7 @@ pub(crate) fn take_interrupt() -> bool {
 
 #[expect(unsafe_code, reason = "changing a signal action is unsafe")]
 fn set_action(which: Signal, action: SigHandler) {
-    // SAFETY: the only handler in this module is async-signal-safe, and the old one is not used.
+    // SAFETY: the handlers in this module are async-signal-safe, and the old one is not used.
     let _ = unsafe { nix::sys::signal::signal(which, action) };
 }
 

@@ -288,11 +288,14 @@ impl SandboxFactory {
         self
     }
 
-    /// Returns a factory with the same view of the files, for a process that is not traced.
-    pub(crate) fn without_tracer(&self) -> Self {
+    /// Returns a factory with the same view of the files, but with neither a tracer nor a network.
+    pub(crate) fn for_debugger(&self) -> Self {
         Self {
             is_traced: false,
-            program: self.program.clone(),
+            program: Program {
+                is_offline: true,
+                ..self.program.clone()
+            },
             view: self.view.clone(),
             ..*self
         }

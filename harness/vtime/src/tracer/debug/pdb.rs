@@ -133,6 +133,8 @@ pub(in crate::tracer) fn handle(world: &mut World, call: &Syscall) -> Option<i64
                 .real_text(&call.memory.read_vec(address, length)?);
             world.debug.has_quit = (console.print)(&String::from_utf8_lossy(&bytes)).is_err();
         }
+        // The input of the user belongs to gdb.
+        READ if world.debug.gdb.is_some() => {}
         READ if !world.debug.has_quit => {
             console.prompt_count += 1;
             io::stdin().read_line(&mut reply).ok()?;
