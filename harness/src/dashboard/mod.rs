@@ -5,6 +5,7 @@
 
 mod live_index;
 mod reports;
+mod token;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,20 +19,25 @@ use results::render::{Dashboard, DashboardQuery, Navigation, notice_page};
 use results::store::IndexError;
 
 use live_index::LiveIndex;
+pub(crate) use token::Token;
+
+/// The response to a request without the token.
+const REFUSAL: &str =
+    "The token is missing or wrong. Open the URL that `splitbrain serve` printed.\n";
 
 /// A status code, a complete page, and the navigation bar to add to it.
 type Page = (StatusCode, String, Navigation);
 
 /// Returns the routes of the dashboard for the store at the canonical path `root`.
-pub(crate) fn routes(root: PathBuf) -> Result<Router, IndexError> {
+pub(crate) fn routes(root: PathBuf, token: Token) -> Result<Router, IndexError> {
     Ok(Router::new()
         .route("/", get(handle_request))
         .route("/{*path}", get(handle_request))
-        .with_state(LiveIndex::start(root)?))
+        .with_state((LiveIndex::start(root)?, token)))
 }
 
 async fn handle_request(
-    State(index): State<Arc<LiveIndex>>,
+    State((index, token)): State<(Arc<LiveIndex>, Token)>,
     path: Option<extract::Path<String>>,
     Query(query): Query<DashboardQuery>,
     headers: HeaderMap,
@@ -43,9 +49,14 @@ async fn handle_request(
     if !matches!(host, Some("127.0.0.1" | "localhost")) {
         return StatusCode::FORBIDDEN.into_response();
     }
-    let render = move || match path {
-        Some(path) => reports::render(&index.root, &path),
-        None => render_dashboard(&index, query),
+    let Some(path) = path.as_ref().and_then(|path| token.strip_from(path)) else {
+        return (StatusCode::FORBIDDEN, REFUSAL).into_response();
+    };
+
+    let path = path.to_owned();
+    let render = move || match path.as_str() {
+        "" => render_dashboard(&index, query),
+        path => reports::render(&index.root, path),
     };
     let page = tokio::task::spawn_blocking(render).await;
     let (status, page, mut navigation) = page.unwrap_or_else(|error| internal_error(&error));
@@ -58,7 +69,8 @@ async fn handle_request(
             .map(|(label, url)| (label.to_owned(), url.to_owned()))
             .into();
     }
-    (status, Html(navigation.add_to(&page))).into_response()
+    let page = token.add_to_links(&navigation.add_to(&page));
+    (status, Html(page)).into_response()
 }
 
 fn internal_error(error: &dyn std::fmt::Display) -> Page {

@@ -61,8 +61,14 @@ impl Server {
         response
     }
 
+    /// Returns `path` with the token in front of it.
+    fn with_token(&self, path: &str) -> String {
+        let token = self.url.split('/').nth(3).expect("a token");
+        format!("/{token}{path}")
+    }
+
     fn get(&self, path: &str) -> String {
-        self.request(path, "localhost")
+        self.request(&self.with_token(path), "localhost")
     }
 
     /// Fetches every page that can be reached from the front page, and asserts that none fails.
@@ -81,13 +87,13 @@ impl Server {
                 .expect("a path")];
             // Sorted and filtered lists link to the same results.
             let targets = links(&page).filter(|link| path == "/" || !link.contains("sort="));
-            pending.extend(targets.map(|it| {
-                if it.starts_with('/') {
-                    it
-                } else {
-                    format!("{dir}{it}")
-                }
-            }));
+            for link in targets {
+                pending.push(match link.strip_prefix(&self.with_token("/")) {
+                    Some(rest) => format!("/{rest}"),
+                    None if link.starts_with('/') => panic!("{path}: {link} lacks the token"),
+                    None => format!("{dir}{link}"),
+                });
+            }
             pages.insert(path, page);
         }
         pages
@@ -116,7 +122,7 @@ fn reports_work_in_browser() {
     assert!(
         trail
             .iter()
-            .all(|parent| links(submission).any(|link| link == *parent))
+            .all(|parent| links(submission).any(|link| link == server.with_token(parent)))
     );
     let script = "$ROOT/harness/tests/exercises/browser/pages.mjs";
     env.assert_prints(&format!("timeout 300 node {script} {}", server.url), "");
@@ -147,11 +153,34 @@ fn server_exposes_only_reports() {
     ] {
         assert!(server.get(path).contains("404 Not Found"), "{path}");
     }
-    assert!(server.request("/", "example.org").contains("403 Forbidden"));
+    assert!(
+        server
+            .request(&server.with_token("/"), "example.org")
+            .contains("403 Forbidden")
+    );
     assert!(!server.get("/").contains("data-live"));
     let running = env.file_path("runs/grade-echo/20260101T000000-0x1");
     let _lock = results::run_dir::DirLock::acquire(&running).expect("failed to lock");
     assert!((0..50).any(|_| server.get("/").contains("data-live")));
+}
+
+#[test]
+fn server_refuses_requests_without_its_token() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.run_json("test -w echo --time-limit 1 --bin splitbrain -- node echo");
+    let server = Server::start(&env, "runs");
+    let other = Server::start(&env, "runs");
+
+    for path in ["/", "/?view=runs", "/latest/report.html"] {
+        assert!(server.get(path).starts_with("HTTP/1.0 200"), "{path}");
+        for attempt in [path, &format!("/{path}"), &other.with_token(path)] {
+            let response = server.request(attempt, "localhost");
+            assert!(response.starts_with("HTTP/1.0 403"), "{attempt}");
+            assert!(!response.contains(&server.with_token("")), "{attempt}");
+        }
+    }
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::batch::executor::build_runtime;
 use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::cli::FatalError;
 use crate::cli::output::Output;
-use crate::dashboard;
+use crate::dashboard::{self, Token};
 
 /// Arguments of `splitbrain serve`.
 #[derive(Debug, Args)]
@@ -31,7 +31,9 @@ pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, FatalError>
         FatalError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
     };
     let root = args.dir.canonicalize().map_err(|error| dir_error(&error))?;
-    let routes = dashboard::routes(root).map_err(|error| dir_error(&error))?;
+    let token = Token::generate()?;
+    let front_page = token.front_page();
+    let routes = dashboard::routes(root, token).map_err(|error| dir_error(&error))?;
     let port = args.port;
     let bind_error = |error| {
         let message =
@@ -41,7 +43,7 @@ pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, FatalError>
     build_runtime()?.block_on(async {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
         let listener = listener.map_err(bind_error)?;
-        output.print(&format!("http://{}/\n", listener.local_addr()?))?;
+        output.print(&format!("http://{}{front_page}\n", listener.local_addr()?))?;
         axum::serve(listener, routes).await?;
         Ok(Exit::Valid)
     })
