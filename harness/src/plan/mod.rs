@@ -63,7 +63,7 @@ pub struct Plan {
     pub fork: Option<Fork>,
     /// The number of a nearby schedule, which has the same faults and clients, or 0.
     pub variation: u32,
-    /// A keyed hash of the plan's commands, by which `replay` recognizes the user's own plans.
+    /// A keyed hash of all other fields, by which `replay` recognizes the user's own plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth_tag: Option<String>,
 }
@@ -182,6 +182,29 @@ impl Plan {
     /// Returns whether the scenario names programs of its own.
     pub(crate) fn has_commands(&self) -> bool {
         resolve_scenario(&self.options).is_ok_and(|it| it.commands(false).next().is_some())
+    }
+
+    /// Returns whether `bin` is the only part of the plan that can select code, files, variables or
+    /// access. That holds only for a built-in workload whose nodes use stdin and stdout.
+    pub(crate) fn selects_only_bin(&self) -> bool {
+        // There is no `..`, so that a new field does not compile without a decision.
+        let Self {
+            dir,
+            options,
+            layout,
+            bin: _,
+            // These only schedule messages and faults.
+            seed: _,
+            faults: _,
+            omitted_ops: _,
+            fork: _,
+            variation: _,
+            // These are only compared.
+            schema: _,
+            version: _,
+            auth_tag: _,
+        } = self;
+        options.workload_text.is_none() && dir.is_none() && !layout.has_network
     }
 
     /// Returns the IDs of the hosts that random faults apply to. These are the nodes, or else the

@@ -11,26 +11,32 @@ use results::document::EnvironmentDocument;
 use crate::plan::Plan;
 use crate::supervisor::sandbox_policy::state_dir;
 
-/// Returns the tag of a plan. It covers the program, its arguments, and the directory and the text
-/// of a scenario. A relative path stays relative, so the tag survives moving the checkout.
+/// Returns the tag of a plan. It covers all other fields, including the text of the workload or
+/// scenario. A relative path stays relative, so the tag survives moving the checkout.
 pub(crate) fn plan_tag(plan: &Plan) -> Option<String> {
-    let text = plan
-        .options
-        .workload_text
-        .as_ref()
-        .filter(|_| plan.has_commands());
-    keyed_hash(&(&plan.bin, &plan.dir, text))
+    keyed_hash(&Plan {
+        auth_tag: None,
+        ..plan.clone()
+    })
 }
 
-/// Returns the tag of the environment of `plan`, which covers everything that selects files to run.
-pub(crate) fn environment_tag(plan: &Plan, environment: &EnvironmentDocument) -> Option<String> {
-    let paths = Vec::from_iter(environment.program.iter().map(|it| (it.role, &it.path)));
-    keyed_hash(&(
-        plan_tag(plan)?,
-        &environment.directory,
-        &environment.variables,
-        paths,
-    ))
+/// Returns the tag that [`plan_tag`] will compute once the plan has been written and read again.
+/// Parsing JSON can change the last digit of a floating-point number.
+pub(crate) fn stored_plan_tag(plan: &Plan) -> Option<String> {
+    let json = serde_json::to_string(plan).ok()?;
+    plan_tag(&serde_json::from_str(&json).ok()?)
+}
+
+/// Returns the tag of an environment. It covers all other fields, and the tag of its plan.
+pub(crate) fn environment_tag(
+    plan_tag: Option<&str>,
+    environment: &EnvironmentDocument,
+) -> Option<String> {
+    let untagged = EnvironmentDocument {
+        auth_tag: None,
+        ..environment.clone()
+    };
+    keyed_hash(&(plan_tag?, untagged))
 }
 
 /// Computes a BLAKE3 hash with the user's secret key. Returns `None` if the user has no state

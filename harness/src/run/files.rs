@@ -12,6 +12,21 @@ use crate::driver::RunSpec;
 use crate::plan::Plan;
 use crate::supervisor::Program;
 
+/// The environment of a run in progress, with the tag of its stored plan.
+pub(super) struct RunEnvironment {
+    document: EnvironmentDocument,
+    plan_tag: Option<String>,
+}
+
+impl RunEnvironment {
+    /// Updates the tag of the document, and writes it.
+    fn save(&mut self, directory: &RunDir) -> Result<(), RunDirError> {
+        self.document.auth_tag =
+            auth_tag::environment_tag(self.plan_tag.as_deref(), &self.document);
+        directory.write_environment(&self.document)
+    }
+}
+
 /// Creates the run directory with everything that is known before the run, which may be killed.
 #[expect(clippy::disallowed_methods, reason = "the name contains the date")]
 pub(super) fn create_run_dir(
@@ -20,7 +35,7 @@ pub(super) fn create_run_dir(
     location: &RunLocation,
     program: &Program,
     clock: &SelectedClock,
-) -> Result<(RunDir, Option<EnvironmentDocument>), RunDirError> {
+) -> Result<(RunDir, Option<RunEnvironment>), RunDirError> {
     let directory = match location {
         RunLocation::Exact(path) | RunLocation::Unabridged(path) => RunDir::create_at(path)?,
         RunLocation::UnderRoot(root) => {
@@ -40,7 +55,7 @@ pub(super) fn create_run_dir(
             text,
         )?;
     }
-    let mut environment = match clock {
+    let mut document = match clock {
         // A continuation is never replayed, and hashing the programs can take longer than it.
         _ if plan.fork.is_some() => return Ok((directory, None)),
         SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
@@ -48,8 +63,13 @@ pub(super) fn create_run_dir(
             environment::capture_real_time(program, &directory.path().join(NODES_DIR))
         }
     };
-    environment.auth_tag = auth_tag::environment_tag(&plan, &environment);
-    directory.write_environment(&environment)?;
+    document.parent_dir = directory.parent_dir();
+
+    let mut environment = RunEnvironment {
+        document,
+        plan_tag: plan.auth_tag,
+    };
+    environment.save(&directory)?;
     Ok((directory, Some(environment)))
 }
 
@@ -58,20 +78,18 @@ pub(super) fn create_run_dir(
 pub(super) fn complete_run_dir(
     directory: &RunDir,
     verdict: &mut VerdictDocument,
-    document: Option<EnvironmentDocument>,
+    environment: Option<RunEnvironment>,
     host: Host,
     spec: &RunSpec<'_>,
     program: &Program,
 ) {
     let mut warnings = Vec::new();
-    if let (Host::Virtual(world, _), Some(mut document)) = (&host, document) {
-        environment::add_opened_files(&mut document, world, spec, program.cluster_dir.as_deref());
-        warnings.extend(
-            directory
-                .write_environment(&document)
-                .err()
-                .map(|it| it.to_string()),
-        );
+    if let (Host::Virtual(world, _), Some(mut environment)) = (&host, environment) {
+        let cluster_dir = program.cluster_dir.as_deref();
+        environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
+        if let Err(error) = environment.save(directory) {
+            warnings.push(error.to_string());
+        }
     }
     if let Err(error) = host.close() {
         warnings.push(format!(

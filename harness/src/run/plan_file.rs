@@ -6,7 +6,7 @@ use results::Exit;
 use results::run_dir::{ENVIRONMENT_FILE, FORMAT, PLAN_FILE, RunDirError, read_schema, read_text};
 use workloads::syntax::FileErrors;
 
-use super::auth_tag::plan_tag;
+use super::auth_tag::{plan_tag, stored_plan_tag};
 use crate::plan::{Plan, PlanError};
 use crate::supervisor::sandbox_policy::is_shared;
 use crate::supervisor::{Program, split_entry};
@@ -75,7 +75,7 @@ pub(super) fn to_portable(plan: &Plan) -> Plan {
         }
     }
     plan.dir = plan.dir.map(|dir| relative(&dir).unwrap_or(dir));
-    plan.auth_tag = plan_tag(&plan);
+    plan.auth_tag = stored_plan_tag(&plan);
     plan
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
     Ok(all)
 }
 
-/// Returns whether the plan's tag shows that the current user has run its commands.
+/// Returns whether the plan's tag shows that the current user has run exactly this plan.
 pub(crate) fn is_own(plan: &Plan) -> bool {
     plan.auth_tag.is_some() && plan.auth_tag == plan_tag(plan)
 }

@@ -8,7 +8,6 @@ use workloads::resolve_scenario;
 
 use super::{RunError, is_independent_of_events};
 use crate::run::recorded_run::RecordedRun;
-use crate::supervisor::custom_model;
 
 /// Runs the workload's checks on the events of a recorded run. The result equals the recorded
 /// verdict unless the checks or the files have changed.
@@ -24,8 +23,9 @@ pub fn recheck(
         directory, plan, ..
     } = recorded;
     let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
+    let launcher = recorded.model_launcher();
     let mut checks =
-        RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, custom_model::launch);
+        RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher);
     for event in EventReader::open(directory)? {
         checks.on_event(&event?);
     }

@@ -3,14 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
-use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, SCENARIO_FILE};
+use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, read_text};
 use results::{RunDir, VerdictDocument};
+use workloads::ModelLauncher;
 
+use super::auth_tag::environment_tag;
 use super::plan_file;
 pub use super::plan_file::OpenRunError;
 use crate::plan::Plan;
 use crate::supervisor::sandbox_policy::{RecordedVariables, SandboxFactory};
-use crate::supervisor::{Program, split_entry};
+use crate::supervisor::{Program, custom_model, split_entry};
 
 /// A run that was loaded from its run directory.
 #[derive(Debug, Clone)]
@@ -45,12 +47,13 @@ impl RecordedRun {
             true => Some(directory.read_verdict()?),
             false => None,
         };
-        let scenario = std::fs::read_to_string(directory.path().join(SCENARIO_FILE)).ok();
+        let definition = directory
+            .definition_file()
+            .as_deref()
+            .map(read_text)
+            .transpose()?;
         Ok(Self {
-            plan: plan_file::load(
-                &directory.path().join(PLAN_FILE),
-                scenario.or(directory.read_workload()?),
-            )?,
+            plan: plan_file::load(&directory.path().join(PLAN_FILE), definition)?,
             verdict,
             environment: directory.read_environment()?,
             directory,
@@ -89,11 +92,8 @@ impl RecordedRun {
                 .filter(|it| split_entry(&dir.join(it)).0.exists())
                 .count()
         };
-        let was_here = |it: &VerdictDocument| {
-            original.join(&it.run_dir).canonicalize().ok()
-                == self.directory.path().canonicalize().ok()
-        };
-        let has_moved = self.directory.path().is_relative() && !self.verdict.iter().all(was_here);
+        let has_moved = self.directory.path().is_relative()
+            && self.directory.parent_dir() != self.environment.parent_dir;
         match (count(&cwd), has_moved) > (count(original), false) {
             true => cwd,
             false => original.to_owned(),
@@ -175,12 +175,25 @@ impl RecordedRun {
         })
     }
 
-    /// Returns true if the run's MAC shows that the current user recorded it with this program and
-    /// these environment variables.
+    /// Returns true if the run's MACs show that the current user recorded it with exactly this
+    /// plan, workload, scenario and environment.
     #[must_use]
     pub fn is_recorded_by_current_user(&self) -> bool {
-        let tag = &self.environment.auth_tag;
-        tag.is_some() && *tag == super::auth_tag::environment_tag(&self.plan, &self.environment)
+        let expected = environment_tag(self.plan.auth_tag.as_deref(), &self.environment);
+        plan_file::is_own(&self.plan) && expected.is_some() && self.environment.auth_tag == expected
+    }
+
+    /// Returns the launcher for commands that only read the run. A foreign run starts no model.
+    pub(crate) fn model_launcher(&self) -> ModelLauncher {
+        if self.is_recorded_by_current_user() {
+            return custom_model::launch;
+        }
+        |path| {
+            Err(format!(
+                "The model {path} was not started, because the run was not recorded by you on this \
+                 machine. To check its history, name a model with --model."
+            ))
+        }
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.

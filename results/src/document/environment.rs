@@ -31,6 +31,8 @@ pub struct EnvironmentDocument {
     pub rights: Vec<String>,
     /// The working directory of Splitbrain. Paths in `bin` are relative to it.
     pub directory: String,
+    /// The directory in which the run directory was created. It shows whether the run has moved.
+    pub parent_dir: Option<String>,
     /// The files used to start the nodes: the program, its interpreters, and any arguments that are
     /// files.
     pub program: Vec<ProgramFile>,
@@ -44,7 +46,7 @@ pub struct EnvironmentDocument {
     /// The location of the nodes' working directories. Absent in virtual time, where it is fixed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes_dir: Option<String>,
-    /// A keyed hash of the command and its environment variables. `replay` uses it to recognize
+    /// A keyed hash of this document and the plan. `replay` uses it to recognize unchanged
     /// runs that the current user recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth_tag: Option<String>,

@@ -323,6 +323,7 @@ pub(crate) fn environment() -> EnvironmentDocument {
     };
     let owned = |words: &[&str]| words.iter().map(|&w| w.to_owned()).collect();
     EnvironmentDocument {
+        parent_dir: None,
         auth_tag: None,
         schema: EnvironmentDocument::SCHEMA.to_owned(),
         harness: BuildInfo {

@@ -34,6 +34,12 @@ pub(super) fn read_line(reader: impl BufRead, line: &mut Vec<u8>) -> io::Result<
     Ok(())
 }
 
+/// Returns whether anything has this name. A broken link or a pipe counts, so that reading it gives
+/// an error.
+pub(crate) fn is_present(path: &Path) -> bool {
+    path.symlink_metadata().is_ok()
+}
+
 /// Reads and deserializes a JSON file.
 ///
 /// # Errors

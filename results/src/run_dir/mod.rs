@@ -32,8 +32,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
-pub(crate) use files::MAX_LOG_FILE_BYTES;
 pub use files::read_text;
+pub(crate) use files::{MAX_LOG_FILE_BYTES, is_present};
 pub use files::{open_regular_file, read_json, write_atomically, write_json};
 pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};
@@ -164,6 +164,13 @@ impl RunDir {
         &self.path
     }
 
+    /// Returns the canonical path of the directory that contains the run.
+    #[must_use]
+    pub fn parent_dir(&self) -> Option<String> {
+        let path = self.path.canonicalize().ok()?;
+        Some(path.parent()?.to_string_lossy().into_owned())
+    }
+
     /// Creates a node's working directory, which outlives the node, and returns its path.
     pub fn create_node_dir(&self, id: &str) -> Result<PathBuf, RunDirError> {
         let path = self.path.join(NODES_DIR).join(id);
@@ -213,12 +220,11 @@ impl RunDir {
         read_json(&self.path.join(ENVIRONMENT_FILE))
     }
 
-    /// Reads the custom workload file. Returns `None` if the run used a built-in workload.
-    pub fn read_workload(&self) -> Result<Option<String>, RunDirError> {
-        if !self.path.join(WORKLOAD_FILE).exists() {
-            return Ok(None);
-        }
-        read_text(&self.path.join(WORKLOAD_FILE)).map(Some)
+    /// Returns the path of the scenario or workload file. A built-in workload has none.
+    #[must_use]
+    pub fn definition_file(&self) -> Option<PathBuf> {
+        let paths = [SCENARIO_FILE, WORKLOAD_FILE].map(|name| self.path.join(name));
+        paths.into_iter().find(|path| is_present(path))
     }
 
     /// Opens the history for reading. It may be incomplete if the run was killed.

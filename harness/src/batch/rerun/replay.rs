@@ -140,7 +140,7 @@ impl Replayer<'_> {
             nearby.tried += 1;
             let scratch = tempfile::tempdir_in(dir.join(".."))?;
             let (trial_dir, label) = (
-                scratch.path().join("run"),
+                scratch.path().to_owned(),
                 format!("nearby schedule {}", nearby.tried),
             );
             match self

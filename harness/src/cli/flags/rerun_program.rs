@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::Exit;
 use results::quote::{escape_control, shell_quote};
-use results::run_dir::SCENARIO_FILE;
+use results::run_dir::PLAN_FILE;
 use workloads::resolve_scenario;
 
 use crate::cli::{FatalError, scenario};
@@ -52,7 +52,8 @@ impl RerunProgram {
     ) -> Result<Program, FatalError> {
         let (plan, is_own) = (&recorded.plan, recorded.is_recorded_by_current_user());
         let program = self.select(plan, recorded.program())?;
-        let file = recorded.directory.path().join(SCENARIO_FILE);
+        let file = recorded.directory.definition_file();
+        let file = file.unwrap_or_else(|| recorded.directory.path().join(PLAN_FILE));
         if is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])? {
             recorded.variables().iter().for_each(restore_environment);
         }
@@ -138,13 +139,16 @@ impl RerunProgram {
         command: &str,
         operands: &[PathBuf],
     ) -> Result<bool, FatalError> {
-        if self.trust || self.bin.is_some() && !plan.has_commands() {
+        if self.trust || self.bin.is_some() && plan.selects_only_bin() {
             return Ok(self.trust);
         }
         let words = Vec::from_iter(program_argv(program).iter().map(quote));
         let mut lines = Vec::from_iter((!words.is_empty()).then(|| words.join(" ")));
-        if plan.has_commands() {
-            lines.push(format!("the commands in {}", quote(file)));
+        if !plan.selects_only_bin() {
+            lines.push(format!(
+                "the commands, files and settings in {}",
+                quote(file)
+            ));
             lines.extend(
                 program
                     .cluster_dir
@@ -164,9 +168,10 @@ impl RerunProgram {
                 return Ok(true);
             }
         }
-        let advice = match plan.has_commands() {
-            true => "read that file and add --trust",
-            false => "name the program with --bin PATH, or add --trust",
+        let advice = if plan.selects_only_bin() {
+            "name the program with --bin PATH, or add --trust"
+        } else {
+            "read that file and add --trust"
         };
         Err(FatalError::usage(format!(
             "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} --trust"

@@ -14,7 +14,6 @@ use results::trace::Trace;
 use workloads::resolve_workload;
 
 use crate::run::recorded_run::RecordedRun;
-use crate::supervisor::custom_model;
 
 /// Maximum number of keys to linearize. This limit and the following ones keep report generation
 /// fast.
@@ -69,7 +68,9 @@ impl Linearizer {
 /// Annotates the trace of the run in `dir` with a linearization. Returns `None` if the workload
 /// does not guarantee linearizability or its files cannot be read.
 pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
-    let workload = resolve_workload(&RecordedRun::open(dir).ok()?.plan.options).ok()?;
+    let recorded = RecordedRun::open(dir).ok()?;
+    let launch_model = recorded.model_launcher();
+    let workload = resolve_workload(&recorded.plan.options).ok()?;
     let read = || {
         Some(
             checker::history::read(open_regular_file(&dir.join(HISTORY_FILE), MAX_BYTES).ok()?)
@@ -80,7 +81,7 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     let (history, model, functions) = match workload.custom_model() {
         Some(spec) => (
             read()?,
-            Linearizer::Custom(Box::new(custom_model::launch(spec.path).ok()?)),
+            Linearizer::Custom(Box::new(launch_model(spec.path).ok()?)),
             &spec.functions,
         ),
         None => {
