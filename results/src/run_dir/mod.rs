@@ -20,7 +20,6 @@ mod lock;
 mod lookup;
 mod node_log;
 mod remove;
-mod tail;
 mod traffic;
 mod trim;
 mod usage;
@@ -44,7 +43,6 @@ pub use lookup::EvidenceQuery;
 pub use node_log::OutputLine;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
-pub use tail::read_tail;
 pub use trim::trim_to_size;
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 
@@ -189,13 +187,6 @@ impl RunDir {
     #[must_use]
     pub fn relative_stderr_path(id: &str) -> String {
         format!("{NODES_DIR}/{id}.stderr.log")
-    }
-
-    /// Returns the last `lines` lines of a node's stderr log, or an empty vector if it cannot be
-    /// read.
-    #[must_use]
-    pub fn stderr_tail(&self, id: &str, lines: usize) -> Vec<String> {
-        read_tail(&self.stderr_path(id), lines).unwrap_or_default()
     }
 
     /// Writes the plan. Must be called before any program is started.

@@ -281,20 +281,6 @@ fn collects_ops_and_messages_as_evidence() {
 }
 
 #[test]
-fn reads_tail_of_long_stderr() {
-    let root = tempfile::tempdir().expect("create directory");
-    let dir = RunDir::create_at(root.path()).expect("create directory");
-    dir.create_node_dir("n0").expect("create directory");
-    let text = format!("{}\nlast but one\r\n\nlast \u{1b}[31m", "x".repeat(100_000));
-    std::fs::write(dir.stderr_path("n0"), text).expect("write succeeds");
-    assert_eq!(
-        dir.stderr_tail("n0", 2),
-        ["last but one", "last \\u{1b}[31m"]
-    );
-    assert!(dir.stderr_tail("n1", 2).is_empty());
-}
-
-#[test]
 fn rejects_oversized_journal_line() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = RunDir::create_at(root.path()).expect("create directory");
