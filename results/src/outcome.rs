@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
-use crate::run_dir::{PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, read_json};
+use crate::run_dir::{
+    PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, read_json, resolve_subdir,
+};
 
 /// The name of the file that holds a suite's grade.
 pub const GRADE_FILE: &str = "grade.json";
@@ -72,12 +74,12 @@ impl CommandOutcome {
             .filter(|_| path.is_file())
             .unwrap_or(path)
             .to_owned();
-        if dir.join(PLAN_FILE).is_file() {
+        if is_present(&dir.join(PLAN_FILE)) {
             // Report a run in another format as such, and not as a corrupt verdict.
             RunDir::open(&dir)?;
         }
         let mut names = [VERDICT_FILE, GRADE_FILE, CLASS_FILE, MANIFEST_FILE].into_iter();
-        let document = match names.find(|name| dir.join(name).is_file()) {
+        let document = match names.find(|name| is_present(&dir.join(name))) {
             Some(VERDICT_FILE) => ResultDocument::Run(read_json(&dir.join(VERDICT_FILE))?),
             Some(GRADE_FILE) => ResultDocument::Grade(read_json(&dir.join(GRADE_FILE))?),
             Some(CLASS_FILE) => ResultDocument::Class(read_class(&dir)?),
@@ -103,9 +105,8 @@ pub fn submission_dir(class_dir: &Path, submission: &Submission) -> PathBuf {
 /// Reads the saved grade of a submission. Returns `None` if it is missing or damaged.
 #[must_use]
 pub fn read_saved_grade(class_dir: &Path, submission: &Submission) -> Option<GradeDocument> {
-    let dir = submission_dir(class_dir, submission);
-    let has_link = dir.ancestors().take(2).any(Path::is_symlink);
-    read_json(&dir.join(GRADE_FILE)).ok().filter(|_| !has_link)
+    let dir = resolve_subdir(class_dir, submission_dir(Path::new(""), submission)).ok()?;
+    read_json(&dir.join(GRADE_FILE)).ok()
 }
 
 /// Reads a class. `class.json` is written only at the start and the end of grading, so the grades

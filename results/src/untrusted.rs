@@ -121,6 +121,18 @@ impl UntrustedDir {
         options.write(true).create_new(true);
         self.handle.open_with(name, &options)?.write_all(bytes)
     }
+
+    /// Opens a directory beneath this one.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the path leaves this directory, or does not lead to a directory.
+    pub fn subdir(&self, name: impl AsRef<Path>) -> io::Result<Self> {
+        Ok(Self {
+            handle: self.handle.open_dir(&name).map_err(explain_escape)?,
+            path: self.path.join(name),
+        })
+    }
 }
 
 fn refusal(reason: &str) -> io::Error {

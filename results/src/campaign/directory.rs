@@ -9,7 +9,10 @@ use std::path::{Path, PathBuf};
 use super::changes::Changes;
 use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
-use crate::run_dir::{RunDirError, open_regular_file, read_json, write_atomically, write_json};
+use crate::document::VerdictDocument;
+use crate::run_dir::{
+    RunDirError, open_regular_file, read_json, resolve_subdir, write_atomically, write_json,
+};
 
 /// The maximum size of the records file, enough for about ten million runs.
 const MAX_RECORDS_BYTES: u64 = 4 << 30;
@@ -36,6 +39,12 @@ impl CampaignDir<'_> {
         self.0.join(RUNS_DIR).join(id)
     }
 
+    /// Reads the verdict of run `id`.
+    pub(crate) fn read_verdict(self, id: &str) -> Result<VerdictDocument, RunDirError> {
+        let dir = resolve_subdir(self.0, Path::new(RUNS_DIR).join(id))?;
+        read_json(&dir.join(crate::run_dir::VERDICT_FILE))
+    }
+
     /// Reads the manifest.
     ///
     /// # Errors
@@ -56,8 +65,10 @@ impl CampaignDir<'_> {
     /// # Errors
     ///
     /// Fails if the manifest is missing or invalid, or if the records file exists but cannot be
-    /// read.
+    /// read. Also fails if [`RUNS_DIR`] leads elsewhere, because a merge reads from it and a resume
+    /// writes to it.
     pub fn read(self) -> Result<Records, RunDirError> {
+        resolve_subdir(self.0, RUNS_DIR)?;
         let mut records = Records {
             manifest: self.read_manifest()?,
             runs: BTreeMap::new(),

@@ -35,8 +35,7 @@ pub(super) fn stderr_excerpt(
         (&message.src, time, [time.saturating_sub(MARGIN_NS), time])
     };
     let window_us = window[0] / 1000..=window[1].saturating_add(MARGIN_NS) / 1000;
-    // A node chooses the `src` of its messages, so the name must not escape the directory.
-    let log = read_timestamped_log(&dir.stderr_path(&node.replace('/', "")), MAX_LOG_BYTES);
+    let log = read_timestamped_log(dir, &RunDir::relative_stderr_path(node), MAX_LOG_BYTES);
     let lines = log.into_iter().filter(|(time_us, line)| {
         window_us.contains(time_us) && !line.is_empty() && !is_message_log(line)
     });

@@ -2,20 +2,20 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{RunDirError, create};
+use crate::untrusted::UntrustedDir;
 
 /// Maximum size of a document. This is generous: a plan takes a few bytes per fault, and a verdict
 /// quotes a few hundred messages.
 const MAX_DOCUMENT_BYTES: u64 = 256 << 20;
 
 /// Maximum size of a journal, history or log file that will be opened.
-pub(crate) const MAX_LOG_FILE_BYTES: u64 = 16 << 30;
+pub const MAX_LOG_FILE_BYTES: u64 = 16 << 30;
 
 /// Maximum length of a line in a journal or a history. Legitimate lines are a few megabytes at
 /// most.
@@ -23,7 +23,7 @@ const MAX_LINE_BYTES: u64 = 64 << 20;
 
 /// Replaces the contents of `line` with the next line, including its newline. Fails if the line is
 /// longer than [`MAX_LINE_BYTES`].
-pub(super) fn read_line(reader: impl BufRead, line: &mut Vec<u8>) -> io::Result<()> {
+pub(crate) fn read_line(reader: impl BufRead, line: &mut Vec<u8>) -> io::Result<()> {
     line.clear();
     let mut bounded = reader.take(MAX_LINE_BYTES);
     bounded.read_until(b'\n', line)?;
@@ -63,26 +63,41 @@ pub fn read_text(path: &Path) -> Result<String, RunDirError> {
         .map_err(RunDirError::read(path))
 }
 
-/// Opens an untrusted path for reading, provided that it is a regular file.
+/// Opens a regular file beneath its parent directory, whose location must be trusted. For a deeper
+/// path, use [`UntrustedDir`] or [`resolve_subdir`].
 ///
 /// # Errors
 ///
 /// Returns `InvalidData` for a symlink (it could point to a secret), a pipe or device (reading
 /// might never finish), or a file larger than `max_bytes`.
 pub fn open_regular_file(path: &Path, max_bytes: u64) -> io::Result<File> {
-    let flags = libc::O_NOFOLLOW | libc::O_NONBLOCK;
-    let reason = match File::options().read(true).custom_flags(flags).open(path) {
-        Err(_) if path.is_symlink() => "it is a symbolic link".to_owned(),
-        Err(error) => return Err(error),
-        Ok(file) => match file.metadata()? {
-            metadata if !metadata.is_file() => "it is not a regular file".to_owned(),
-            metadata if metadata.len() > max_bytes => {
-                format!("it is larger than {max_bytes} bytes")
-            }
-            _ => return Ok(file),
-        },
-    };
-    Err(io::Error::new(io::ErrorKind::InvalidData, reason))
+    // Even a link to a sibling is refused, because the parent may be shared, such as `/tmp`.
+    if path.is_symlink() {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "it is a symbolic link",
+        ));
+    }
+    let name = path.file_name().ok_or(io::ErrorKind::InvalidData)?;
+    UntrustedDir::open(&path.with_file_name("."))?.open_file(name, max_bytes)
+}
+
+/// Returns the path of a directory inside a stored result. The directory need not exist.
+///
+/// # Errors
+///
+/// Fails if `name`, or a symbolic link on the way, leads out of `result_dir`.
+pub fn resolve_subdir(result_dir: &Path, name: impl AsRef<Path>) -> Result<PathBuf, RunDirError> {
+    let name = name.as_ref();
+    let path = result_dir.join(name);
+    // The kernel stops at a missing directory, before it sees a later `..`.
+    let may_be_missing = name.iter().all(|part| part != "..");
+
+    match UntrustedDir::open(result_dir).and_then(|dir| dir.subdir(name)) {
+        Ok(_) => Ok(path),
+        Err(error) if error.kind() == io::ErrorKind::NotFound && may_be_missing => Ok(path),
+        Err(error) => Err(RunDirError::read(&path)(error)),
+    }
 }
 
 /// Atomically writes `document` to `path` as pretty-printed JSON.

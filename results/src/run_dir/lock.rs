@@ -24,7 +24,8 @@ impl DirLock {
     /// Returns `true` if the directory at `path` is currently locked.
     #[must_use]
     pub fn is_locked(path: &Path) -> bool {
-        File::open(path).is_ok_and(|directory| {
+        // The dot makes this fail for a pipe, which would block.
+        File::open(path.join(".")).is_ok_and(|directory| {
             matches!(directory.try_lock_shared(), Err(TryLockError::WouldBlock))
         })
     }

@@ -31,9 +31,9 @@ use serde::{Deserialize, Serialize};
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
-pub use files::read_text;
-pub(crate) use files::{MAX_LOG_FILE_BYTES, is_present};
-pub use files::{open_regular_file, read_json, write_atomically, write_json};
+pub use files::{MAX_LOG_FILE_BYTES, read_text};
+pub(crate) use files::{is_present, read_line};
+pub use files::{open_regular_file, read_json, resolve_subdir, write_atomically, write_json};
 pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};
 pub(crate) use line::JournalEvent;
@@ -147,7 +147,7 @@ impl RunDir {
     /// Fails if the directory has no readable `plan.json`, or is not in the current [`FORMAT`].
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
         let path = path.to_owned();
-        if !path.join(PLAN_FILE).is_file() {
+        if !is_present(&path.join(PLAN_FILE)) {
             return Err(RunDirError::NotARunDir { path });
         }
         match read_schema(&path.join(PLAN_FILE))? {
@@ -176,13 +176,6 @@ impl RunDir {
         Ok(path)
     }
 
-    /// Returns the path of a node's stderr log. Its parent directory is created by
-    /// [`Self::create_node_dir`].
-    #[must_use]
-    pub fn stderr_path(&self, id: &str) -> PathBuf {
-        self.path.join(Self::relative_stderr_path(id))
-    }
-
     /// Returns the path of a node's stderr log relative to the run directory, for use in documents.
     #[must_use]
     pub fn relative_stderr_path(id: &str) -> String {
@@ -197,8 +190,7 @@ impl RunDir {
     /// Stores a copy of the scenario or workload file under `name` ([`SCENARIO_FILE`] or
     /// [`WORKLOAD_FILE`]).
     pub fn write_file(&self, name: &str, text: &str) -> Result<(), RunDirError> {
-        let path = self.path.join(name);
-        std::fs::write(&path, text).map_err(RunDirError::write(&path))
+        write_atomically(&self.path.join(name), text.as_bytes())
     }
 
     /// Writes the environment of the run.
@@ -278,7 +270,7 @@ impl RunDir {
     /// Returns `true` if the verdict file exists. A run that was killed has none.
     #[must_use]
     pub fn has_verdict(&self) -> bool {
-        self.path.join(VERDICT_FILE).exists()
+        is_present(&self.path.join(VERDICT_FILE))
     }
 }
 

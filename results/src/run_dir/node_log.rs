@@ -4,8 +4,9 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{MAX_LOG_FILE_BYTES, NODES_DIR, RunDir, open_regular_file};
+use super::{MAX_LOG_FILE_BYTES, NODES_DIR, RunDir};
 use crate::quote::{escape_and_truncate_bytes, strip_ansi};
+use crate::untrusted::UntrustedDir;
 
 /// Maximum number of bytes of logs that a report reads, summed over all nodes.
 pub(crate) const MAX_TOTAL_LOG_BYTES: u64 = 4 << 20;
@@ -24,11 +25,9 @@ pub struct OutputLine {
 pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<OutputLine> {
     let mut all = Vec::new();
     for (id, stream) in ids.iter().flat_map(|id| [(id, "stdout"), (id, "stderr")]) {
-        let process = Arc::from(id.replace('/', ""));
-        let path = dir
-            .path()
-            .join(format!("{NODES_DIR}/{process}.{stream}.log"));
-        let lines = read_timestamped_log(&path, max_bytes / ids.len() as u64);
+        let process = Arc::from(id.as_str());
+        let name = format!("{NODES_DIR}/{id}.{stream}.log");
+        let lines = read_timestamped_log(dir, &name, max_bytes / ids.len() as u64);
         all.extend(lines.into_iter().map(|(time_us, text)| OutputLine {
             time_us,
             process: Arc::clone(&process),
@@ -42,18 +41,16 @@ pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<O
 
 /// Reads the first `max_bytes` of a log as `(time_us, line)` pairs. The times come from the
 /// `.times` file next to the log, which maps byte offsets to timestamps.
-pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, String)> {
+pub(crate) fn read_timestamped_log(dir: &RunDir, name: &str, max_bytes: u64) -> Vec<(u64, String)> {
+    let path = Path::new(name);
     let read = |path: &Path, max_bytes: u64| {
         let mut bytes = Vec::new();
         // An unreadable file is treated as empty.
-        let _ = open_regular_file(path, MAX_LOG_FILE_BYTES)
+        let _ = UntrustedDir::open(dir.path())
+            .and_then(|dir| dir.open_file(path, MAX_LOG_FILE_BYTES))
             .and_then(|file| file.take(max_bytes).read_to_end(&mut bytes));
         bytes
     };
-    // `open_regular_file` checks only the last component of the path.
-    if path.parent().is_some_and(Path::is_symlink) {
-        return Vec::new();
-    }
     let (log, times) = (
         read(path, max_bytes),
         read(
@@ -94,11 +91,12 @@ mod tests {
     #[test]
     fn log_line_has_timestamp_of_first_byte() {
         let temp = tempfile::tempdir().expect("create temp dir");
+        let dir = RunDir::create_at(temp.path()).expect("create directory");
         let log = temp.path().join("n0.stderr.log");
         std::fs::write(&log, "one\ntwo\nsix\n").expect("write succeeds");
         std::fs::write(log.with_extension("times"), "0 1000\n6 5000\n").expect("write succeeds");
         assert_eq!(
-            read_timestamped_log(&log, 100)
+            read_timestamped_log(&dir, "n0.stderr.log", 100)
                 .iter()
                 .map(|line| line.0)
                 .collect::<Vec<_>>(),

@@ -6,6 +6,7 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
 use crate::run_dir::{JOURNAL_FILE, NODES_DIR, RUN_FILES};
+use crate::untrusted::UntrustedDir;
 
 /// Maximum uncompressed size of a bundle.
 const MAX_BUNDLE_BYTES: u64 = 4 << 30;
@@ -40,17 +41,18 @@ pub fn is_bundle(file: &Path) -> bool {
 ///
 /// Fails if a file cannot be read or the bundle cannot be written.
 pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
+    let source = UntrustedDir::open(run)?;
     let mut archive = tar::Builder::new(zstd::Encoder::new(File::create(file)?, 0)?);
     archive.mode(tar::HeaderMode::Deterministic);
     for dir in ["", NODES_DIR]
         .into_iter()
-        .filter(|dir| !run.join(dir).is_symlink())
+        .filter(|dir| dir.is_empty() || source.subdir(dir).is_ok())
     {
         for entry in fs::read_dir(run.join(dir)).into_iter().flatten() {
             let entry = entry?;
             let name = Path::new(dir).join(entry.file_name());
             if is_bundle_entry(&name) && entry.file_type()?.is_file() {
-                archive.append_path_with_name(entry.path(), name)?;
+                archive.append_file(&name, &mut source.open_file(&name, MAX_BUNDLE_BYTES)?)?;
             }
         }
     }

@@ -135,7 +135,8 @@ impl RunTask {
         dir: &Path,
         executor: &mut Executor,
     ) -> Result<VerdictDocument, FatalError> {
-        if let Ok(earlier) = read_json::<VerdictDocument>(&dir.join(VERDICT_FILE))
+        if !dir.is_symlink()
+            && let Ok(earlier) = read_json::<VerdictDocument>(&dir.join(VERDICT_FILE))
             && !earlier.interrupted
             && !earlier.is_worth_retrying()
             && earlier.error.is_none()

@@ -43,7 +43,10 @@ pub(crate) fn shrink(
 ) -> Result<ShrunkRun, FatalError> {
     let target = shrink_target(recorded)?;
     (executor.reporter).info(&format!("Searching for a smaller run in which {target}."));
-    let out = out.unwrap_or_else(|| with_suffix(recorded.directory.path(), "-shrunk"));
+    let out = match out {
+        Some(out) => out,
+        None => claim_sibling(recorded.directory.path(), "-shrunk")?,
+    };
     let mut runner = CandidateRunner {
         executor,
         program,
@@ -102,9 +105,15 @@ fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> Fa
     FatalError::new(Exit::Unknown, text)
 }
 
-fn with_suffix(dir: &Path, suffix: &str) -> PathBuf {
+/// Returns `dir` with a suffix. Removes a symbolic link of that name, which may have come with the
+/// run and would redirect the output.
+fn claim_sibling(dir: &Path, suffix: &str) -> std::io::Result<PathBuf> {
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
-    dir.with_file_name(format!("{name}{suffix}"))
+    let sibling = dir.with_file_name(format!("{name}{suffix}"));
+    if sibling.is_symlink() {
+        fs::remove_file(&sibling)?;
+    }
+    Ok(sibling)
 }
 
 /// A runner that tests candidate plans for the target failure.
@@ -190,7 +199,7 @@ impl OutputDirs {
     fn new(best: PathBuf) -> Result<Self, FatalError> {
         // Fail before the search starts if the directory cannot be created.
         RunDir::create_at(&best)?;
-        let candidate = with_suffix(&best, "~");
+        let candidate = claim_sibling(&best, "~")?;
         Ok(Self { best, candidate })
     }
 

@@ -8,10 +8,10 @@ use serde::Serialize;
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{ClassDocument, EvidenceMessage, GradeDocument, ItemResult, VerdictDocument};
 use crate::outcome::{CommandOutcome, ResultDocument};
+use crate::quote::shell_quote;
 use crate::render::messages::explanation_steps;
 use crate::render::terminal::style::Style;
 use crate::render::terminal::{item_details, render_evidence};
-use crate::run_dir::{VERDICT_FILE, read_json};
 
 const STYLE: Style = Style {
     colour: false,
@@ -255,10 +255,9 @@ impl TestReport {
             let first = result.failures.first();
             opened += usize::from(first.is_some());
             let path = first.map(|first| dir.run_path(&first.id));
-            let run = path
-                .as_ref()
+            let run = first
                 .filter(|_| opened <= MAX_LOADED_RUNS)
-                .and_then(|path| read_json(&path.join(VERDICT_FILE)).ok());
+                .and_then(|first| dir.read_verdict(&first.id).ok());
             let runs = numbered
                 .find(|(_, cell)| **cell == result.cell)
                 .map(|(number, _)| records.cell_runs(number));
@@ -286,7 +285,9 @@ impl TestReport {
                     .sum::<u64>() as f64
                     / 1e3,
                 replay: path
-                    .map(|path| format!("splitbrain replay {}", path.display()))
+                    .map(|path| {
+                        format!("splitbrain replay {}", shell_quote(&path.to_string_lossy()))
+                    })
                     .unwrap_or_default(),
                 ..ReportCase::new(
                     &format!("{}: {}", result.cell.program, result.cell.label()),

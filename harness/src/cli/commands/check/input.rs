@@ -3,12 +3,13 @@
 use std::fs::File;
 use std::io::{Read, stdin};
 use std::os::unix::fs::FileTypeExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
 use results::Exit;
-use results::run_dir::HISTORY_FILE;
+use results::run_dir::{HISTORY_FILE, MAX_LOG_FILE_BYTES, RunDirError};
+use results::untrusted::UntrustedDir;
 
 use crate::cli::FatalError;
 
@@ -24,12 +25,11 @@ const HISTORY_FILES: [&str; 4] = [
     "latest/history.edn",
 ];
 
-/// Returns the history file in a directory.
-pub(super) fn find_history(dir: &Path) -> Option<PathBuf> {
+/// Returns the name of the history file in a directory.
+pub(super) fn find_history(dir: &Path) -> Option<&'static str> {
     HISTORY_FILES
-        .iter()
-        .map(|name| dir.join(name))
-        .find(|file| file.is_file())
+        .into_iter()
+        .find(|name| dir.join(name).exists())
 }
 
 /// Opens a history file, the history in a directory, or stdin if `file` is `-`.
@@ -41,7 +41,13 @@ pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, FatalError> {
                 format!("the directory has no {HISTORY_FILE} or history.edn"),
             )
         };
-        return open(&find_history(file).ok_or_else(missing)?);
+        let name = find_history(file).ok_or_else(missing)?;
+        let history = UntrustedDir::open(file)?.open_file(name, MAX_LOG_FILE_BYTES);
+        let history = history.map_err(|source| RunDirError::Read {
+            path: file.join(name),
+            source,
+        })?;
+        return Ok(Box::new(history));
     }
     if file == Path::new("-") {
         return Ok(Box::new(stdin()));
