@@ -16,6 +16,7 @@ use super::FatalError;
 use super::flags::format::Format;
 use super::output::Output;
 use crate::batch::store::{DEFAULT_STORE_DIR, now, result_dir};
+use crate::supervisor::sandbox_policy::cache_dir;
 
 /// Returns the directory that `runs/latest` links to. `command` is the subcommand to suggest in the
 /// error message if there is none.
@@ -157,7 +158,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
         limit: args.limit.unwrap_or(50),
         ..RunFilter::default()
     };
-    let (mut runs, count) = store::list_runs(&args.store, &filter)
+    let (mut runs, count) = store::list_runs(&args.store, cache_dir().as_deref(), &filter)
         .map_err(|error| FatalError::new(Exit::Io, error.to_string()))?;
     for run in &mut runs {
         run.path = args.store.join(&run.path).display().to_string();

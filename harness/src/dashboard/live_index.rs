@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 
 use results::store::{Index, IndexError};
 
+use crate::supervisor::sandbox_policy::cache_dir;
+
 /// The time for which a request waits for a refresh. A small store is refreshed well within it.
 const MAX_WAIT: Duration = Duration::from_millis(300);
 /// The age up to which the index counts as current.
@@ -35,7 +37,7 @@ impl LiveIndex {
     /// Opens the index and starts its first refresh.
     pub(super) fn start(root: PathBuf) -> Result<Arc<Self>, IndexError> {
         let live = Arc::new(Self {
-            index: Index::open(&root)?,
+            index: Index::open(&root, cache_dir().as_deref())?,
             root,
             state: Mutex::default(),
             finished: Condvar::new(),

@@ -190,8 +190,7 @@ fn merged_and_damaged_campaigns_leave_no_dead_links() {
     env.run_shell(
         "splitbrain campaign c.toml --out shard; splitbrain campaign --merge shard --out store/merged
         cp -r shard store/pruned; rm -r store/pruned/runs; cp -r shard store/huge
-        sed -i 's/\"planned\": 2/\"planned\": 4294967295/' store/huge/manifest.json
-        echo garbage > store/index.sqlite",
+        sed -i 's/\"planned\": 2/\"planned\": 4294967295/' store/huge/manifest.json",
     );
     for command in ["report store/huge", "campaign --merge store/huge"] {
         let output = env.run_shell(&format!("timeout 60 splitbrain {command}"));

@@ -2,9 +2,13 @@
 //!
 //! A refresh compares the modification times and sizes of files, and reads only those that changed.
 //! The index is rebuilt from scratch after any error.
+//!
+//! The index is kept outside the store, which may come from someone else. A crafted database could
+//! forge results or make a query run forever.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -14,7 +18,6 @@ use serde::Deserialize;
 
 use super::scan::{IndexedBatch, IndexedRun, Scan, Source};
 
-const INDEX_FILE: &str = "index.sqlite";
 const SCHEMA: &str = "
     PRAGMA synchronous = OFF;
     CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, stamp INTEGER) WITHOUT ROWID;
@@ -100,8 +103,12 @@ pub struct RunPage {
 /// # Errors
 ///
 /// Fails only if SQLite also fails with an in-memory database, which is the last fallback.
-pub fn list_runs(root: &Path, filter: &RunFilter) -> Result<(Vec<IndexedRun>, u64)> {
-    let index = Index::open(root)?;
+pub fn list_runs(
+    root: &Path,
+    cache_dir: Option<&Path>,
+    filter: &RunFilter,
+) -> Result<(Vec<IndexedRun>, u64)> {
+    let index = Index::open(root, cache_dir)?;
     index.refresh()?;
     let mut page = index
         .runs(filter)
@@ -116,6 +123,8 @@ pub fn list_runs(root: &Path, filter: &RunFilter) -> Result<(Vec<IndexedRun>, u6
 #[derive(Debug)]
 pub struct Index {
     root: PathBuf,
+    /// The database file, if there is a place for one.
+    file: Option<PathBuf>,
     db: Mutex<Connection>,
 }
 
@@ -123,26 +132,40 @@ fn initialize(db: Connection) -> Result<Connection> {
     db.execute_batch(SCHEMA).map(|()| db)
 }
 
-/// Opens the index file. If `is_fresh` is set or it is not a regular file, deletes it first.
-fn open_file(root: &Path, is_fresh: bool) -> Result<Connection> {
-    let file = root.join(INDEX_FILE);
-    let is_special = file.symlink_metadata().is_ok_and(|it| !it.is_file());
-    if is_fresh || is_special {
-        let is_removed = fs::remove_file(&file).is_ok();
-        if is_special && !is_removed {
-            return Err(rusqlite::Error::InvalidPath(file));
-        }
+/// Returns the path of the index of the store at `root`, and creates its private directory.
+fn prepare_file(root: &Path, cache_dir: &Path) -> Option<PathBuf> {
+    let root = root.canonicalize().ok()?;
+    let name = blake3::hash(root.as_os_str().as_encoded_bytes());
+
+    let dir = cache_dir.join("index");
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(&dir)
+        .ok()?;
+    Some(dir.join(format!("{name}.sqlite")))
+}
+
+/// Opens the index file. If `is_fresh` is set, deletes it first.
+fn open_file(file: Option<&Path>, is_fresh: bool) -> Result<Connection> {
+    let Some(file) = file else {
+        return initialize(Connection::open_in_memory()?);
+    };
+    if is_fresh {
+        let _ = fs::remove_file(file);
     }
     Connection::open(file).and_then(initialize)
 }
 
 impl Index {
     /// Opens the index of the store at `root`, without refreshing it. A damaged index is replaced.
-    /// The index of a read-only store is kept in memory.
-    pub fn open(root: &Path) -> Result<Self> {
-        let db = open_file(root, false).or_else(|_| open_file(root, true));
+    /// Without a writable `cache_dir`, the index is kept in memory.
+    pub fn open(root: &Path, cache_dir: Option<&Path>) -> Result<Self> {
+        let file = cache_dir.and_then(|dir| prepare_file(root, dir));
+        let db = open_file(file.as_deref(), false).or_else(|_| open_file(file.as_deref(), true));
         Ok(Self {
             root: root.to_owned(),
+            file,
             db: Mutex::new(db.or_else(|_| initialize(Connection::open_in_memory()?))?),
         })
     }
@@ -163,7 +186,7 @@ impl Index {
             *self.db() = db;
             self.scan()
         };
-        let on_disk = open_file(&self.root, true).and_then(scan_into);
+        let on_disk = open_file(self.file.as_deref(), true).and_then(scan_into);
         on_disk.or_else(|_| scan_into(initialize(Connection::open_in_memory()?)?))
     }
 

@@ -11,6 +11,7 @@ use crate::run_dir::write_json;
 #[test]
 fn index_tracks_files_and_survives_corruption() {
     let store = tempfile::tempdir().expect("create directory");
+    let cache = tempfile::tempdir().expect("create directory");
     let [run, campaign] = ["a/1", "b/2"].map(|name| store.path().join(name));
     [&run, &campaign]
         .iter()
@@ -22,7 +23,7 @@ fn index_tracks_files_and_survives_corruption() {
             limit: 9,
             ..RunFilter::default()
         };
-        let (runs, _) = list_runs(store.path(), &filter).expect("list runs");
+        let (runs, _) = list_runs(store.path(), Some(cache.path()), &filter).expect("list runs");
         let mut paths: Vec<_> = runs.into_iter().map(|run| run.path).collect();
         paths.sort();
         paths
@@ -34,7 +35,9 @@ fn index_tracks_files_and_survives_corruption() {
     assert_eq!(invalid(), ["a/1", "b/2/runs/01"]);
     write_json(&run.join("verdict.json"), &fixtures::valid_verdict()).expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);
-    fs::write(store.path().join("index.sqlite"), "no database").expect("write succeeds");
+    assert_eq!(fs::read_dir(&store).unwrap().count(), 2, "only results");
+    let mut indexes = fs::read_dir(cache.path().join("index")).unwrap();
+    fs::write(indexes.next().unwrap().unwrap().path(), "no database").expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);
     fs::remove_dir_all(campaign).expect("remove succeeds");
     assert_eq!(invalid(), [""; 0]);
