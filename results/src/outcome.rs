@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
 use crate::run_dir::{
-    PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, read_json, resolve_subdir,
+    PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, locate_grade, read_json,
+    read_verdict, resolve_subdir,
 };
 
 /// The name of the file that holds a suite's grade.
@@ -80,8 +81,8 @@ impl CommandOutcome {
         }
         let mut names = [VERDICT_FILE, GRADE_FILE, CLASS_FILE, MANIFEST_FILE].into_iter();
         let document = match names.find(|name| is_present(&dir.join(name))) {
-            Some(VERDICT_FILE) => ResultDocument::Run(read_json(&dir.join(VERDICT_FILE))?),
-            Some(GRADE_FILE) => ResultDocument::Grade(read_json(&dir.join(GRADE_FILE))?),
+            Some(VERDICT_FILE) => ResultDocument::Run(read_verdict(&dir)?.into()),
+            Some(GRADE_FILE) => ResultDocument::Grade(read_grade(&dir)?),
             Some(CLASS_FILE) => ResultDocument::Class(read_class(&dir)?),
             Some(_) => {
                 let records = CampaignDir(&dir).read()?;
@@ -105,16 +106,37 @@ pub fn submission_dir(class_dir: &Path, submission: &Submission) -> PathBuf {
 /// Reads the saved grade of a submission. Returns `None` if it is missing or damaged.
 #[must_use]
 pub fn read_saved_grade(class_dir: &Path, submission: &Submission) -> Option<GradeDocument> {
-    let dir = resolve_subdir(class_dir, submission_dir(Path::new(""), submission)).ok()?;
-    read_json(&dir.join(GRADE_FILE)).ok()
+    let dir = resolve_submission_dir(class_dir, submission).ok()?;
+    read_grade(&dir).ok()
+}
+
+fn resolve_submission_dir(
+    class_dir: &Path,
+    submission: &Submission,
+) -> Result<PathBuf, RunDirError> {
+    resolve_subdir(
+        class_dir,
+        Path::new(SUBMISSIONS_DIR).join(submission.dir_name()),
+    )
+}
+
+fn read_grade(dir: &Path) -> Result<GradeDocument, RunDirError> {
+    let mut grade = read_json(&dir.join(GRADE_FILE))?;
+    locate_grade(&mut grade, dir)?;
+    Ok(grade)
 }
 
 /// Reads a class. `class.json` is written only at the start and the end of grading, so the grades
 /// that have finished in between are read from their own files.
 fn read_class(dir: &Path) -> Result<ClassDocument, RunDirError> {
     let mut class: ClassDocument = read_json(&dir.join(CLASS_FILE))?;
-    for submission in class.submissions.iter_mut().filter(|it| !it.is_finished()) {
-        if let Some(grade) = read_saved_grade(dir, submission) {
+    for submission in &mut class.submissions {
+        let grade_dir = resolve_submission_dir(dir, submission)?;
+        locate_grade(&mut submission.grade, &grade_dir)?;
+
+        if !submission.is_finished()
+            && let Some(grade) = read_saved_grade(dir, submission)
+        {
             submission.grade = grade;
         }
     }

@@ -60,13 +60,10 @@ pub fn rerun_command(
     text
 }
 
-/// Returns the `splitbrain replay` command for the run in `directory`.
+/// Returns the `splitbrain replay` command for the run in `directory`, with the sandbox flags.
 #[must_use]
 pub fn replay_command(directory: &Path) -> String {
-    format!(
-        "splitbrain replay {}",
-        shell_quote(&directory.to_string_lossy())
-    ) + &sandbox_policy::format_flags()
+    results::run_dir::replay_command(directory) + &sandbox_policy::format_flags()
 }
 
 /// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default

@@ -11,7 +11,8 @@ use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
 use crate::document::VerdictDocument;
 use crate::run_dir::{
-    RunDirError, open_regular_file, read_json, resolve_subdir, write_atomically, write_json,
+    RunDirError, open_regular_file, read_json, read_verdict, resolve_subdir, write_atomically,
+    write_json,
 };
 
 /// The maximum size of the records file, enough for about ten million runs.
@@ -42,7 +43,7 @@ impl CampaignDir<'_> {
     /// Reads the verdict of run `id`.
     pub(crate) fn read_verdict(self, id: &str) -> Result<VerdictDocument, RunDirError> {
         let dir = resolve_subdir(self.0, Path::new(RUNS_DIR).join(id))?;
-        read_json(&dir.join(crate::run_dir::VERDICT_FILE))
+        read_verdict(&dir)
     }
 
     /// Reads the manifest.

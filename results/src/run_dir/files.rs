@@ -90,10 +90,10 @@ pub fn open_regular_file(path: &Path, max_bytes: u64) -> io::Result<File> {
 pub fn resolve_subdir(result_dir: &Path, name: impl AsRef<Path>) -> Result<PathBuf, RunDirError> {
     let name = name.as_ref();
     let path = result_dir.join(name);
-    // The kernel stops at a missing directory, before it sees a later `..`.
-    let may_be_missing = name.iter().all(|part| part != "..");
+    // Resolution stops at a missing directory, before it has seen the rest of the name.
+    let may_be_missing = name.is_relative() && name.iter().all(|part| part != "..");
 
-    match UntrustedDir::open(result_dir).and_then(|dir| dir.subdir(name)) {
+    match UntrustedDir::open(&result_dir.join(".")).and_then(|dir| dir.subdir(name)) {
         Ok(_) => Ok(path),
         Err(error) if error.kind() == io::ErrorKind::NotFound && may_be_missing => Ok(path),
         Err(error) => Err(RunDirError::read(&path)(error)),

@@ -20,6 +20,7 @@ mod lock;
 mod lookup;
 mod node_log;
 mod remove;
+mod stored;
 mod traffic;
 mod trim;
 mod usage;
@@ -43,6 +44,8 @@ pub use lookup::EvidenceQuery;
 pub use node_log::OutputLine;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
+pub(crate) use stored::locate_grade;
+pub use stored::{START_DIR, read_verdict, replay_command};
 pub use trim::trim_to_size;
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 
@@ -262,9 +265,9 @@ impl RunDir {
         write_json(&self.path.join(SHRINK_FILE), document)
     }
 
-    /// Reads the verdict.
+    /// Reads the verdict, as [`read_verdict`] does.
     pub fn read_verdict(&self) -> Result<VerdictDocument, RunDirError> {
-        read_json(&self.path.join(VERDICT_FILE))
+        read_verdict(&self.path)
     }
 
     /// Returns `true` if the verdict file exists. A run that was killed has none.

@@ -92,8 +92,8 @@ fn verdict_is_written_atomically() {
     );
     let dir = RunDir::open(root.path()).expect("open run directory");
     assert_eq!(
-        dir.read_verdict().expect("read verdict"),
-        fixtures::invalid_verdict()
+        dir.read_verdict().expect("read verdict").checks,
+        fixtures::invalid_verdict().checks
     );
     let names: Vec<_> = std::fs::read_dir(root.path())
         .expect("list directory")

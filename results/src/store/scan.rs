@@ -9,10 +9,9 @@ use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records};
-use crate::document::VerdictDocument;
 use crate::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, SUBMISSIONS_DIR};
 use crate::quote::escape_and_truncate_end;
-use crate::run_dir::{DirLock, PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_json};
+use crate::run_dir::{DirLock, PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_verdict};
 
 /// Maximum directory depth to search. The deepest runs are those of nested suites in a class.
 const MAX_DEPTH: usize = 12;
@@ -204,7 +203,7 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
         verdict: Verdict::Unknown,
         ..IndexedRun::default()
     };
-    let run = match read_json::<VerdictDocument>(&dir.join(VERDICT_FILE)) {
+    let run = match read_verdict(dir) {
         Ok(run) => run,
         Err(error) => {
             indexed.summary = match dir.join(VERDICT_FILE).exists() {

@@ -8,7 +8,7 @@ use results::campaign::RunRecord;
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{
-    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
+    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_tree, write_json,
 };
 use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
@@ -136,7 +136,7 @@ impl RunTask {
         executor: &mut Executor,
     ) -> Result<VerdictDocument, FatalError> {
         if !dir.is_symlink()
-            && let Ok(earlier) = read_json::<VerdictDocument>(&dir.join(VERDICT_FILE))
+            && let Ok(earlier) = read_verdict(dir)
             && !earlier.interrupted
             && !earlier.is_worth_retrying()
             && earlier.error.is_none()

@@ -3,7 +3,7 @@
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::run_dir::remove_tree;
+use results::run_dir::{START_DIR, remove_tree};
 use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind, Problem};
 use workloads::suite::{Item, ItemKind};
@@ -12,9 +12,6 @@ use workloads::{Event, RunOptions, resolve_workload};
 use super::Grader;
 use crate::run::{RunLocation, RunRequest, run};
 use crate::supervisor::Program;
-
-/// Name of the run directory for the startup check.
-const START_DIR: &str = "start";
 
 impl Grader<'_> {
     /// Starts one node and sends it `init`. Returns the run if its failure would fail every item.

@@ -218,7 +218,7 @@ pub(super) fn move_run(from: &Path, to: &Path) -> Result<VerdictDocument, FatalE
     std::fs::rename(from, to)?;
     let directory = RunDir::open(to)?;
     let mut verdict = directory.read_verdict()?;
-    (verdict.run_dir, verdict.replay) = (to.to_string_lossy().into_owned(), replay_command(to));
+    verdict.replay = replay_command(to);
     directory.write_verdict(&verdict)?;
     Ok(verdict)
 }

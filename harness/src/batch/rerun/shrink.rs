@@ -18,7 +18,7 @@ use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, Tri
 use crate::plan::Plan;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::{ClockMode, Comparison, EventCallback, RunLocation};
+use crate::run::{ClockMode, Comparison, EventCallback, RunLocation, replay_command};
 use crate::supervisor::Program;
 
 /// The result of shrinking a run.
@@ -99,7 +99,8 @@ fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> Fa
     } else {
         format!(
             "cannot shrink {run}: a rerun did not reproduce the failure ({target}). Run \
-             `splitbrain replay {run}` to see where it diverges and what has changed."
+             `{}` to see where it diverges and what has changed.",
+            replay_command(recorded.directory.path())
         )
     };
     FatalError::new(Exit::Unknown, text)
@@ -206,7 +207,8 @@ impl OutputDirs {
     /// Writes `shrink.json` to the best run, and returns its verdict.
     fn finalize(&self, shrinker: &Shrinker) -> Result<VerdictDocument, FatalError> {
         let directory = RunDir::open(&self.best)?;
-        let verdict = directory.read_verdict()?;
+        let mut verdict = directory.read_verdict()?;
+        verdict.replay = replay_command(&self.best);
         directory.write_shrink_log(&to_json(shrinker, &verdict))?;
         Ok(verdict)
     }

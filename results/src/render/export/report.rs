@@ -8,10 +8,10 @@ use serde::Serialize;
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{ClassDocument, EvidenceMessage, GradeDocument, ItemResult, VerdictDocument};
 use crate::outcome::{CommandOutcome, ResultDocument};
-use crate::quote::shell_quote;
 use crate::render::messages::explanation_steps;
 use crate::render::terminal::style::Style;
 use crate::render::terminal::{item_details, render_evidence};
+use crate::run_dir::replay_command;
 
 const STYLE: Style = Style {
     colour: false,
@@ -284,11 +284,7 @@ impl TestReport {
                     .map(|run| run.wall_ms)
                     .sum::<u64>() as f64
                     / 1e3,
-                replay: path
-                    .map(|path| {
-                        format!("splitbrain replay {}", shell_quote(&path.to_string_lossy()))
-                    })
-                    .unwrap_or_default(),
+                replay: path.as_deref().map(replay_command).unwrap_or_default(),
                 ..ReportCase::new(
                     &format!("{}: {}", result.cell.program, result.cell.label()),
                     verdict,

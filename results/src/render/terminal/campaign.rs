@@ -6,7 +6,8 @@ use super::grid::{Cell, Grid};
 use super::style::{Style, Tone};
 use super::text::{footer_line, join_sections, wrap_to_terminal};
 use crate::campaign::{AnomalyCount, CampaignDir, CampaignDocument, Changes, Origin};
-use crate::quote::{escape_and_truncate_end, escape_control, shell_quote};
+use crate::quote::{escape_and_truncate_end, escape_control};
+use crate::run_dir::replay_command;
 
 /// Renders a campaign: each kind of anomaly with an example, the changes since the previous
 /// campaign, a row per cell, and the verdict. Reads the changes from `dir`.
@@ -68,7 +69,7 @@ fn render_anomaly(anomaly: &AnomalyCount, dir: CampaignDir<'_>, style: Style) ->
     );
     let faults = anomaly.common_faults_note();
     let path = dir.run_path(&example.id);
-    let replay = format!("splitbrain replay {}", shell_quote(&path.to_string_lossy()));
+    let replay = replay_command(&path);
     style.paint(Tone::Strong, &title)
         + "\n"
         + &wrap_to_terminal(&description, style)
