@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Read, Write};
+use std::io::{self, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 use super::changes::Changes;
@@ -11,8 +11,8 @@ use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
 use crate::document::VerdictDocument;
 use crate::run_dir::{
-    RunDirError, open_regular_file, read_json, read_verdict, resolve_subdir, write_atomically,
-    write_json,
+    RunDirError, open_regular_file, read_json, read_line, read_verdict, resolve_subdir,
+    write_atomically, write_json,
 };
 
 /// The maximum size of the records file, enough for about ten million runs.
@@ -75,20 +75,12 @@ impl CampaignDir<'_> {
             runs: BTreeMap::new(),
         };
         let path = self.0.join(RECORDS_FILE);
-        let mut bytes = Vec::new();
-        match open_regular_file(&path, MAX_RECORDS_BYTES)
-            .and_then(|mut file| file.read_to_end(&mut bytes))
-        {
+        match read_runs(&path, &mut records) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(RunDirError::read(&path)(error));
+                Err(RunDirError::read(&path)(error))
             }
-            _ => {}
+            _ => Ok(records),
         }
-        let text = String::from_utf8_lossy(&bytes);
-        text.lines()
-            .filter_map(|line| serde_json::from_str(line).ok())
-            .for_each(|run| records.insert(run));
-        Ok(records)
     }
 
     /// Writes the manifest, the records sorted by cell and run number, and the campaign's verdict.
@@ -160,6 +152,21 @@ impl CampaignDir<'_> {
     #[must_use]
     pub fn read_changes(self) -> Option<Changes> {
         read_json(&self.0.join(CHANGES_FILE)).ok()
+    }
+}
+
+/// Adds the valid lines of a records file to `records`.
+fn read_runs(path: &Path, records: &mut Records) -> io::Result<()> {
+    let mut reader = BufReader::new(open_regular_file(path, MAX_RECORDS_BYTES)?);
+    let mut line = Vec::new();
+    loop {
+        read_line(&mut reader, &mut line)?;
+        if line.is_empty() {
+            return Ok(());
+        }
+        if let Ok(run) = serde_json::from_slice(&line) {
+            records.insert(run);
+        }
     }
 }
 

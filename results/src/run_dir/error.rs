@@ -113,11 +113,16 @@ impl RunDirError {
         match self {
             Self::NotEmpty { .. } | Self::InUse { .. } | Self::Create { .. } => Exit::CannotCreate,
             Self::Write { .. } => Exit::Io,
-            Self::Read { source, .. } if source.kind() == io::ErrorKind::NotFound => Exit::NoInput,
-            Self::Read { source, .. } if source.kind() == io::ErrorKind::InvalidData => {
-                Exit::BadData
-            }
-            Self::Read { .. } => Exit::Io,
+            Self::Read { source, .. } => match source.kind() {
+                io::ErrorKind::NotFound => Exit::NoInput,
+                // Decompression errors have the kind `Other`.
+                io::ErrorKind::InvalidData
+                | io::ErrorKind::InvalidFilename
+                | io::ErrorKind::InvalidInput
+                | io::ErrorKind::NotADirectory
+                | io::ErrorKind::Other => Exit::BadData,
+                _ => Exit::Io,
+            },
             Self::Parse { .. } | Self::HashMismatch { .. } | Self::UnsupportedFormat { .. } => {
                 Exit::BadData
             }

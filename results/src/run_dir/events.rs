@@ -125,6 +125,13 @@ impl EventReader {
 
     fn pair_operation(&mut self, line: HistoryLine) -> Result<Event, RunDirError> {
         if line.kind == EventKind::Invoke {
+            if self.pending.contains_key(&line.process) {
+                let error = format!(
+                    "the process of event {} already has a pending operation",
+                    line.index
+                );
+                return Err(self.history.parse_error(serde::de::Error::custom(error)));
+            }
             let invocation = Invocation::from(line);
             self.pending.insert(invocation.process, invocation.clone());
             return Ok(Event::Invoke(Box::new(invocation)));

@@ -35,7 +35,12 @@ pub(super) fn stderr_excerpt(
         (&message.src, time, [time.saturating_sub(MARGIN_NS), time])
     };
     let window_us = window[0] / 1000..=window[1].saturating_add(MARGIN_NS) / 1000;
-    let log = read_timestamped_log(dir, &RunDir::relative_stderr_path(node), MAX_LOG_BYTES);
+    let log = read_timestamped_log(
+        dir,
+        &RunDir::relative_stderr_path(node),
+        MAX_LOG_BYTES,
+        usize::MAX,
+    );
     let lines = log.into_iter().filter(|(time_us, line)| {
         window_us.contains(time_us) && !line.is_empty() && !is_message_log(line)
     });

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use checker::history::HistoryLine;
 
-use super::RunDirError;
 use super::files::read_line;
+use super::{RunDirError, validate_history_line};
 
 /// Interval between flushes, measured by the timestamps of the lines rather than by real time. It
 /// is checked only when a line is written.
@@ -58,6 +58,8 @@ pub struct HistoryReader {
     path: PathBuf,
     reader: BufReader<File>,
     line: Vec<u8>,
+    /// The `index` that the next parsed line must have.
+    next_index: u64,
 }
 
 impl HistoryReader {
@@ -68,6 +70,7 @@ impl HistoryReader {
             path: path.to_owned(),
             reader: BufReader::new(file),
             line: Vec::new(),
+            next_index: 0,
         })
     }
 
@@ -79,11 +82,19 @@ impl HistoryReader {
 
     /// Parses the next line, or returns `None` at the end of the file.
     pub(super) fn next_parsed(&mut self) -> Result<Option<HistoryLine>, RunDirError> {
-        let line = self.next_line()?.map(serde_json::from_slice);
-        line.transpose().map_err(|error| self.parse_error(error))
+        let Some(text) = self.next_line()? else {
+            return Ok(None);
+        };
+        let parsed = serde_json::from_slice::<HistoryLine>(text);
+        let line = parsed.map_err(|error| self.parse_error(error))?;
+
+        validate_history_line(self.next_index, line.index, line.time)
+            .map_err(|error| self.parse_error(error))?;
+        self.next_index += 1;
+        Ok(Some(line))
     }
 
-    pub(super) fn parse_error(&self, source: serde_json::Error) -> RunDirError {
+    pub(crate) fn parse_error(&self, source: serde_json::Error) -> RunDirError {
         let path = self.path.clone();
         RunDirError::Parse { path, source }
     }

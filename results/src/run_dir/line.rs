@@ -99,6 +99,7 @@ impl JournalLine {
     pub fn parse(line: &[u8]) -> Result<Self, serde_json::Error> {
         let fields: CommonFields<'_> = serde_json::from_slice(line)?;
         let (seq, time_ns) = (fields.seq, fields.time);
+        super::validate::validate_time(time_ns)?;
         let event = match fields.event {
             JournalEvent::Send => fields.into_message(MessageEventKind::Send)?,
             JournalEvent::Deliver => fields.into_message(MessageEventKind::Deliver)?,

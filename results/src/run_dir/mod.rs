@@ -24,6 +24,7 @@ mod stored;
 mod traffic;
 mod trim;
 mod usage;
+mod validate;
 
 use std::path::{Path, PathBuf};
 
@@ -48,6 +49,7 @@ pub(crate) use stored::locate_grade;
 pub use stored::{START_DIR, read_verdict, replay_command};
 pub use trim::trim_to_size;
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
+pub(crate) use validate::validate_history_line;
 
 use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
 

@@ -11,6 +11,9 @@ use crate::untrusted::UntrustedDir;
 /// Maximum number of bytes of logs that a report reads, summed over all nodes.
 pub(crate) const MAX_TOTAL_LOG_BYTES: u64 = 4 << 20;
 
+/// Maximum number of lines of each stream, summed over all nodes. Even an empty line takes memory.
+const MAX_TOTAL_LINES: usize = 2_000_000;
+
 /// A line that a process has written to a log.
 #[derive(Debug, Clone)]
 pub struct OutputLine {
@@ -27,7 +30,12 @@ pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<O
     for (id, stream) in ids.iter().flat_map(|id| [(id, "stdout"), (id, "stderr")]) {
         let process = Arc::from(id.as_str());
         let name = format!("{NODES_DIR}/{id}.{stream}.log");
-        let lines = read_timestamped_log(dir, &name, max_bytes / ids.len() as u64);
+        let lines = read_timestamped_log(
+            dir,
+            &name,
+            max_bytes / ids.len() as u64,
+            MAX_TOTAL_LINES / ids.len(),
+        );
         all.extend(lines.into_iter().map(|(time_us, text)| OutputLine {
             time_us,
             process: Arc::clone(&process),
@@ -39,9 +47,14 @@ pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<O
     all
 }
 
-/// Reads the first `max_bytes` of a log as `(time_us, line)` pairs. The times come from the
+/// Reads the start of the log `name` as `(time_us, line)` pairs. The times come from the
 /// `.times` file next to the log, which maps byte offsets to timestamps.
-pub(crate) fn read_timestamped_log(dir: &RunDir, name: &str, max_bytes: u64) -> Vec<(u64, String)> {
+pub(crate) fn read_timestamped_log(
+    dir: &RunDir,
+    name: &str,
+    max_bytes: u64,
+    max_lines: usize,
+) -> Vec<(u64, String)> {
     let path = Path::new(name);
     let read = |path: &Path, max_bytes: u64| {
         let mut bytes = Vec::new();
@@ -67,7 +80,7 @@ pub(crate) fn read_timestamped_log(dir: &RunDir, name: &str, max_bytes: u64) -> 
         })
         .peekable();
     let (mut lines, mut offset, mut time_us) = (Vec::new(), 0, 0);
-    for line in log.split_inclusive(|byte| *byte == b'\n') {
+    for line in log.split_inclusive(|byte| *byte == b'\n').take(max_lines) {
         while let Some((_, time_ns)) = times.next_if(|(from, _)| *from <= offset) {
             time_us = time_ns / 1000;
         }
@@ -75,7 +88,7 @@ pub(crate) fn read_timestamped_log(dir: &RunDir, name: &str, max_bytes: u64) -> 
         let line = strip_ansi(&String::from_utf8_lossy(line.trim_ascii_end()));
         lines.push((time_us, escape_and_truncate_bytes(line.as_bytes(), 1000)));
     }
-    if log.len() as u64 == max_bytes {
+    if log.len() as u64 == max_bytes || offset < log.len() {
         lines.push((
             time_us,
             "[truncated: see the run directory for the full log]".to_owned(),
@@ -96,7 +109,7 @@ mod tests {
         std::fs::write(&log, "one\ntwo\nsix\n").expect("write succeeds");
         std::fs::write(log.with_extension("times"), "0 1000\n6 5000\n").expect("write succeeds");
         assert_eq!(
-            read_timestamped_log(&dir, "n0.stderr.log", 100)
+            read_timestamped_log(&dir, "n0.stderr.log", 100, 100)
                 .iter()
                 .map(|line| line.0)
                 .collect::<Vec<_>>(),

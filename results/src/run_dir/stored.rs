@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use super::validate::validate_verdict;
 use super::{PLAN_FILE, RunDirError, VERDICT_FILE, is_present, read_json, resolve_subdir};
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::shell_quote;
@@ -25,11 +26,16 @@ pub fn replay_command(dir: &Path) -> String {
 /// Fails like [`read_json`].
 pub fn read_verdict(dir: &Path) -> Result<VerdictDocument, RunDirError> {
     let mut verdict = read_json(&dir.join(VERDICT_FILE))?;
-    locate_run(&mut verdict, dir);
+    locate_run(&mut verdict, dir)?;
     Ok(verdict)
 }
 
-fn locate_run(run: &mut VerdictDocument, dir: &Path) {
+fn locate_run(run: &mut VerdictDocument, dir: &Path) -> Result<(), RunDirError> {
+    validate_verdict(run).map_err(|source| RunDirError::Parse {
+        path: dir.to_owned(),
+        source,
+    })?;
+
     run.run_dir = dir.to_string_lossy().into_owned();
     // A campaign keeps no plan of a passing run.
     run.replay = if is_present(&dir.join(PLAN_FILE)) {
@@ -37,6 +43,7 @@ fn locate_run(run: &mut VerdictDocument, dir: &Path) {
     } else {
         String::new()
     };
+    Ok(())
 }
 
 /// Derives the paths and commands of a grade that was found in `dir`. Its own command is dropped,
@@ -44,7 +51,7 @@ fn locate_run(run: &mut VerdictDocument, dir: &Path) {
 pub(crate) fn locate_grade(grade: &mut GradeDocument, dir: &Path) -> Result<(), RunDirError> {
     grade.replay.clear();
     if let Some(start) = &mut grade.start {
-        locate_run(start, &resolve_subdir(dir, START_DIR)?);
+        locate_run(start, &resolve_subdir(dir, START_DIR)?)?;
     }
     locate_items(&mut grade.items, dir)
 }
@@ -64,9 +71,9 @@ fn locate_items(items: &mut [ItemResult], parent: &Path) -> Result<(), RunDirErr
         for run in &mut item.runs {
             // With several seeds, each run has a subdirectory.
             if run.run_dir.ends_with(&format!("/{}", run.seed)) {
-                locate_run(run, &resolve_subdir(&dir, &run.seed)?);
+                locate_run(run, &resolve_subdir(&dir, &run.seed)?)?;
             } else {
-                locate_run(run, &dir);
+                locate_run(run, &dir)?;
             }
         }
     }

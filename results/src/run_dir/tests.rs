@@ -262,7 +262,7 @@ fn completion_without_invocation_is_rejected() {
     let dir = sample_run(root.path());
     let path = root.path().join(HISTORY_FILE);
     let history = read_text(&path).expect("read file");
-    std::fs::write(&path, history.split_once('\n').expect("lines").1).expect("write succeeds");
+    std::fs::write(&path, history.replacen("invoke", "ok", 1)).expect("write succeeds");
     assert!(matches!(read_events(&dir), Err(RunDirError::Parse { .. })));
 }
 

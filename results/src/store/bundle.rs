@@ -44,6 +44,7 @@ pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
     let source = UntrustedDir::open(run)?;
     let mut archive = tar::Builder::new(zstd::Encoder::new(File::create(file)?, 0)?);
     archive.mode(tar::HeaderMode::Deterministic);
+    archive.sparse(false);
     for dir in ["", NODES_DIR]
         .into_iter()
         .filter(|dir| dir.is_empty() || source.subdir(dir).is_ok())
@@ -70,7 +71,8 @@ pub fn unpack(file: &Path, run: &Path) -> io::Result<()> {
     let mut archive =
         tar::Archive::new(zstd::Decoder::new(File::open(file)?)?.take(MAX_BUNDLE_BYTES));
     fs::create_dir_all(run.join(NODES_DIR))?;
-    for (number, entry) in archive.entries()?.enumerate() {
+    // Raw mode rejects extension headers, which `tar` would read into memory whatever their size.
+    for (number, entry) in archive.entries()?.raw(true).enumerate() {
         let mut entry = entry?;
         let name: PathBuf = entry.path()?.into();
         if !is_bundle_entry(&name) || !entry.header().entry_type().is_file() || number == MAX_FILES

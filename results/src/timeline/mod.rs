@@ -17,7 +17,7 @@ use crate::run_dir::{EventReader, OutputLine, RunDir, RunDirError, read_output};
 pub use causes::select_causes;
 
 /// The maximum size of all logs that are read.
-const MAX_LOG_BYTES: u64 = 1 << 30;
+const MAX_LOG_BYTES: u64 = 256 << 20;
 
 /// One line of a timeline.
 #[derive(Debug, Clone)]

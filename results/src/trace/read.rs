@@ -14,7 +14,7 @@ use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
     BLAME_FILE, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError, read_json,
-    read_output,
+    read_output, validate_history_line,
 };
 use crate::timeline::is_part_of;
 
@@ -120,8 +120,14 @@ impl Trace {
         // A cluster run has no history if the harness provided no clients.
         if let Ok(mut history) = dir.read_history() {
             let (mut pending, mut timed) = (BTreeMap::new(), BTreeMap::new());
-            while let Some(text) = history.next_line()? {
+            for position in 0.. {
+                let Some(text) = history.next_line()? else {
+                    break;
+                };
                 if let Ok(line) = serde_json::from_slice::<RawOpLine>(text) {
+                    if let Err(error) = validate_history_line(position, line.index, line.time) {
+                        return Err(history.parse_error(error));
+                    }
                     if line.kind == EventKind::Invoke {
                         timed.insert(line.process, trace.timings.push(&line.f, line.time, None));
                     } else if let Some(at) = timed.remove(&line.process) {

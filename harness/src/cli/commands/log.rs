@@ -122,6 +122,7 @@ pub(crate) fn run(args: &LogArgs, output: &Output) -> Result<Exit, FatalError> {
         None => Box::new(open()?),
     };
     let width = layout.ids.iter().map(String::len).max().unwrap_or(0);
+    let width = width.min(MAX_CHARS);
     let max_chars = if output.verbose {
         usize::MAX
     } else {

@@ -281,8 +281,8 @@ impl TestReport {
                 time_s: runs
                     .into_iter()
                     .flatten()
-                    .map(|run| run.wall_ms)
-                    .sum::<u64>() as f64
+                    .map(|run| run.wall_ms as f64)
+                    .fold(0.0, |total, ms| total + ms)
                     / 1e3,
                 replay: path.as_deref().map(replay_command).unwrap_or_default(),
                 ..ReportCase::new(
