@@ -92,6 +92,11 @@ fn guide_holds_true() {
     let output = env.stdout("XDG_STATE_HOME=$PWD/other splitbrain check runs/latest");
     assert!(output.contains("was not started"), "{output}");
 
+    // A foreign run cannot even select a model that this user has approved.
+    env.assert_prints("echo '# edited' >> runs/latest/workload.toml", "");
+    let output = env.stdout("splitbrain check runs/latest");
+    assert!(output.contains("was not started"), "{output}");
+
     env.write("model.py", &model("return 1 / 0"));
     let run = env.run_json("test -w ./auction.toml --bin ./node.py --seed 1");
     assert_eq!(run["verdict"], "unknown", "{run}");

@@ -202,3 +202,60 @@ fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
         "n0 is down at\nBreakpoint 3, main.main",
     );
 }
+
+#[test]
+fn gdb_runs_no_script_and_is_confined() {
+    let Some(env) = with_program("script.c", &["gdb", "cc"]) else {
+        return;
+    };
+    let compile = r#"cc -g -DLIBRARY=\"$PWD/app/library\" script.c"#;
+    env.assert_prints(
+        &format!("mkdir app; {compile} -o app/node && cp app/node app/library"),
+        "",
+    );
+    let run = env.run_json(&format!(
+        "{} --bin app/node",
+        ECHO.trim_start_matches("splitbrain ")
+    ));
+
+    // These commands stand for a gdb that the program has taken over.
+    let outside = env.file_path("outside");
+    env.write(
+        "input",
+        &format!(
+            "echo \\033]0;title\nshell echo $SECRET; touch {}\nquit\n",
+            outside.display()
+        ),
+    );
+    let printed = env.stdout("SECRET=CANARY splitbrain debug run <input");
+
+    assert!(printed.contains("\\u001b]0;title"), "{printed:?}");
+    assert!(!printed.contains("CANARY"), "{printed}");
+    assert!(run["sandbox"] != "full" || !outside.exists());
+}
+
+#[test]
+fn debuggers_do_not_get_the_terminal() {
+    let probe = "test -t 0 -o -t 1 -o -t 2 || (: </dev/tty)";
+    for (file, input) in [
+        (
+            "faulty.c",
+            format!(r"shell {probe} || printf '\033]%s' detached"),
+        ),
+        (
+            "faulty.py",
+            format!(r"p __import__('os').system('{probe}') and 'ed'.join([']detach', ''])"),
+        ),
+    ] {
+        let Some(env) = with_program(file, &["gdb", "cc", "script"]) else {
+            return;
+        };
+        env.assert_prints(&format!("{ECHO} --bin {file} -- wrong"), "FAIL");
+        env.write("input", &format!("{input}\nquit\n"));
+
+        let printed = env.stdout("timeout 120 script -qc 'splitbrain debug run' /dev/null <input");
+
+        assert!(printed.contains("]detached"), "{printed:?}");
+        assert!(!printed.contains("\u{1b}]"), "{printed:?}");
+    }
+}

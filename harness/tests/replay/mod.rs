@@ -5,6 +5,7 @@
 mod blame;
 mod changes;
 mod debug;
+mod foreign;
 mod log;
 mod stop;
 
