@@ -12,7 +12,7 @@ const LANDLOCK_ABI_SCOPES: i32 = 6;
 const LANDLOCK_ABI_SOCKET_PATHS: i32 = 9;
 
 /// The available isolation mechanisms. The default value has none.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Layers {
     /// Whether namespaces, including a private mount namespace, are available.
     pub namespaces: bool,
@@ -41,6 +41,7 @@ impl Layers {
             ("file-metadata", shared),
             ("shared-memory", shared),
             ("process-list", shared),
+            ("stray-processes", shared),
             ("signals", shared && self.landlock_abi < LANDLOCK_ABI_SCOPES),
             ("process-count", is_root() && !self.has_namespaced_pid_max),
             ("system-calls", !self.seccomp),

@@ -37,8 +37,8 @@ impl Sandbox {
     pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
         let namespaces = || {
             (
-                namespaces::Namespaces::new(policy),
-                mounts::MountPlan::new(&policy.view, layers),
+                namespaces::Namespaces::new(policy.has_network),
+                mounts::MountPlan::for_program(&policy.view, layers),
             )
         };
         Ok(Self {
@@ -49,7 +49,7 @@ impl Sandbox {
                 && !policy.is_traced
                 && (crate::is_root() || !layers.namespaces))
                 .then(UserNamespace::new),
-            ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
+            ruleset: ruleset::Ruleset::for_program(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             tmp_entries: (!layers.namespaces && layers.landlock_abi > 0)
                 .then(|| policy.view.entries_of("/tmp".as_ref())),
@@ -70,6 +70,44 @@ impl Sandbox {
             allows_unix_sockets: true,
             tmp_entries: None,
         }
+    }
+
+    /// Configures `command` to run with access to `view` only, but able to create sandboxes.
+    ///
+    /// It therefore keeps its capabilities, its network and all system calls. With namespaces, it
+    /// has a parent as in [`Self::wrap_command`], and none of its descendants outlives that parent.
+    ///
+    /// # Errors
+    /// Fails if the kernel rejects the ruleset, or the current directory is unknown.
+    pub fn wrap_supervisor(
+        command: &mut Command,
+        mut view: View,
+        layers: Layers,
+    ) -> io::Result<()> {
+        let working_dir = std::env::current_dir()?;
+        view.traversed_dirs
+            .extend(working_dir.ancestors().map(Path::to_owned));
+        let working_dir = path_to_cstring(&working_dir);
+
+        let mounts = layers
+            .namespaces
+            .then(|| mounts::MountPlan::for_supervisor(&view));
+        let namespaces = namespaces::Namespaces::new(true);
+        let ruleset = ruleset::Ruleset::for_supervisor(&view, layers).map_err(io::Error::other)?;
+        let enter = move || {
+            if let Some(mounts) = &mounts {
+                // SAFETY: this runs in a forked child, which then only confines itself and execs.
+                unsafe { namespaces.enter_as_child() }?;
+                mounts.apply()?;
+                sys::chdir(&working_dir)?;
+            }
+            sys::set_no_new_privs()?;
+            sys::set_cloexec_from(3);
+            ruleset.as_ref().map_or(Ok(()), ruleset::Ruleset::apply)
+        };
+        // SAFETY: the closure only makes raw system calls, which are async-signal-safe.
+        unsafe { command.pre_exec(enter) };
+        Ok(())
     }
 
     /// Returns whether the file system view is enforced.

@@ -75,11 +75,32 @@ fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
 }
 
 impl MountPlan {
-    pub(crate) fn new(view: &View, layers: Layers) -> Self {
-        let (root, proc) = (Path::new("/"), Path::new("/proc"));
+    /// Plans the mounts of a program under test.
+    pub(crate) fn for_program(view: &View, layers: Layers) -> Self {
+        let proc = Path::new("/proc");
+        // Hide the namespace's init process, which has the harness's command line.
+        let mut last_steps = vec![(proc, MountStep::Mount(c"proc", c"hidepid=ptraceable"))];
+        if layers.has_namespaced_pid_max && crate::is_root() {
+            let limit = MountStep::Write(MAX_PROCESSES.to_string());
+            last_steps.push((Path::new("/proc/sys/kernel/pid_max"), limit));
+        }
+        last_steps.push((proc, MountStep::SetReadOnly { recursive: false }));
+        Self::new(view, last_steps)
+    }
+
+    /// Plans the mounts of a process that creates sandboxes, for which it needs all of `/proc`.
+    pub(crate) fn for_supervisor(view: &View) -> Self {
+        Self::new(
+            view,
+            vec![(Path::new("/proc"), MountStep::Mount(c"proc", c""))],
+        )
+    }
+
+    fn new(view: &View, last_steps: Vec<(&Path, MountStep)>) -> Self {
+        let root = Path::new("/");
         let mut steps = placeholder_steps(view);
         steps.insert(root, vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]);
-        let mut read_only_mounts = vec![root, proc];
+        let mut read_only_mounts = vec![root];
         for (path, access) in view.mount_points() {
             let read_only = |from| {
                 vec![
@@ -98,24 +119,16 @@ impl MountPlan {
                 Access::Hidden => read_only(c"/dev/null".into()),
             });
         }
-        // Hide the namespace's init process, which has the harness's command line.
-        steps
-            .entry(proc)
-            .or_default()
-            .push(MountStep::Mount(c"proc", c"hidepid=ptraceable"));
-        if layers.has_namespaced_pid_max && crate::is_root() {
-            steps.insert(
-                Path::new("/proc/sys/kernel/pid_max"),
-                vec![MountStep::Write(MAX_PROCESSES.to_string())],
-            );
-        }
         let all = steps
             .into_iter()
             .flat_map(|(path, steps)| steps.into_iter().map(move |step| (path, step)));
         let last = read_only_mounts
             .into_iter()
             .map(|path| (path, MountStep::SetReadOnly { recursive: false }));
-        let all = all.chain(last).chain([(root, MountStep::PivotRoot)]);
+        let all = all
+            .chain(last_steps)
+            .chain(last)
+            .chain([(root, MountStep::PivotRoot)]);
         let staged = |path: &Path| {
             path_to_cstring(&Path::new(STAGING_DIR).join(path.strip_prefix(root).unwrap_or(path)))
         };

@@ -12,7 +12,7 @@ use libc::{
     SIGKILL, c_int, pid_t,
 };
 
-use crate::{Policy, sys, write_kernel_file};
+use crate::{sys, write_kernel_file};
 
 /// Maximum time to wait for a killed init process to exit, in seconds.
 const INIT_EXIT_TIMEOUT_S: i64 = 2;
@@ -54,9 +54,9 @@ pub(crate) struct Namespaces {
 }
 
 impl Namespaces {
-    pub(crate) fn new(policy: &Policy) -> Self {
+    pub(crate) fn new(has_network: bool) -> Self {
         let (uid, gid) = sys::effective_ids();
-        let network = if policy.has_network { 0 } else { CLONE_NEWNET };
+        let network = if has_network { 0 } else { CLONE_NEWNET };
         Self {
             flags: CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | network,
             uid_map: format!("{uid} {uid} 1"),

@@ -12,7 +12,7 @@ use landlock::{
 };
 
 use crate::view::dir_entries;
-use crate::{Access, Layers, Policy, path_to_cstring, sys};
+use crate::{Access, Layers, Policy, View, path_to_cstring, sys};
 
 /// The newest tested Landlock ABI. Older kernels enforce the subset that they support.
 const MAX_ABI: ABI = ABI::V9;
@@ -28,15 +28,42 @@ pub(crate) struct Ruleset {
 }
 
 impl Ruleset {
-    pub(crate) fn new(policy: &Policy, layers: Layers) -> Result<Option<Self>, RulesetError> {
+    /// Builds the ruleset of a program under test.
+    pub(crate) fn for_program(
+        policy: &Policy,
+        layers: Layers,
+    ) -> Result<Option<Self>, RulesetError> {
+        // POSIX semaphores need `/dev/shm`. A tracer gives each node a private one instead.
+        let writable = (!policy.is_traced).then_some("/dev/shm");
+        Self::new(&policy.view, layers, writable.as_slice(), &[])
+    }
+
+    /// Builds the ruleset of a process that creates sandboxes. With namespaces there is none,
+    /// because Landlock forbids mounting.
+    pub(crate) fn for_supervisor(
+        view: &View,
+        layers: Layers,
+    ) -> Result<Option<Self>, RulesetError> {
+        if layers.namespaces {
+            return Ok(None);
+        }
+        // It lists the directories that lead to its files, as it could in a mount namespace.
+        Self::new(view, layers, &["/dev/shm", "/proc"], &["/"])
+    }
+
+    /// `writable` and `listable` are further trees to allow if there are no namespaces.
+    fn new(
+        view: &View,
+        layers: Layers,
+        writable: &[&str],
+        listable: &[&str],
+    ) -> Result<Option<Self>, RulesetError> {
         if layers.landlock_abi == 0 {
             return Ok(None);
         }
         let abi = ABI::from(layers.landlock_abi.min(MAX_ABI as i32));
         let paths_with = |wanted| {
-            policy
-                .view
-                .mount_points()
+            view.mount_points()
                 .filter(move |(_, access)| *access == wanted)
                 .map(|(path, _)| path)
         };
@@ -59,15 +86,14 @@ impl Ruleset {
             let readable = paths_with(Access::Read)
                 .flat_map(|path| visible_subtrees(path, &hidden))
                 .chain(["/proc".into()]);
-            // POSIX semaphores need `/dev/shm`. A tracer gives each node a private one instead.
-            let shared = (!policy.is_traced).then_some("/dev/shm");
             rules = rules
                 .add_rules(path_beneath_rules(readable, AccessFs::from_read(abi)))?
                 .add_rules(path_beneath_rules(
                     paths_with(Access::Read).filter(|path| path.is_dir()),
                     AccessFs::ReadDir,
                 ))?
-                .add_rules(path_beneath_rules(shared, handled))?;
+                .add_rules(path_beneath_rules(listable, AccessFs::ReadDir))?
+                .add_rules(path_beneath_rules(writable, handled))?;
         }
         Ok(Option::from(rules).map(|descriptor| Self {
             fd: descriptor,

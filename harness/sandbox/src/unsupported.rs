@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::process::Command;
 
-use crate::{Layers, Policy};
+use crate::{Layers, Policy, View};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
 pub const IS_SUPPORTED: bool = false;
@@ -26,6 +26,14 @@ impl Sandbox {
     #[must_use]
     pub fn unprivileged_only(_working_dir: &Path, _is_traced: bool) -> Self {
         Self(())
+    }
+
+    /// Leaves the command unchanged.
+    ///
+    /// # Errors
+    /// Never fails on this platform.
+    pub fn wrap_supervisor(_command: &mut Command, _view: View, _layers: Layers) -> io::Result<()> {
+        Ok(())
     }
 
     /// Leaves the command unchanged.

@@ -103,6 +103,38 @@ impl View {
         }
     }
 
+    /// Makes an absolute path readable. If it is a symbolic link, its target keeps its access level.
+    pub fn expose_without_following(&mut self, path: &Path) {
+        let Ok(target) = path.read_link() else {
+            return self.set_access(Access::Read, [path]);
+        };
+        if let Some((dir, name)) = path.parent().zip(path.file_name())
+            && let Some(dir) = self.resolve(dir, MAX_SYMLINKS)
+        {
+            self.symlinks.insert(dir.join(name), target);
+            self.traversed_dirs.insert(dir);
+        }
+    }
+
+    /// Shows the hidden entries of `dir` as empty directories.
+    pub fn show_names(&mut self, dir: &Path) {
+        if dir.is_dir()
+            && let Some(dir) = self.resolve(dir, MAX_SYMLINKS)
+        {
+            self.traversed_dirs
+                .extend(dir_entries(&dir).map(|entry| entry.path()));
+            self.traversed_dirs.insert(dir);
+        }
+    }
+
+    /// Forgets which paths in and below `dir` were hidden.
+    pub fn reveal_below(&mut self, dir: &Path) {
+        if let Ok(dir) = dir.canonicalize() {
+            self.access_by_path
+                .retain(|path, access| *access != Access::Hidden || !path.starts_with(&dir));
+        }
+    }
+
     /// Canonicalizes `path`. Records the directories and symbolic links that it traverses, so that
     /// the original path also resolves inside the sandbox.
     fn resolve(&mut self, path: &Path, links_left: u32) -> Option<PathBuf> {

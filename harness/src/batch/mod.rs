@@ -1,5 +1,7 @@
 //! Work that consists of many runs.
 //!
+//! - `inputs`: the texts of the files that a suite was loaded from.
+//! - `grade_worker`: grades each submission in a confined worker.
 //! - `executor`: runs work in this process or in worker processes, and handles signals.
 //! - [`grade`]: runs a suite against a program and scores it.
 //! - [`mutation`]: mutation testing of suites.
@@ -13,6 +15,8 @@ pub(crate) mod class;
 pub(crate) mod error;
 pub(crate) mod executor;
 pub mod grade;
+pub(crate) mod grade_worker;
+pub(crate) mod inputs;
 pub mod mutation;
 pub(crate) mod rerun;
 pub(crate) mod store;

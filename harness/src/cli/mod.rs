@@ -22,7 +22,6 @@ mod store;
 mod suite;
 mod workload;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
@@ -78,15 +77,16 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         Command::Campaign(args) if args.merge.is_empty() => (&args.limits, &args.out),
         _ => return Ok(()),
     };
-    let mut hidden = out.as_slice().to_vec();
-    if let Command::Grade(args) = command
-        && args.is_autograder()
-    {
-        crate::supervisor::sandbox_policy::start_grading_submissions();
-        // The suite file may define hidden items.
-        hidden.extend(Some(args.suite.clone().into()).filter(|file: &PathBuf| file.is_file()));
+    // Plans and the arguments of programs hold paths as text.
+    let cwd = std::env::current_dir()?;
+    if let Some(dir) = out.iter().chain([&cwd]).find(|dir| dir.to_str().is_none()) {
+        let error = format!(
+            "the path {} is not valid UTF-8. Rename it, or use another directory.",
+            dir.display()
+        );
+        return Err(FatalError::new(Exit::Config, error));
     }
-    limits.init_sandbox(&hidden)?;
+    limits.init_sandbox(out.as_slice())?;
     // The report of a campaign or of `grade --all` covers many runs, possibly from several
     // machines, so print this machine's sandbox status up front.
     if matches!(command, Command::Campaign(_))

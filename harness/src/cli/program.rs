@@ -5,13 +5,15 @@ use results::Exit;
 use super::FatalError;
 use crate::batch::executor::build_runtime;
 use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, prepare_program};
+use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
 
 /// Returns a program that can be started, given an executable, a source file, a project directory
 /// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.
 pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalError> {
     let name = given.bin.display().to_string();
-    try_prepare(given, exercise, &BuildOptions::default())?.map_err(|error| {
+    let prepared =
+        build_runtime()?.block_on(prepare_program(given, exercise, &BuildOptions::default()));
+    prepared.map_err(|error| {
         let details = match error.kind {
             PrepareErrorKind::AmbiguousProgram => "\nPass the one to run with --bin.".to_owned(),
             _ if error.output.len() > 1 => format!("\n\n{}", error.output.join("\n")),
@@ -20,15 +22,6 @@ pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalEr
         let exit = Exit::from_verdict(error.kind.verdict());
         FatalError::new(exit, format!("{name}: {error}{details}"))
     })
-}
-
-/// Like [`prepare`], but leaves a failure to find or build the program to the caller.
-pub(crate) fn try_prepare(
-    given: Program,
-    exercise: &str,
-    options: &BuildOptions,
-) -> std::io::Result<Result<Program, PrepareError>> {
-    Ok(build_runtime()?.block_on(prepare_program(given, exercise, options)))
 }
 
 /// Returns the usage error for a missing `--bin`.

@@ -8,6 +8,7 @@ use workloads::scenario::{BUILT_IN, built_in};
 use workloads::{Scenario, load_scenario_with, scenario_by_name, scenario_of, workload_names};
 
 use super::{FatalError, names, workload};
+use crate::batch::inputs;
 use crate::run::{RunError, check_packages};
 use crate::supervisor::Program;
 
@@ -18,11 +19,11 @@ pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, FatalEr
     let is_path = name.ends_with(".toml") || name.contains('/');
     if !is_path && let Ok(scenario) = scenario_by_name(name) {
         return Ok(scenario);
-    } else if !is_path && !path.is_file() {
+    } else if !is_path && !inputs::is_file(&path) {
         let known = BUILT_IN.iter().map(|it| it.name).chain(workload_names());
         return Err(names::not_found_error(name, "scenario", known));
     }
-    let text = std::fs::read_to_string(&path)
+    let text = inputs::read_to_string(&path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
         return workload::find(base, name).map(scenario_of);

@@ -12,6 +12,7 @@ use workloads::{loader, workload_by_name, workload_names};
 use super::flags::strictness::Strictness;
 use super::{FatalError, scenario, workload};
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
+use crate::batch::inputs::{self, Fact};
 use crate::run::grade_command;
 use crate::supervisor::Program;
 
@@ -37,10 +38,10 @@ pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
         return Ok(Suite::from_workload(workload));
     }
     let path = Path::new(name);
-    if !is_path(name) && !path.is_file() {
+    if !is_path(name) && !inputs::is_file(path) {
         return Err(super::names::not_found_error(name, "suite", names()));
     }
-    let text = std::fs::read_to_string(path)
+    let text = inputs::read_to_string(path)
         .map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
     if loader::is_workload_file(&text) {
         return Ok(Suite::from_workload(workload::find(Path::new(""), name)?));
@@ -61,7 +62,8 @@ fn is_path(name: &str) -> bool {
 /// Resolves the relative paths in an item against `base`, the directory of the suite file.
 fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), FatalError> {
     let resolve = |name: &mut String| {
-        if is_path(name) || names().all(|other| other != name) && base.join(&name).is_file() {
+        if is_path(name) || names().all(|other| other != name) && inputs::is_file(&base.join(&name))
+        {
             *name = base.join(&name).to_string_lossy().into_owned();
         }
     };
@@ -76,7 +78,11 @@ fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), FatalError> {
                         format!("cannot find the peer program {}: {e}", peer.display()),
                     )
                 };
-                *peer = base.join(&peer).canonicalize().map_err(missing)?;
+                let path = base.join(&peer);
+                let locate = || path.canonicalize().map(|real| real.display().to_string());
+                *peer = inputs::remember(&path, Fact::Location, locate)
+                    .map_err(missing)?
+                    .into();
             }
         }
     }
@@ -206,6 +212,7 @@ impl GradeTarget {
             dir: PathBuf::new(),
             replay: String::new(),
             verify: self.verify,
+            build: self.build.limit_only(),
         })
     }
 

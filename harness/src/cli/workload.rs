@@ -9,6 +9,7 @@ use workloads::loader::find_model_path;
 
 use super::output::Output;
 use super::{FatalError, names};
+use crate::batch::inputs::{self, Fact};
 use crate::supervisor::custom_model;
 use crate::supervisor::prepare::{Upload, hash_uploads};
 
@@ -17,9 +18,12 @@ pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, FatalEr
     if !name.ends_with(".toml") {
         return workload_by_name(name).map_err(FatalError::usage);
     }
-    let text = std::fs::read_to_string(base.join(name));
+    let path = base.join(name);
+    let text = inputs::read_to_string(&path);
     let text = text.map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
-    let text = resolve_model(text, &base.join(name))?;
+    let text = inputs::remember(&path, Fact::SelfContainedText, || {
+        resolve_model(text, &path)
+    })?;
     let invalid_file = |errors| FatalError::invalid_file("workload", name, &errors);
     load_workload(name, &text).map_err(invalid_file)
 }

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep_until};
 use workloads::RunOptions;
 
 use crate::engine::ComputeLimits;
-use crate::supervisor::StopReason;
+use crate::supervisor::{StopReason, deadline};
 
 /// Wall-clock and CPU time limits for runs, from the command line.
 #[derive(Debug, Clone, Copy, Default)]
@@ -36,7 +36,7 @@ pub(crate) const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 impl RunLimits {
     /// Returns the wall-clock limit for a run that lasts `length_s` seconds.
-    fn wall_limit(self, length_s: f64) -> Duration {
+    pub(crate) fn wall_limit(self, length_s: f64) -> Duration {
         let default = || Duration::from_secs_f64(BASE_WALL_LIMIT_S + 2.0 * length_s);
         self.wall_limit_s.map_or_else(default, Duration::from_secs)
     }
@@ -98,6 +98,7 @@ impl Cancellation {
     pub fn start_run(&mut self, length_s: f64) {
         let limit = self.limits.wall_limit(length_s);
         tracing::debug!(?limit, "wall-clock limit set");
+        deadline::start_step(limit);
         self.deadline = Some((Instant::now() + limit, limit));
     }
 

@@ -5,11 +5,27 @@ use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use results::document::EnvironmentDocument;
 
 use crate::plan::Plan;
 use crate::supervisor::sandbox_policy::state_dir;
+
+/// The secret from which the tags of a user are computed.
+pub(crate) type SecretKey = [u8; blake3::KEY_LEN];
+
+static KEY: OnceLock<Option<SecretKey>> = OnceLock::new();
+
+/// Returns the user's key, or `None` if it can be neither loaded nor created.
+pub(crate) fn secret_key() -> Option<SecretKey> {
+    *KEY.get_or_init(|| load_or_create_key(&state_dir()?).ok()?.try_into().ok())
+}
+
+/// Sets the key of a confined worker, which cannot reach the file.
+pub(crate) fn inherit_key(key: Option<SecretKey>) {
+    KEY.get_or_init(|| key);
+}
 
 /// Returns the tag of a plan. It covers all other fields, including the text of the workload or
 /// scenario. A relative path stays relative, so the tag survives moving the checkout.
@@ -42,7 +58,7 @@ pub(crate) fn environment_tag(
 /// Computes a BLAKE3 hash with the user's secret key. Returns `None` if the user has no state
 /// directory or the key cannot be loaded.
 fn keyed_hash(message: &impl serde::Serialize) -> Option<String> {
-    let key = load_or_create_key(&state_dir()?).ok()?.try_into().ok()?;
+    let key = secret_key()?;
     Some(blake3::keyed_hash(&key, &serde_json::to_vec(message).ok()?).to_string())
 }
 

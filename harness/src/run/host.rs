@@ -13,7 +13,7 @@ use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::engine::EngineOutcome;
 use crate::plan::Plan;
-use crate::supervisor::StopReason;
+use crate::supervisor::{StopReason, kill_strays};
 
 /// The machine that the programs of a run see.
 pub(super) enum Host {
@@ -83,7 +83,9 @@ impl Host {
             }
             Self::Real(_, proxy) => {
                 let proxy = proxy.take().expect("a host executes one run");
-                real_time::run(spec, *proxy, sink, &mut stop).await
+                let result = real_time::run(spec, *proxy, sink, &mut stop).await;
+                kill_strays();
+                result
             }
         }
     }

@@ -14,7 +14,7 @@
 //! - `cluster`: builds and copies the programs of a scenario.
 //! - [`transcript`]: runs a transcript and compares its output.
 
-mod auth_tag;
+pub(crate) mod auth_tag;
 mod calibrate;
 mod clock;
 mod cluster;
@@ -54,6 +54,7 @@ pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;
 use clock::select_clock;
 use cluster::Preparation;
+pub(crate) use cluster::named_programs;
 pub use cluster::{MissingPackages, check_packages};
 pub use command::{grade_command, replay_command, rerun_command, test_command};
 pub use describe::DescribedLine;

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use workloads::event::BuildFailure;
 
 use super::{ExitStatus, NodeEventKind, NodeLimits, Program, ResourceLimit, StderrLog, Supervisor};
-use crate::supervisor::{StartError, StopReason};
+use crate::supervisor::{StartError, StopReason, deadline, kill_strays};
 use CommandFailure::{Failed, Limit, Stalled};
 
 /// Names of directories that are not copied.
@@ -97,7 +97,7 @@ pub(crate) struct CommandError {
 }
 
 impl CommandError {
-    fn new(failure: CommandFailure, output: Vec<String>) -> Self {
+    pub(super) fn new(failure: CommandFailure, output: Vec<String>) -> Self {
         Self {
             failure,
             output,
@@ -122,6 +122,8 @@ pub(crate) enum CommandFailure {
     Limit(ResourceLimit),
     /// The command used almost no CPU time for this long.
     Stalled(Duration),
+    /// The command was still running after this much real time.
+    TimedOut(Duration),
     /// The machine ran out of a resource.
     Host(StopReason),
 }
@@ -129,17 +131,26 @@ pub(crate) enum CommandFailure {
 /// A command has stalled if it gets less than one part in this many of a CPU.
 const MIN_CPU_SHARE: u32 = 100;
 
+/// Returns the limit on the real time of a command that may use `cpu` of CPU time. It is generous,
+/// because a busy machine must not make correct builds fail.
+pub(crate) fn wall_limit_of_command(cpu: Duration) -> Duration {
+    cpu.saturating_mul(3)
+        .saturating_add(Duration::from_secs(10))
+}
+
 /// Runs a command to completion under the CPU time limit `cpu`. Its output is written to
 /// `NAME.stdout.log` and `NAME.stderr.log` in `logs`.
 ///
-/// There is no wall-clock limit, because a busy machine would make correct builds fail. A command
-/// that hangs is stopped once it has been almost idle for a period of length `cpu`.
+/// A command that hangs is stopped once it has been almost idle for a period of length `cpu`, and at
+/// the latest after [`wall_limit_of_command`].
 pub(crate) async fn run_to_completion(
     program: &Program,
     name: &str,
     logs: &Path,
     cpu: Duration,
 ) -> Result<(), CommandError> {
+    let wall_limit = wall_limit_of_command(cpu);
+    let _step = deadline::nested_step(wall_limit);
     let (sender, mut events) = mpsc::channel(64);
     let limits = NodeLimits {
         max_cpu_time: cpu,
@@ -174,16 +185,20 @@ pub(crate) async fn run_to_completion(
         Ok(ExitStatus::Unknown)
     };
     let ended = tokio::select! {
-        ended = end => Some(ended),
-        () = wait_for_stall(&supervisor, cpu) => None,
+        ended = tokio::time::timeout(wall_limit, end) => ended.map(Some),
+        () = wait_for_stall(&supervisor, cpu) => Ok(None),
     };
     supervisor.shutdown().await;
-    classify_end(
-        ended,
-        cpu,
-        logs,
-        [stdout.tail(), supervisor.stderr_tail(0)].concat(),
-    )
+    kill_strays();
+
+    let output = [stdout.tail(), supervisor.stderr_tail(0)].concat();
+    match ended {
+        Ok(ended) => classify_end(ended, cpu, logs, output),
+        Err(_) => Err(CommandError::new(
+            CommandFailure::TimedOut(wall_limit),
+            output,
+        )),
+    }
 }
 
 /// Returns the result of a command. `ended` is `None` if it stalled for `period`.

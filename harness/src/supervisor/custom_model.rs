@@ -3,18 +3,43 @@
 //! A run directory names its model, and may come from a stranger. A model therefore runs only if
 //! the user has loaded a workload file that names it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use checker::ProgramModel;
 
+use super::model_process::{build_model, start_built_model};
 use crate::supervisor::sandbox_policy::state_dir;
-use crate::supervisor::{MODEL_TIMEOUT, start_model};
+use crate::supervisor::{MODEL_TIMEOUT, Program, start_model};
 
 /// The models that this process approved, in case the state directory is not writable.
 static APPROVED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// The program of each approved model by path, or the sentence that explains why there is none.
+pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
+
+static BUILT: OnceLock<BuiltModels> = OnceLock::new();
+
+/// Builds the models that this process has approved, once for all of its confined workers.
+pub(crate) fn build_approved() -> &'static BuiltModels {
+    BUILT.get_or_init(|| {
+        let paths = APPROVED
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        paths
+            .iter()
+            .map(|path| (path.clone(), build_model(path.as_ref())))
+            .collect()
+    })
+}
+
+/// Allows this worker to run the models that its parent has built.
+pub(crate) fn inherit(models: BuiltModels) {
+    BUILT.get_or_init(|| models);
+}
 
 /// Returns the file whose existence records that the user approved the model at `path`.
 fn marker(path: &str) -> Option<PathBuf> {
@@ -37,6 +62,9 @@ pub(crate) fn approve(path: &str) {
 
 /// Starts the model at `path` if the user has approved it.
 pub(crate) fn launch(path: &str) -> Result<ProgramModel, String> {
+    if let Some(built) = BUILT.get().and_then(|models| models.get(path)) {
+        return start_built_model(Path::new(path), &built.clone()?, MODEL_TIMEOUT);
+    }
     let is_approved = APPROVED
         .lock()
         .unwrap_or_else(PoisonError::into_inner)

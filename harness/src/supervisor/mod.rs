@@ -16,6 +16,7 @@ pub(crate) mod assertions;
 mod build;
 mod child;
 pub(crate) mod custom_model;
+pub(crate) mod deadline;
 mod diagnose;
 mod disk;
 mod event;
@@ -45,6 +46,7 @@ pub(crate) mod tests;
 
 pub(crate) use build::{
     CommandError, CommandFailure, classify_end, copy_tree, copy_tree_with_links, run_to_completion,
+    wall_limit_of_command,
 };
 pub(crate) use child::configure_pre_exec;
 pub(crate) use diagnose::stack_dump::parse_stack_dump;
@@ -72,7 +74,8 @@ pub(crate) use task::task_output;
 use event::EventSender;
 use incarnation::Incarnation;
 use process_cache::ProcessTableCache;
-use process_table::ProcessTable;
+pub(crate) use process_table::ProcessTable;
+pub(crate) use process_tree::{kill_descendants, kill_strays};
 use sandbox_policy::SandboxFactory;
 use std::io;
 use std::path::{Path, PathBuf};

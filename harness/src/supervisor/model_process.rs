@@ -35,6 +35,29 @@ const MAX_STDERR_LINES: usize = 4;
 ///
 /// Returns a sentence for the report if the model cannot be built or started, or does not respond.
 pub(crate) fn start_model(path: &Path, timeout: Duration) -> Result<ProgramModel, String> {
+    start_built_model(path, &build_model(path)?, timeout)
+}
+
+/// Like [`start_model`], for the `program` that [`build_model`] has returned.
+pub(super) fn start_built_model(
+    path: &Path,
+    program: &Program,
+    timeout: Duration,
+) -> Result<ProgramModel, String> {
+    let process =
+        ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
+    ProgramModel::new(Box::new(process))
+}
+
+fn start_error(path: &Path, error: &dyn std::error::Error) -> String {
+    format!(
+        "The model {} could not be started: {error}.",
+        path.display()
+    )
+}
+
+/// Returns the program of the model at `path`, with absolute paths.
+pub(super) fn build_model(path: &Path) -> Result<Program, String> {
     let given = Program {
         bin: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()),
         ..Program::default()
@@ -52,14 +75,7 @@ pub(crate) fn start_model(path: &Path, timeout: Duration) -> Result<ProgramModel
     };
     let program = std::thread::scope(|scope| scope.spawn(prepare).join());
     let program = program.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    let process = program.and_then(|program| Ok(ModelProcess::spawn(&program, timeout)?));
-    let process = process.map_err(|error| {
-        format!(
-            "The model {} could not be started: {error}.",
-            path.display()
-        )
-    })?;
-    ProgramModel::new(Box::new(process))
+    program.map_err(|error| start_error(path, &*error))
 }
 
 /// A running model. It is killed with its descendants when it is dropped.

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 /// A snapshot of all processes, indexed by parent pid.
 #[derive(Default)]
-pub(super) struct ProcessTable {
+pub(crate) struct ProcessTable {
     children: BTreeMap<Pid, Vec<ProcessInfo>>,
 }
 
 impl ProcessTable {
     /// Takes a snapshot of all processes on this machine.
-    pub(super) fn read() -> Self {
+    pub(crate) fn read() -> Self {
         let mut children: BTreeMap<Pid, Vec<ProcessInfo>> = BTreeMap::new();
         for process in ProcessInfo::read_all() {
             children.entry(process.parent).or_default().push(process);
@@ -36,7 +36,7 @@ impl ProcessTable {
     }
 
     /// Returns all descendants of `pid`, in breadth-first order.
-    pub(super) fn descendants(&self, pid: Pid) -> Vec<ProcessInfo> {
+    pub(crate) fn descendants(&self, pid: Pid) -> Vec<ProcessInfo> {
         let mut found = self.children(pid).to_vec();
         let mut next = 0;
         while let Some(process) = found.get(next) {

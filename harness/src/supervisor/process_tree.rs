@@ -25,6 +25,7 @@
 
 use super::process_cache::ProcessTableCache;
 use super::process_table::ProcessTable;
+use super::sandbox_policy::WorkerSettings;
 use crate::supervisor::os::ProcessInfo;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
@@ -166,5 +167,29 @@ pub(super) async fn sweep_until_gone(
     let deadline = Instant::now() + SWEEP_TIMEOUT;
     while !sweep(&*tables.get_fresh().await) && Instant::now() < deadline {
         tokio::time::sleep(SWEEP_INTERVAL).await;
+    }
+}
+
+/// Kills all descendants of the child subreaper `ancestor`, whichever session they have moved to.
+pub(crate) fn kill_descendants(ancestor: Pid) {
+    let deadline = Instant::now() + SWEEP_TIMEOUT;
+    while Instant::now() < deadline {
+        let descendants = ProcessTable::read().descendants(ancestor);
+        // A process looks like a zombie as soon as its main thread has exited.
+        for process in &descendants {
+            let _ = kill(process.pid, Signal::SIGKILL);
+        }
+        if descendants.iter().all(|process| process.state == 'Z') {
+            return;
+        }
+        std::thread::sleep(SWEEP_INTERVAL);
+    }
+}
+
+/// Kills the processes that have escaped from a finished build or run. This applies only to a
+/// confined worker, which runs one of those at a time.
+pub(crate) fn kill_strays() {
+    if WorkerSettings::current().is_some_and(WorkerSettings::may_leave_strays) {
+        kill_descendants(getpid());
     }
 }

@@ -41,6 +41,7 @@ pub(crate) struct CalibrationTask {
 
 impl Task for CalibrationTask {
     const KIND: &'static str = "calibration";
+    type Notice = ();
     type Output = Option<Timing>;
 
     fn execute(self, _: &Path, executor: &mut Executor) -> Result<Option<Timing>, FatalError> {
@@ -68,6 +69,7 @@ pub(crate) struct RunTask {
 
 impl Task for RunTask {
     const KIND: &'static str = "run";
+    type Notice = ();
     type Output = RunRecord;
 
     /// Executes the run. An unexpected failure is rerun once to detect flakiness.

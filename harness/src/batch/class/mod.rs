@@ -8,28 +8,28 @@ mod request;
 mod roster;
 mod submission;
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::formatting::pluralize;
 use results::Exit;
-use results::document::{ClassDocument, GradeDocument, MACHINE_FAILED, Submission};
+use results::document::{ClassDocument, GradeDocument, Submission};
 use results::outcome::{CLASS_FILE, GRADE_FILE, SUBMISSIONS_DIR, read_saved_grade, submission_dir};
-use results::run_dir::{DirLock, read_json, remove_tree, write_json};
+use results::run_dir::{DirLock, read_json, remove_tree, resolve_subdir, write_json};
 use serde_json::json;
 
 use super::EventLog;
 use super::error::FatalError;
-use super::executor::{Batch, Executor, ProgressLine, Reporter, TaskResult};
-use super::grade::{SuiteSource, placeholder_grade};
+use super::executor::{Executor, ProgressLine, Reporter};
+use super::grade::{GradeRequest, SuiteSource, placeholder_grade};
+use super::grade_worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::store::{result_dir, stored_results};
-use crate::run::report::save_grade_reports;
 use crate::supervisor::prepare::hash_uploads;
 pub(crate) use dry_run::SubmissionPlan;
 pub(crate) use request::ClassRequest;
 use roster::RosterEntry;
-pub(crate) use submission::GradeTask;
+pub(crate) use submission::ClassSubmission;
 use submission::Layout;
 
 /// The state of grading. `roster`, `inputs_hashes` and `class.submissions` have the same order.
@@ -43,10 +43,12 @@ pub(crate) struct ClassGrader<'a, S> {
     /// The canonical path of the submissions.
     location: PathBuf,
     layout: Layout,
+    /// The request for a placeholder in place of a submission.
+    template: GradeRequest,
     roster: Vec<RosterEntry>,
     inputs_hashes: Vec<String>,
-    /// The indices of the submissions that have not been started.
-    pending: VecDeque<usize>,
+    /// The indices of the submissions that have no valid grade yet.
+    pending: Vec<usize>,
 }
 
 impl<'a, S: SuiteSource> ClassGrader<'a, S> {
@@ -56,7 +58,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         request: &'a ClassRequest<S>,
         reporter: &dyn Reporter,
     ) -> Result<Self, FatalError> {
-        let (layout, settings) = request.validate()?;
+        let (layout, template) = request.validate()?;
+        let settings = request.describe_settings(&template);
         let (location, suite) = (request.location()?, &request.suite.name);
         let settings_hash = hash(&format!("{location:?} {settings}"));
         let has_same_settings = |dir: &PathBuf| {
@@ -75,11 +78,12 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 submissions: Vec::new(),
             },
             inputs_hashes: Vec::new(),
-            pending: VecDeque::new(),
+            pending: Vec::new(),
             request,
             dir,
             location,
             layout,
+            template,
         };
         check_results_dir(&grader.dir)?;
         grader.pending = grader.restore(&settings, reporter)?;
@@ -91,9 +95,9 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         &mut self,
         settings: &str,
         reporter: &dyn Reporter,
-    ) -> Result<VecDeque<usize>, FatalError> {
+    ) -> Result<Vec<usize>, FatalError> {
         let suite = &self.request.suite;
-        let mut pending = VecDeque::new();
+        let mut pending = Vec::new();
         for (index, entry) in self.roster.iter().enumerate() {
             let files = hash_uploads(&entry.uploads);
             let inputs_hash = hash(&format!(
@@ -111,7 +115,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 _ => {
                     // If this fails, so does the worker, which reports it for this submission.
                     let _ = remove_tree(&submission_dir(&self.dir, &submission).join(GRADE_FILE));
-                    pending.push_back(index);
+                    pending.push(index);
                 }
             }
             self.inputs_hashes.push(inputs_hash);
@@ -138,14 +142,39 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let mut progress = executor.reporter.progress("submissions");
         progress.set_total(self.pending.len(), None);
         let dir = self.dir.join(SUBMISSIONS_DIR);
-        let mut batch = SubmissionBatch {
+        let tasks = self.pending.iter().map(|index| self.task(*index)).collect();
+        let suite = &self.request.suite;
+        let mut writer = GradeWriter {
             grader: self,
-            retries: VecDeque::new(),
-            is_retrying: false,
             progress,
             log,
         };
-        executor.run_batch(&dir, &mut batch)
+        grade_all(tasks, suite, &dir, &mut writer, executor)
+    }
+
+    fn task(&self, index: usize) -> GradeTask<S, ClassSubmission> {
+        let mut entry = self.roster[index].clone();
+        entry.args.extend_from_slice(&self.request.args);
+        let dir = submission_dir(&self.dir, &self.class.submissions[index]);
+
+        let mut access = suite_access(&self.template, &entry.options, &entry.args);
+        access.hidden = vec![self.location.clone(), self.dir.clone()];
+        access.writable.push(dir.clone());
+        let uploads = entry.uploads.iter().map(|upload| upload.path());
+        access.uploads.extend(uploads.flat_map(std::path::absolute));
+        GradeTask {
+            suite: self.request.source.clone(),
+            target: self.request.target.clone(),
+            subject: ClassSubmission {
+                entry,
+                layout: self.layout.clone(),
+            },
+            dir,
+            is_submission: true,
+            is_watched: false,
+            steps: BTreeMap::new(),
+            access,
+        }
     }
 }
 
@@ -155,6 +184,7 @@ fn hash(text: &str) -> String {
 
 /// Refuses to write into anything but the results of `grade --all`.
 fn check_results_dir(dir: &Path) -> Result<(), FatalError> {
+    resolve_subdir(dir, SUBMISSIONS_DIR)?;
     let mut entries = dir.join(SUBMISSIONS_DIR).read_dir().into_iter().flatten();
     if entries.next().is_some() && !dir.join(CLASS_FILE).exists() {
         let error = format!(
@@ -166,66 +196,27 @@ fn check_results_dir(dir: &Path) -> Result<(), FatalError> {
     Ok(())
 }
 
-/// The pending submissions. One that fails because of the machine is tried once more at the end,
-/// alone, because another submission may have used up the disk or the CPU.
-struct SubmissionBatch<'a, 'b, S> {
+/// Saves each grade as soon as it is final.
+struct GradeWriter<'a, 'b, S> {
     grader: &'a mut ClassGrader<'b, S>,
-    retries: VecDeque<usize>,
-    is_retrying: bool,
     progress: Box<dyn ProgressLine>,
     log: EventLog<'a>,
 }
 
-impl<S: SuiteSource> Batch for SubmissionBatch<'_, '_, S> {
-    type Task = GradeTask<S>;
-    /// The index of the submission.
-    type Tag = usize;
-
-    fn next_task(&mut self, is_idle: bool) -> Result<Option<(usize, GradeTask<S>)>, FatalError> {
-        let (request, grader) = (self.grader.request, &mut *self.grader);
-        self.is_retrying |= grader.pending.is_empty() && is_idle;
-        let next = match self.is_retrying && is_idle {
-            true => self.retries.pop_front(),
-            false => grader.pending.pop_front(),
-        };
-        Ok(next.map(|index| {
-            let mut entry = grader.roster[index].clone();
-            entry.args.extend(request.args.clone());
-            let task = GradeTask {
-                suite: request.source.clone(),
-                target: request.target.clone(),
-                entry,
-                layout: grader.layout.clone(),
-                dir_name: grader.class.submissions[index].dir_name(),
-                hidden: vec![grader.location.clone().into(), request.source.name().into()],
-            };
-            (index, task)
-        }))
-    }
-
-    fn on_finish(
-        &mut self,
-        index: usize,
-        result: TaskResult<GradeTask<S>>,
-    ) -> Result<(), FatalError> {
-        let grader = &mut *self.grader;
-        let submission = &mut grader.class.submissions[index];
-        let dir = submission_dir(&grader.dir, submission);
-        let grade = result.unwrap_or_else(|error| {
-            let (suite, reason) = (&grader.request.suite, error.to_string());
-            let grade = placeholder_grade(suite, Verdict::Unknown, MACHINE_FAILED, &reason);
-            // Best effort: the class report also shows the reason.
-            let _ = save_grade_reports(&dir, &grade);
-            grade
-        });
-        if grade.is_worth_retrying() && !self.is_retrying {
-            self.retries.push_back(index);
+impl<S> GradeListener for GradeWriter<'_, '_, S> {
+    fn on_grade(&mut self, index: usize, grade: GradeDocument) -> Result<(), FatalError> {
+        if grade.interrupted {
             return Ok(());
         }
+        let grader = &mut *self.grader;
+        let index = grader.pending[index];
+        let submission = &mut grader.class.submissions[index];
+        let dir = submission_dir(&grader.dir, submission);
         submission.grade = GradeDocument {
             inputs_hash: grader.inputs_hashes[index].clone(),
             ..grade
         };
+
         let Submission { name, grade } = submission;
         if let Err(error) = write_json(&dir.join(GRADE_FILE), grade) {
             (self.progress).println(&format!("The grade of {name} was not saved: {error}"));

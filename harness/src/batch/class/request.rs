@@ -14,7 +14,7 @@ use crate::batch::executor::LimitFlags;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, Workspace, hash_sources, is_archive};
+use crate::supervisor::prepare::{Workspace, hash_sources, is_archive};
 
 /// The directory in the results into which an archive of the whole class is unpacked.
 const EXPORT_DIR: &str = ".export";
@@ -29,7 +29,6 @@ pub(crate) struct ClassRequest<S> {
     /// The settings of all runs, without a program or directory.
     pub(crate) target: GradeTarget,
     pub(crate) limits: LimitFlags,
-    pub(crate) build: BuildOptions,
     /// Arguments for every program.
     pub(crate) args: Vec<String>,
     /// The file with the options of individual submissions.
@@ -53,8 +52,8 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Validates the suite once, so that its errors are not repeated for every submission. Returns
-    /// the expected layout of a submission, and a description of the settings for hashing.
-    pub(super) fn validate(&self) -> Result<(Layout, String), FatalError> {
+    /// the expected layout of a submission, and the request for a placeholder.
+    pub(super) fn validate(&self) -> Result<(Layout, GradeRequest), FatalError> {
         let target = GradeTarget {
             program: Some(Program::new("", &[])),
             dir: Some(".".into()),
@@ -62,7 +61,7 @@ impl<S: SuiteSource> ClassRequest<S> {
         };
         let request = self.source.request(&self.suite, &target)?;
         let layout = Layout::new(&self.source, &self.suite, &target, &request);
-        Ok((layout, self.describe_settings(&request)))
+        Ok((layout, request))
     }
 
     /// Returns the canonical path of the submissions.
@@ -92,7 +91,7 @@ impl<S: SuiteSource> ClassRequest<S> {
                 source.to_owned()
             }
         };
-        let mut roster = roster::list(&unpacked, &excluded, &self.build)?;
+        let mut roster = roster::list(&unpacked, &excluded, &self.target.build)?;
         if let Some(file) = &self.overrides {
             roster::apply_overrides(&mut roster, file)?;
         }
@@ -100,22 +99,22 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Describes everything that affects the grades of all submissions.
-    fn describe_settings(&self, request: &GradeRequest) -> String {
+    pub(super) fn describe_settings(&self, request: &GradeRequest) -> String {
         let options = json!([
             env!("CARGO_PKG_VERSION"),
-            self.target,
+            // The options of the build are hashed for each submission.
+            (self.target.seed, self.target.clock, self.target.verify),
             self.limits,
             self.args
         ]);
-        let (mut text, mut pending) = (options.to_string(), vec![request]);
-        while let Some(request) = pending.pop() {
+        let mut text = options.to_string();
+        for request in request.with_nested() {
             text += &format!("{:?}", request.suite.items);
             for item in &request.suite.items {
                 if let ItemKind::Transcript(case) = &item.kind {
                     text.extend(case.peers.values().map(|peer| hash_sources(peer)));
                 }
             }
-            pending.extend(request.sub_suites.values());
         }
         text
     }

@@ -1,22 +1,18 @@
 //! Grades one submission of a class, inside a worker process.
 
-use std::ffi::OsString;
+use std::io;
 use std::path::{Path, PathBuf};
 
-use results::Exit;
-use results::document::{GradeDocument, ItemResult};
-use results::run_dir::{PROGRAMS_DIR, disk_usage, remove_tree, trim_to_size};
+use results::document::GradeDocument;
+use results::outcome::STAFF_REPORT_FILE;
+use results::run_dir::{PROGRAMS_DIR, REPORT_FILE, disk_usage, remove_tree, trim_to_size};
 use serde::{Deserialize, Serialize};
 use workloads::suite::{Item, Suite};
 
 use super::roster::RosterEntry;
-use crate::batch::error::FatalError;
-use crate::batch::executor::{Executor, Task};
-use crate::batch::grade::{
-    GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, placeholder_grade,
-    unprepared_grade,
-};
-use crate::driver::cancellation::{Cancellation, RunLimits};
+use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource, unprepared_grade};
+use crate::batch::grade_worker::{GradeTask, Prepared, Subject};
+use crate::driver::cancellation::RunLimits;
 use crate::run::report::save_grade_reports;
 use crate::supervisor::Program;
 use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
@@ -26,18 +22,11 @@ const MAX_RESULT_BYTES: u64 = 256 << 20;
 /// Maximum size of all files of a graded submission. It leaves a part of 5 MB for `grade.json`.
 const MAX_KEPT_BYTES: u64 = 4_400_000;
 
-/// The parameters for grading one submission.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct GradeTask<S> {
-    pub(super) suite: S,
-    /// The settings of all runs. The program and its directory come from the submission.
-    pub(super) target: GradeTarget,
+/// One student's files. They are copied to the results, of which only a part is kept.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ClassSubmission {
     pub(super) entry: RosterEntry,
     pub(super) layout: Layout,
-    /// The name of the submission's directory in the results.
-    pub(super) dir_name: String,
-    /// Paths that the submission must not see, such as the other submissions.
-    pub(super) hidden: Vec<OsString>,
 }
 
 /// The form of submission that a suite expects: one program, or a directory with one for each role.
@@ -66,8 +55,8 @@ impl Layout {
             (target.program, target.dir) = (program, dir);
             source.request(suite, &target).is_ok()
         };
-        let (mut paths, mut pending) = (Vec::new(), vec![request]);
-        while let Some(request) = pending.pop() {
+        let mut paths = Vec::new();
+        for request in request.with_nested() {
             let scenarios = request
                 .suite
                 .items
@@ -82,7 +71,6 @@ impl Layout {
                     .iter()
                     .filter_map(|item| item.program.clone()),
             );
-            pending.extend(request.sub_suites.values());
         }
         let first = |path: &String| {
             Some(
@@ -116,117 +104,89 @@ impl Layout {
     }
 }
 
-impl<S: SuiteSource> Task for GradeTask<S> {
+impl Subject for ClassSubmission {
     const KIND: &'static str = "submission";
-    const IS_SUBMISSION: bool = true;
-    type Output = GradeDocument;
 
-    fn hidden_paths(&self) -> Vec<PathBuf> {
-        self.hidden.iter().map(PathBuf::from).collect()
-    }
-
-    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
-        let dir = dir.join(&self.dir_name);
-        remove_tree(&dir).and_then(|()| std::fs::create_dir(&dir))?;
-        executor.block_on(async |stop| self.grade(&dir, stop).await)
-    }
-}
-
-impl<S: SuiteSource> GradeTask<S> {
-    /// Builds and grades the submission, and writes its HTML reports. The parent process writes
-    /// `grade.json`, so a worker that outlives a killed parent never leaves a grade behind.
-    async fn grade(
-        &self,
-        dir: &Path,
-        cancellation: &mut Cancellation,
-    ) -> Result<GradeDocument, FatalError> {
-        let suite = self.suite.load()?;
-        let prepared = tokio::select! {
-            prepared = self.prepare(dir, &suite, cancellation.limits) => prepared,
-            cause = cancellation.cancelled() =>
-                return Err(FatalError::new(Exit::Terminated, cause.to_string())),
-        };
-        let mut document = match prepared {
-            Err(error) => unprepared_grade(&suite, &error),
-            Ok((mut request, workspace)) => {
-                request.dir = dir.to_owned();
-                let document = grade(&request, &mut ResultTrimmer(dir), cancellation).await;
-                if self.entry.options.build.is_none() {
-                    workspace.remove_build_output();
-                }
-                let is_zero = document.score() == Some(0)
-                    && request.program.is_some()
-                    && request.item_programs.is_empty();
-                match is_zero
-                    .then(|| workspace.doubt(&suite.name, &self.entry.options))
-                    .flatten()
-                {
-                    // A wrong guess must not become the student's score.
-                    Some(reason) => {
-                        let cause = PrepareErrorKind::AmbiguousProgram;
-                        placeholder_grade(&suite, cause.verdict(), cause.as_str(), &reason)
-                    }
-                    None => document,
-                }
+    fn clear(&self, dir: &Path, kept_steps: &[&PathBuf]) -> io::Result<()> {
+        if kept_steps.is_empty() {
+            return remove_tree(dir).and_then(|()| std::fs::create_dir(dir));
+        }
+        for entry in dir.read_dir()? {
+            let path = entry?.path();
+            if !kept_steps.iter().any(|step| step.starts_with(&path)) {
+                remove_tree(&path)?;
             }
-        };
-        document.bin = vec![self.entry.name.clone()];
-        trim_to_size(dir, &[], fair_share(dir));
-        // Best effort: the score does not depend on the saved reports.
-        let _ = save_grade_reports(dir, &document);
-        trim_to_size(dir, &[], MAX_KEPT_BYTES);
-        Ok(document)
+        }
+        Ok(())
     }
 
-    async fn prepare(
-        &self,
-        dir: &Path,
+    async fn prepare<S: SuiteSource>(
+        task: &GradeTask<S, Self>,
         suite: &Suite,
         limits: RunLimits,
-    ) -> Result<(GradeRequest, Workspace), PrepareError> {
-        let RosterEntry {
-            uploads,
-            options,
-            args,
-            ..
-        } = &self.entry;
-        let workspace = Workspace::stage(uploads, dir, &self.layout.expected)?;
+    ) -> Result<Prepared, PrepareError> {
+        let Self { entry, layout } = &task.subject;
+        let options = &entry.options;
+        let workspace = Workspace::stage(&entry.uploads, &task.dir, &layout.expected)?;
         workspace.run_custom_build(options).await?;
-        let has_item_programs = self.layout.has_item_programs(&workspace, options);
 
-        let mut program = None;
+        let has_item_programs = layout.has_item_programs(&workspace, options);
+        let mut target = task.target.clone();
+        target.dir = Some(workspace.root.clone());
         if has_item_programs {
-            program = Some(Program::new(&workspace.root, args));
-        } else if self.layout.needs_program(&workspace.root) {
+            target.program = Some(Program::new(&workspace.root, &entry.args));
+        } else if layout.needs_program(&workspace.root) {
             let recipe = workspace.detect(&suite.name, options)?;
-            let built = program.insert(workspace.build(&recipe, options).await?);
-            built.push_args(args);
+            let mut program = workspace.build(&recipe, options).await?;
+            program.push_args(&entry.args);
+            target.program = Some(program);
         }
-        let target = GradeTarget {
-            program,
-            dir: Some(workspace.root.clone()),
-            ..self.target.clone()
-        };
-        let mut request = self
-            .suite
-            .request(suite, &target)
-            .map_err(|it| PrepareError::new(PrepareErrorKind::NoProgram, it.message))?;
+
+        let mut request = task.request(suite, &target)?;
         if has_item_programs {
             request
                 .prepare_from(&workspace, None, options, limits)
                 .await?;
         }
-        Ok((request, workspace))
+        Ok((request, Some(workspace)))
     }
-}
 
-/// An observer that limits the size of a submission's results after each item.
-struct ResultTrimmer<'a>(&'a Path);
+    fn on_item_finish(&self, dir: &Path) {
+        trim_to_size(dir, &[PROGRAMS_DIR], fair_share(dir).min(MAX_RESULT_BYTES));
+    }
 
-impl GradeObserver for ResultTrimmer<'_> {
-    fn on_item_finish(&mut self, _: &ItemResult) {
-        let max_bytes = fair_share(self.0).min(MAX_RESULT_BYTES);
-        trim_to_size(self.0, &[PROGRAMS_DIR], max_bytes);
+    /// Also writes the HTML reports. The parent process writes `grade.json`.
+    fn finish(
+        &self,
+        dir: &Path,
+        mut grade: GradeDocument,
+        prepared: Option<Prepared>,
+    ) -> GradeDocument {
+        if let Some((request, Some(workspace))) = prepared {
+            if self.entry.options.build.is_none() {
+                workspace.remove_build_output();
+            }
+            // A wrong guess must not become the student's score.
+            let is_guess = request.program.is_some() && request.item_programs.is_empty();
+            if is_guess
+                && grade.score() == Some(0)
+                && !grade.interrupted
+                && let Some(reason) = workspace.doubt(&request.suite.name, &self.entry.options)
+            {
+                let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);
+                grade = unprepared_grade(&request.suite, &error);
+            }
+        }
+
+        grade.bin = vec![self.entry.name.clone()];
+        trim_to_size(dir, &[], fair_share(dir));
+        // Best effort: the score does not depend on the saved reports.
+        let _ = save_grade_reports(dir, &grade);
+        let reports = [REPORT_FILE, STAFF_REPORT_FILE];
+        let report_bytes = reports.iter().map(|name| disk_usage(&dir.join(name))).sum();
+        let remaining = MAX_KEPT_BYTES.saturating_sub(report_bytes);
+        trim_to_size(dir, &reports, remaining.max(MAX_KEPT_BYTES / 2));
+        grade
     }
 }
 

@@ -7,28 +7,37 @@
 //! virtual clock and ties its process to one CPU, and a program that crashes its harness then
 //! affects only one task. A worker has an executor of its own, which runs the task in process.
 
+mod cgroup;
+mod confinement;
 mod interrupt;
 mod limit_flags;
 mod pool;
 mod reporter;
+mod run_status;
+mod worker;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use nix::sys::signal::Signal;
 use results::Exit;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use tokio::runtime::Runtime;
 
 use super::error::FatalError;
 use crate::driver::cancellation::Cancellation;
-use crate::supervisor::sandbox_policy;
+use crate::supervisor::sandbox_policy::WorkerAccess;
+pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
 pub(crate) use limit_flags::LimitFlags;
 pub(crate) use pool::WorkerError;
 use pool::WorkerPool;
 pub(crate) use reporter::{ProgressLine, Reporter};
+pub(crate) use run_status::RunStatus;
+use worker::Job;
+pub(crate) use worker::{send_notice, serve_task};
 
 /// The largest default number of parallel workers.
 const MAX_DEFAULT_WORKERS: usize = 64;
@@ -37,10 +46,15 @@ const MAX_DEFAULT_WORKERS: usize = 64;
 pub(crate) trait Task: Serialize + DeserializeOwned {
     /// The name by which a worker recognizes the type of its task.
     const KIND: &'static str;
-    /// Whether the programs are students' submissions, which must not run the reference nodes.
-    const IS_SUBMISSION: bool = false;
+    /// The messages that the worker sends while it runs.
+    type Notice: Serialize + DeserializeOwned;
     /// The result that the worker sends back.
     type Output: Serialize + DeserializeOwned + Send + 'static;
+
+    /// Returns the paths to which the worker is confined. By default it is not.
+    fn access(&self) -> Option<&WorkerAccess> {
+        None
+    }
 
     /// Returns the paths that the programs must not see, besides the directory of the batch.
     fn hidden_paths(&self) -> Vec<PathBuf> {
@@ -68,23 +82,15 @@ pub(crate) trait Batch {
     /// in which case `None` ends the batch.
     fn next_task(&mut self, is_idle: bool) -> Result<Option<TaggedTask<Self>>, FatalError>;
 
+    /// Receives a message of a running task.
+    fn on_notice(&mut self, _tag: &Self::Tag, _notice: <Self::Task as Task>::Notice) {}
+
     /// Records a result. Is not called for a task that a signal stopped.
     fn on_finish(
         &mut self,
         tag: Self::Tag,
         result: TaskResult<Self::Task>,
     ) -> Result<(), FatalError>;
-}
-
-/// The input of a worker process: a task, and the settings of the parent.
-#[derive(Serialize, Deserialize)]
-struct Job<T> {
-    task: T,
-    limits: LimitFlags,
-    /// The original text of `--seed`, so that reports print seeds in the same notation.
-    given_seed: Option<String>,
-    /// The environment variables of a recorded run, if the parent has restored them.
-    variables: Option<sandbox_policy::RecordedVariables>,
 }
 
 /// Runs work in this process or in workers, and stops it when a signal arrives.
@@ -149,22 +155,22 @@ impl Executor {
         dir: &Path,
         batch: &mut B,
     ) -> Result<(), FatalError> {
-        let mut pool = WorkerPool::new(dir)?;
+        let mut pool = self.runtime.block_on(async { WorkerPool::new(dir) });
+        std::fs::create_dir_all(dir)?;
+        let mut has_waited = false;
         loop {
             while pool.len() < self.max_workers
                 && self.signal_exit().is_none()
                 && let Some((tag, task)) = batch.next_task(pool.len() == 0)?
             {
-                let job = Job {
-                    task,
-                    limits: self.limits.clone(),
-                    given_seed: results::seed::cli_arg(),
-                    variables: sandbox_policy::restored_environment().cloned(),
-                };
+                if task.access().is_none() && !has_waited {
+                    worker::wait_for_earlier_workers(dir)?;
+                    has_waited = true;
+                }
                 let _context = self.runtime.enter();
-                pool.spawn(tag, B::Task::KIND, serde_json::to_vec(&job)?);
+                pool.spawn(tag, Job::new(task, &self.limits));
             }
-            let Some((tag, result)) = self.wait_for_worker(&mut pool) else {
+            let Some((tag, result)) = self.wait_for_worker(&mut pool, batch) else {
                 return Ok(());
             };
             if result.is_ok() || self.signal_exit().is_none() {
@@ -175,19 +181,23 @@ impl Executor {
 
     /// Waits for the next job in `pool` to finish, and terminates all workers if a signal arrives
     /// in the meantime. Returns `None` if no job is running.
-    fn wait_for_worker<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
+    fn wait_for_worker<B: Batch>(
         &mut self,
-        pool: &mut WorkerPool<T, R>,
-    ) -> Option<(T, Result<R, WorkerError>)> {
+        pool: &mut WorkerPool<B>,
+        batch: &mut B,
+    ) -> Option<(B::Tag, TaskResult<B::Task>)> {
         self.runtime.block_on(async {
             loop {
                 tokio::select! {
                     biased;
                     // The deadline of an earlier run in this process does not apply to the workers.
                     reason = self.interrupts.cancellation.cancelled() => if reason.is_interrupt() {
-                        pool.terminate();
+                        pool.terminate(match self.interrupts.exit_code() {
+                            Some(Exit::Interrupted) => Signal::SIGINT,
+                            _ => Signal::SIGTERM,
+                        });
                     },
-                    finished = pool.join_next() => return finished,
+                    finished = pool.join_next(batch) => return finished,
                 }
             }
         })
@@ -228,30 +238,4 @@ impl<T: Task> Batch for TaskList<T> {
         self.results.insert(index, result);
         Ok(())
     }
-}
-
-/// Acts as a worker of the process `parent_pid`: reads a job from stdin, executes its task, and
-/// returns the result as JSON. Fails after a signal, so that no partial result is recorded.
-pub(crate) fn serve_task<T: Task>(
-    parent_pid: i32,
-    dir: &Path,
-    reporter: impl Reporter + 'static,
-) -> Result<String, FatalError> {
-    let _lock = pool::init_worker(parent_pid, dir)?;
-    let job: Job<T> = serde_json::from_reader(io::stdin().lock())?;
-    if let Some(text) = &job.given_seed {
-        results::seed::set_cli_arg(text);
-    }
-    job.variables
-        .iter()
-        .for_each(sandbox_policy::restore_environment);
-    if T::IS_SUBMISSION {
-        sandbox_policy::start_grading_submissions();
-    }
-    let hidden = [vec![dir.to_owned()], job.task.hidden_paths()].concat();
-    job.limits.init_sandbox(&hidden)?;
-    let mut executor = Executor::new(&job.limits, None, reporter)?;
-    let output = job.task.execute(dir, &mut executor);
-    executor.check_signal()?;
-    Ok(serde_json::to_string(&output?)?)
 }

@@ -1,21 +1,23 @@
-//! A pool of worker processes. Each worker reads a JSON job from stdin and writes a JSON result to
-//! stdout.
+//! A pool of worker processes. Each worker reads a JSON job from stdin, and writes one
+//! [`WorkerMessage`] per line to stdout.
 
-use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::{Pid, getppid};
-use serde::de::DeserializeOwned;
-use tokio::io::AsyncWriteExt;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, Command};
-use tokio::task::JoinSet;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::time::{Interval, MissedTickBehavior};
 use tracing::level_filters::LevelFilter;
 
-use crate::supervisor::task_output;
+use super::confinement::{Confinement, POLL_INTERVAL, WorkerLimit};
+use super::worker::{Job, WorkerMessage};
+use super::{Batch, Task, TaskResult};
+use crate::supervisor::ProcessTable;
 
 /// The reason why a job has no result.
 #[derive(Debug, thiserror::Error)]
@@ -26,29 +28,51 @@ pub(crate) enum WorkerError {
     /// The worker exited without printing a result.
     #[error("the worker process failed ({status}): {stderr}")]
     Failed { status: ExitStatus, stderr: String },
+    /// The worker was killed at a limit.
+    #[error(transparent)]
+    Limit(WorkerLimit),
 }
 
-/// The running workers of a batch. Each has a tag of type `T`, and returns a result of type `R`.
-pub(super) struct WorkerPool<T, R> {
+/// An event of the worker with the given number.
+enum PoolEvent {
+    Line(u64, String),
+    /// The worker has exited. The error applies if it has not sent a result.
+    Exit(u64, WorkerError),
+}
+
+struct Worker<B: Batch> {
+    tag: B::Tag,
+    /// The leader of its process group, unless it could not be started.
+    pid: Option<Pid>,
+    confinement: Option<Confinement>,
+    output: Option<<B::Task as Task>::Output>,
+}
+
+/// The running workers of a batch.
+pub(super) struct WorkerPool<B: Batch> {
     dir: PathBuf,
-    workers: JoinSet<(Option<Pid>, T, Result<R, WorkerError>)>,
-    pids: BTreeSet<Pid>,
+    workers: BTreeMap<u64, Worker<B>>,
+    started_count: u64,
+    sender: UnboundedSender<PoolEvent>,
+    events: UnboundedReceiver<PoolEvent>,
+    polls: Interval,
 }
 
-impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
-    /// Creates a pool whose workers write under `dir`.
-    ///
-    /// Blocks until any workers left behind by an earlier, killed `splitbrain` process have
-    /// released their lock on `dir`.
-    pub(super) fn new(dir: &Path) -> io::Result<Self> {
-        fs::create_dir_all(dir)?;
-        // Ignore errors, because some file systems do not support locks.
-        let _ = File::open(dir)?.lock();
-        Ok(Self {
+impl<B: Batch> WorkerPool<B> {
+    /// Creates a pool whose workers write under `dir`. Needs the context of a Tokio runtime.
+    pub(super) fn new(dir: &Path) -> Self {
+        let (sender, events) = unbounded_channel();
+        let mut polls = tokio::time::interval(POLL_INTERVAL);
+        polls.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        polls.reset();
+        Self {
             dir: dir.to_owned(),
-            workers: JoinSet::new(),
-            pids: BTreeSet::new(),
-        })
+            workers: BTreeMap::new(),
+            started_count: 0,
+            sender,
+            events,
+            polls,
+        }
     }
 
     /// Returns the number of jobs that [`Self::join_next`] has not returned yet.
@@ -56,86 +80,164 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
         self.workers.len()
     }
 
-    /// Starts a worker process for a task of the given kind, and sends it `job`. A failure to
-    /// start becomes the job's result.
-    pub(super) fn spawn(&mut self, tag: T, kind: &str, job: Vec<u8>) {
-        let child = self.start_process(kind);
-        let pid = child.as_ref().ok().and_then(Child::id);
-        let pid = pid.map(|pid| Pid::from_raw(pid.cast_signed()));
-        self.pids.extend(pid);
-        self.workers
-            .spawn(async move { (pid, tag, communicate(child, &job).await) });
+    /// Starts a worker process, and sends it `job`. A failure to start becomes the job's result.
+    pub(super) fn spawn(&mut self, tag: B::Tag, job: Job<B::Task>) {
+        let mut worker = Worker {
+            tag,
+            pid: None,
+            confinement: None,
+            output: None,
+        };
+        let started = self.start_process(&mut worker, job);
+        self.started_count += 1;
+        let number = self.started_count;
+        self.workers.insert(number, worker);
+
+        let sender = self.sender.clone();
+        tokio::spawn(async move {
+            let error = match started {
+                Ok((child, job)) => communicate(child, &job, number, &sender).await,
+                Err(error) => error.into(),
+            };
+            // The pool is gone if its batch has failed.
+            let _ = sender.send(PoolEvent::Exit(number, error));
+        });
     }
 
-    fn start_process(&self, kind: &str) -> io::Result<Child> {
+    /// Returns the process and its input.
+    fn start_process(
+        &self,
+        worker: &mut Worker<B>,
+        mut job: Job<B::Task>,
+    ) -> io::Result<(Child, Vec<u8>)> {
         let mut command = Command::new(std::env::current_exe()?);
         command
-            .args(["worker", &std::process::id().to_string(), kind, "--"])
+            .args([
+                "worker",
+                &std::process::id().to_string(),
+                B::Task::KIND,
+                "--",
+            ])
             .arg(&self.dir);
         // If logging is on, the worker's log goes straight to the user.
         let stderr = match LevelFilter::current() {
             LevelFilter::OFF => Stdio::piped(),
             _ => Stdio::inherit(),
         };
-        // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops
-        // the workers.
         command
-            .process_group(0)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(stderr);
-        command.spawn()
+
+        // Either way the worker leads a process group, so that Ctrl-C reaches only the parent.
+        if let Some(access) = job.task.access() {
+            let (confinement, inheritance) = Confinement::new(command.as_std_mut(), access)?;
+            worker.confinement = Some(confinement);
+            job.inheritance = Some(inheritance);
+        } else {
+            command.process_group(0);
+        }
+        let input = serde_json::to_vec(&job)?;
+        let child = command.spawn()?;
+        worker.pid = child.id().map(|pid| Pid::from_raw(pid.cast_signed()));
+        Ok((child, input))
     }
 
-    /// Waits for the next job to finish and returns its tag and result. Returns `None` if no job is
-    /// running.
-    pub(super) async fn join_next(&mut self) -> Option<(T, Result<R, WorkerError>)> {
-        let (pid, tag, result) = task_output(self.workers.join_next().await?)?;
-        self.pids.retain(|other| Some(*other) != pid);
-        Some((tag, result))
+    /// Waits for the next job to finish and returns its tag and result. Meanwhile enforces the
+    /// limits, and passes notices to `batch`. Returns `None` if no job is running.
+    pub(super) async fn join_next(
+        &mut self,
+        batch: &mut B,
+    ) -> Option<(B::Tag, TaskResult<B::Task>)> {
+        while !self.workers.is_empty() {
+            let has_limits = self
+                .workers
+                .values()
+                .any(|worker| worker.confinement.is_some());
+            tokio::select! {
+                event = self.events.recv() => match event? {
+                    PoolEvent::Line(number, line) => {
+                        self.workers.get_mut(&number)?.on_line(&line, batch);
+                    }
+                    PoolEvent::Exit(number, error) => {
+                        return Some(self.workers.remove(&number)?.finish(error));
+                    }
+                },
+                _ = self.polls.tick(), if has_limits => self.enforce_limits(),
+            }
+        }
+        None
     }
 
-    /// Sends SIGTERM to all workers.
-    pub(super) fn terminate(&self) {
-        for pid in &self.pids {
-            // Ignore errors, because the worker may have just exited.
-            let _ = kill(*pid, Signal::SIGTERM);
+    fn enforce_limits(&mut self) {
+        let processes = ProcessTable::read();
+        for worker in self.workers.values_mut() {
+            if let Some((confinement, pid)) = worker.confinement.as_mut().zip(worker.pid) {
+                confinement.poll(pid, &processes);
+            }
+        }
+    }
+
+    /// Passes a termination signal on to all workers. A confined one is killed if it does not obey.
+    pub(super) fn terminate(&mut self, signal: Signal) {
+        for worker in self.workers.values_mut() {
+            if let Some(confinement) = &mut worker.confinement {
+                confinement.start_shutdown();
+            }
+            if let Some(pid) = worker.pid {
+                // Ignore errors, because the worker may have just exited.
+                let _ = killpg(pid, signal);
+            }
         }
     }
 }
 
-/// Sends `job` to a worker, and parses its output.
-async fn communicate<R: DeserializeOwned>(
-    child: io::Result<Child>,
+impl<B: Batch> Worker<B> {
+    fn on_line(&mut self, line: &str, batch: &mut B) {
+        match serde_json::from_str::<WorkerMessage<B::Task>>(line) {
+            Ok(WorkerMessage::Step(limit)) => {
+                if let Some(confinement) = &mut self.confinement {
+                    confinement.start_step(limit);
+                }
+            }
+            Ok(WorkerMessage::Notice(notice)) => batch.on_notice(&self.tag, notice),
+            Ok(WorkerMessage::Output(output)) => self.output = Some(output),
+            // The worker was killed in the middle of the line, which its exit will show.
+            Err(error) => tracing::debug!(%error, "malformed message from a worker"),
+        }
+    }
+
+    fn finish(self, error: WorkerError) -> (B::Tag, TaskResult<B::Task>) {
+        let result = match self.confinement.and_then(|limits| limits.exceeded_limit()) {
+            Some(limit) => Err(WorkerError::Limit(limit)),
+            None => self.output.ok_or(error),
+        };
+        (self.tag, result)
+    }
+}
+
+/// Sends `job` to a worker, and forwards its lines. Returns a description of its exit.
+async fn communicate(
+    mut child: Child,
     job: &[u8],
-) -> Result<R, WorkerError> {
-    let mut child = child?;
+    number: u64,
+    sender: &UnboundedSender<PoolEvent>,
+) -> WorkerError {
     if let Some(mut stdin) = child.stdin.take() {
         // If the write fails, the worker has exited, and its exit status is reported below.
         let _ = stdin.write_all(job).await;
     }
-    let output = child.wait_with_output().await?;
-    serde_json::from_slice(&output.stdout).map_err(|_| WorkerError::Failed {
-        status: output.status,
-        stderr: String::from_utf8_lossy(&output.stderr).trim().to_owned(),
-    })
-}
-
-/// Initializes this process as a worker that receives SIGTERM when its parent exits.
-///
-/// Returns a handle that holds a shared lock on `dir` until it is dropped.
-///
-/// # Errors
-///
-/// Fails if `dir` cannot be opened or the parent has already exited.
-pub(super) fn init_worker(parent_pid: i32, dir: &Path) -> io::Result<File> {
-    let lock = File::open(dir)?;
-    let _ = lock.lock_shared();
-    crate::supervisor::os::terminate_on_parent_death()?;
-    match getppid().as_raw() == parent_pid {
-        true => Ok(lock),
-        false => Err(io::Error::other(
-            "the parent process of this worker has exited",
-        )),
+    let mut lines = BufReader::new(child.stdout.take().expect("stdout is piped")).lines();
+    let forward = async {
+        while let Ok(Some(line)) = lines.next_line().await {
+            let _ = sender.send(PoolEvent::Line(number, line));
+        }
+    };
+    match tokio::join!(forward, child.wait_with_output()).1 {
+        Ok(output) => WorkerError::Failed {
+            status: output.status,
+            stderr: String::from_utf8_lossy(&output.stderr).trim().to_owned(),
+        },
+        Err(error) => error.into(),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use workloads::options::unknown_name_message;
 use workloads::suite::{BUILT_IN, Item, ItemKind, PathMatch, Suite};
@@ -11,10 +12,12 @@ use super::probe::{ProbeResult, Prober, keywords, subcommands};
 use crate::supervisor::prepare::{
     BuildOptions, Candidates, PrepareError, PrepareErrorKind, ProjectFile, Recipe, Workspace,
 };
-use crate::supervisor::{Program, fill_placeholders, has_placeholder};
+use crate::supervisor::{Program, fill_placeholders, has_placeholder, wall_limit_of_command};
 
 /// Maximum number of programs with equally good names that are built and probed for one workload.
 const MAX_PROBED: usize = 30;
+/// The real time for all probes of a project, in addition to that of one build.
+const BASE_PROBE_TIME: Duration = Duration::from_secs(120);
 
 /// The result of probing a program, and the subcommand that it needed.
 type Probed = (ProbeResult, Option<String>);
@@ -30,6 +33,8 @@ pub(crate) struct Finder<'a> {
     built: BTreeMap<PathBuf, Result<Program, PrepareError>>,
     /// The probes, by entry point and workload.
     probed: BTreeMap<(PathBuf, &'static str), Probed>,
+    /// The real time that probes and their builds have taken.
+    probe_time: Duration,
 }
 
 impl<'a> Finder<'a> {
@@ -45,6 +50,7 @@ impl<'a> Finder<'a> {
             candidates: workspace.candidates(options),
             built: BTreeMap::new(),
             probed: BTreeMap::new(),
+            probe_time: Duration::ZERO,
         }
     }
 
@@ -229,6 +235,27 @@ impl<'a> Finder<'a> {
         if let Some(known) = self.probed.get(&key) {
             return Ok(known.clone());
         }
+        if self.probe_time > BASE_PROBE_TIME + wall_limit_of_command(self.options.cpu_limit()) {
+            let reason = "trying all programs takes too long. Name one in splitbrain.toml.";
+            return Err(PrepareError::new(
+                PrepareErrorKind::AmbiguousProgram,
+                reason,
+            ));
+        }
+
+        #[expect(clippy::disallowed_methods, reason = "the limit is on real time")]
+        let start = Instant::now();
+        let probed = self.build_and_probe(path, workload, prober).await;
+        self.probe_time += start.elapsed();
+        Ok(self.probed.entry(key).or_insert(probed?).clone())
+    }
+
+    async fn build_and_probe(
+        &mut self,
+        path: &Path,
+        workload: &Workload,
+        prober: Prober,
+    ) -> Result<Probed, PrepareError> {
         let Ok(built) = self.build(&self.candidates.choose(&[path])?).await else {
             return Ok((ProbeResult::NotBuilt, None));
         };
@@ -245,7 +272,7 @@ impl<'a> Finder<'a> {
                 break;
             }
         }
-        Ok(self.probed.entry(key).or_insert(probed).clone())
+        Ok(probed)
     }
 
     /// Builds a program, or returns the result of its earlier build.

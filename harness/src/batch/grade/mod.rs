@@ -9,6 +9,7 @@
 
 mod finder;
 mod item_programs;
+mod observer;
 mod partial;
 mod points;
 mod probe;
@@ -26,7 +27,6 @@ use checker::report::AnomalyKind;
 use results::document::{GradeDocument, ItemResult, TimeMode};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
-use workloads::Event;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
 use workloads::suite::transcript::Case;
@@ -39,6 +39,8 @@ use crate::supervisor::prepare::{BuildOptions, prepare_program};
 use crate::supervisor::{Program, StopReason, program_argv};
 pub(crate) use finder::Finder;
 pub use item_programs::ItemProgram;
+use observer::NestedObserver;
+pub use observer::{GradeObserver, StepOutcome};
 pub use partial::{check_start, grade_item};
 pub use points::{placeholder_grade, unprepared_grade};
 pub(crate) use source::{GradeTarget, SuiteSource};
@@ -69,9 +71,17 @@ pub struct GradeRequest {
     pub replay: String,
     /// Whether to repeat every run and verify that it is deterministic (virtual time only).
     pub verify: bool,
+    /// The options for building the programs that items name.
+    pub build: BuildOptions,
 }
 
 impl GradeRequest {
+    /// Returns this request and those of all nested suites.
+    pub(crate) fn with_nested(&self) -> Vec<&Self> {
+        let nested = self.sub_suites.values().flat_map(Self::with_nested);
+        [self].into_iter().chain(nested).collect()
+    }
+
     /// Returns the programs of an item, or `None` if it needs `program` and there is none.
     fn program_for(&self, item: &Item) -> Option<Program> {
         let own = match self.item_programs.get(&item.id) {
@@ -98,48 +108,6 @@ impl GradeRequest {
             Some(Err(error)) => points::unprepared_result(item, error),
             _ => points::unknown_result(item, "no program given (use --bin)".to_owned()),
         }
-    }
-}
-
-/// Receives progress notifications during grading. The default methods do nothing.
-pub trait GradeObserver {
-    /// Called when an item starts.
-    fn on_item_start(&mut self, item: &Item) {
-        let _ = item;
-    }
-
-    /// Called for each event in a run of the most recently started item.
-    fn on_event(&mut self, event: &Event) {
-        let _ = event;
-    }
-
-    /// Called with the timing to which the suite's runs are adapted, if the suite calibrates.
-    fn on_calibration(&mut self, timing: Timing) {
-        let _ = timing;
-    }
-
-    /// Called with the result when an item finishes.
-    fn on_item_finish(&mut self, result: &ItemResult) {
-        let _ = result;
-    }
-}
-
-impl GradeObserver for () {}
-
-/// The observer for a nested suite. It forwards progress, but not the results of inner items.
-struct NestedObserver<'a>(&'a mut dyn GradeObserver);
-
-impl GradeObserver for NestedObserver<'_> {
-    fn on_calibration(&mut self, timing: Timing) {
-        self.0.on_calibration(timing);
-    }
-
-    fn on_item_start(&mut self, item: &Item) {
-        self.0.on_item_start(item);
-    }
-
-    fn on_event(&mut self, event: &Event) {
-        self.0.on_event(event);
     }
 }
 
@@ -243,14 +211,36 @@ impl<'a> Grader<'a> {
         }
     }
 
+    /// Grades an item with `run`, unless an earlier attempt has settled it.
+    async fn grade_step(
+        &mut self,
+        item: &Item,
+        run: impl AsyncFnOnce(&mut Self) -> ItemResult,
+    ) -> ItemResult {
+        if let Some(outcome) = self
+            .observer
+            .on_step_start(&self.request.dir.join(&item.id))
+        {
+            return outcome.into_result(item);
+        }
+        self.observer.on_item_start(item);
+        let result = run(self).await;
+        let result = points::excuse_missing_library(item, &result, &result.runs).unwrap_or(result);
+        self.observer.on_step_finish(Some(&result));
+        result
+    }
+
     /// Runs all transcripts.
     async fn grade_transcripts(&mut self) {
         for (i, item) in self.request.suite.items.iter().enumerate() {
             if let ItemKind::Transcript(case) = &item.kind
                 && !item.is_sub_suite()
             {
-                self.observer.on_item_start(item);
-                let result = self.grade_transcript(item, case).await;
+                let result = self
+                    .grade_step(item, async |grader| {
+                        grader.grade_transcript(item, case).await
+                    })
+                    .await;
                 if self.interrupted {
                     return;
                 }
@@ -291,8 +281,8 @@ impl<'a> Grader<'a> {
                 _ if item.is_sub_suite() => self.grade_sub_suite(item).await,
                 ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
                 ItemKind::Run(run_item) => {
-                    self.observer.on_item_start(item);
-                    self.grade_runs(item, run_item).await
+                    self.grade_step(item, async |grader| grader.grade_runs(item, run_item).await)
+                        .await
                 }
             };
             self.record_result(i, result);
@@ -306,7 +296,7 @@ impl<'a> Grader<'a> {
         };
         part.dir = self.request.dir.join(&item.id);
         if let Some(given) = part.program.take_if(|_| item.program.is_some()) {
-            match prepare_program(given, &item.id, &BuildOptions::default()).await {
+            match prepare_program(given, &item.id, &self.request.build).await {
                 Ok(program) => part.program = Some(program),
                 Err(error) => {
                     return points::score_sub_suite(item, &unprepared_grade(&part.suite, &error));
@@ -381,10 +371,9 @@ impl<'a> Grader<'a> {
         }
     }
 
-    fn record_result(&mut self, index: usize, result: ItemResult) {
+    fn record_result(&mut self, index: usize, mut result: ItemResult) {
         let item = &self.request.suite.items[index];
-        let mut result =
-            points::excuse_missing_library(item, &result, &result.runs).unwrap_or(result);
+
         if let Some(prepared) = self.request.item_programs.get(&item.id) {
             result.program.clone_from(&prepared.name);
         }

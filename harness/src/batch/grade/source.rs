@@ -11,6 +11,7 @@ use super::GradeRequest;
 use crate::batch::error::FatalError;
 use crate::run::ClockMode;
 use crate::supervisor::Program;
+use crate::supervisor::prepare::BuildOptions;
 
 /// The programs to grade, and the settings to run them with.
 #[derive(Clone, Serialize, Deserialize)]
@@ -23,6 +24,7 @@ pub(crate) struct GradeTarget {
     pub(crate) seed: Seed,
     pub(crate) clock: ClockMode,
     pub(crate) verify: bool,
+    pub(crate) build: BuildOptions,
 }
 
 /// A reference to a suite, which each process loads by itself.

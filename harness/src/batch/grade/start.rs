@@ -27,6 +27,9 @@ impl Grader<'_> {
                 && !items.iter().any(uses_other_programs)
         })?;
         let dir = self.request.dir.join(START_DIR);
+        if self.observer.on_step_start(&dir).is_some() {
+            return None;
+        }
         // A workload may add fields to `init` that the program requires.
         let first_run_options = items.iter().find_map(|item| match &item.kind {
             ItemKind::Run(run) => Some(&run.options),
@@ -62,8 +65,10 @@ impl Grader<'_> {
                 was_spawned &= event.problem != Problem::StartFailed;
             }
         };
+        let result = run(&request, &mut on_event, self.stop).await;
+        self.observer.on_step_finish(None);
         // Ignore an error here. The items hit the same error and report it.
-        let document = run(&request, &mut on_event, self.stop).await.ok()?;
+        let document = result.ok()?;
         self.interrupted = document.interrupted;
         let all_send_init = items.iter().all(sends_init);
         let passed = is_ready || was_spawned && !all_send_init;

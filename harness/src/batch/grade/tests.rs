@@ -190,6 +190,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
     let dir = tempfile::tempdir().unwrap();
     let bin = crate::supervisor::tests::write_script(dir.path(), "node.py", ECHO);
     let request = GradeRequest {
+        build: Default::default(),
         clock: crate::run::ClockMode::Auto,
         sub_suites: BTreeMap::new(),
         item_programs: BTreeMap::new(),

@@ -84,6 +84,7 @@ impl Rerun {
 
 impl Task for Rerun {
     const KIND: &'static str = "rerun";
+    type Notice = ();
     type Output = Trial;
 
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, FatalError> {

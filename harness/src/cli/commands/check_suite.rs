@@ -10,7 +10,7 @@ use workloads::random::Seed;
 use workloads::suite::{ItemKind, Suite};
 use workloads::{Variant, resolve_workload};
 
-use super::grade::ProgressReporter;
+use super::grade_progress::ProgressReporter;
 use crate::batch::executor::{Executor, LimitFlags};
 use crate::batch::grade::GradeTarget;
 use crate::batch::mutation::reference::{is_reference_bug, reference_program};
@@ -124,6 +124,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalE
         let prepare = |program| crate::cli::program::prepare(program, &suite.name);
         let program = program.map(prepare).transpose()?;
         let target = GradeTarget {
+            build: Default::default(),
             program,
             dir,
             seed,

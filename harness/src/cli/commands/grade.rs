@@ -1,36 +1,30 @@
 //! `splitbrain grade`: runs a suite against a program or a class, and scores it.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use checker::Verdict;
 use clap::Args;
-use results::document::{GradeDocument, ItemResult};
 use results::outcome::{CLASS_FILE, CommandOutcome, ResultDocument};
 use results::run_dir::{DirLock, write_json};
 use results::{Exit, RunDir, render};
 use serde_json::json;
-use workloads::Event;
-use workloads::campaign::Timing;
 use workloads::random::Seed;
-use workloads::suite::{Item, Suite};
+use workloads::suite::Suite;
 
+use super::grade_progress::LiveGrade;
 use crate::batch::class::{ClassGrader, ClassRequest, SubmissionPlan};
-use crate::batch::executor::{Executor, ProgressLine, build_runtime};
-use crate::batch::grade::{
-    GradeObserver, GradeRequest, GradeTarget, SuiteSource, grade, most_relevant_run,
-    placeholder_grade, unprepared_grade,
-};
+use crate::batch::executor::Executor;
+use crate::batch::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
+use crate::batch::grade_worker::{GivenProgram, GradeTask, given_access, grade_all};
 use crate::batch::store::{DEFAULT_STORE_DIR, result_dir};
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::ProgramArgs;
-use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
-use crate::cli::output::progress::Progress;
 use crate::cli::suite::{self, SuiteSelection};
 use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind};
+use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind};
 use crate::supervisor::sandbox_policy::is_shared;
 
 /// The next step for submissions whose program was not found.
@@ -117,7 +111,7 @@ impl GradeArgs {
 
     /// Returns whether `--bin` is a student's submission on Gradescope or GitHub Classroom. It is
     /// not if the user names Splitbrain itself, to try the setup with a reference node.
-    pub(crate) fn is_autograder(&self) -> bool {
+    fn is_autograder(&self) -> bool {
         let own = std::env::current_exe().ok();
         let is_splitbrain =
             |bin: &PathBuf| *bin == Path::new("splitbrain") || Some(bin) == own.as_ref();
@@ -145,6 +139,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         seed,
         clock: args.program.time,
         verify: args.program.verify,
+        build: args.recipe.clone(),
     };
     if let Some(all) = &args.all {
         let request = ClassRequest {
@@ -153,7 +148,6 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
             suite,
             target,
             limits: args.program.limits.clone(),
-            build: args.recipe.clone(),
             args: args.program.args.clone(),
             overrides: args.overrides.clone(),
             out: args.program.out.clone(),
@@ -164,73 +158,60 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
             false => grade_class(args, &request, output),
         };
     }
+    grade_program(args, source, &suite, target, output)
+}
+
+/// Grades the programs of `--bin` and `--dir`.
+fn grade_program(
+    args: &GradeArgs,
+    source: SuiteSelection,
+    suite: &Suite,
+    target: GradeTarget,
+    output: &Output,
+) -> Result<Exit, FatalError> {
     // Report errors in the suite and the flags before spending time on a build.
-    suite::validate_programs(&source.request(&suite, &target)?, &target)?;
-    let dir = result_dir(
-        args.program.out.clone(),
-        &format!("grade-{}", suite.name),
-        seed,
-    )?;
+    let request = source.request(suite, &target)?;
+    suite::validate_programs(&request, &target)?;
+    let ProgramArgs {
+        out,
+        reports,
+        limits,
+        format,
+        ..
+    } = &args.program;
+    let dir = result_dir(out.clone(), &format!("grade-{}", suite.name), target.seed)?;
     let _lock = DirLock::acquire(&dir)?;
-    let reports = &args.program.reports;
-    reports.write_partial_grade(&placeholder_grade(&suite, Verdict::Unknown, "", "not run"))?;
-    let (document, signal_exit) = match prepare(args, &source, &suite, target)? {
-        Ok(mut request) => {
-            request.dir.clone_from(&dir);
-            grade_program(args, &request, output)?
+
+    let mut executor = Executor::new(limits, None, *output)?;
+    let mut live = LiveGrade::start(suite, reports, output)?;
+    let document = match given_access(&request, &target) {
+        Ok(mut access) => {
+            access.writable.push(dir.clone());
+            let task = GradeTask {
+                suite: source,
+                target,
+                subject: GivenProgram,
+                dir: dir.clone(),
+                is_submission: args.is_autograder(),
+                is_watched: output.progress || output.verbose,
+                steps: BTreeMap::new(),
+                access,
+            };
+            grade_all(vec![task], suite, &dir, &mut live, &mut executor)?;
+            live.finish(suite)
         }
-        Err(error) => (unprepared_grade(&suite, &error), None),
+        Err(error) => unprepared_grade(suite, &error),
     };
-    if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
+
+    if let Some(run) = most_relevant_run(&document).filter(|_| out.is_none()) {
         RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
     }
     let outcome = CommandOutcome {
         dir,
         document: ResultDocument::Grade(document),
     };
-    let exit = reports.print_and_publish(&outcome, args.program.format, output)?;
-    Ok(signal_exit.unwrap_or(exit))
-}
-
-/// Finds and builds the programs of `target`, and returns the request for grading them.
-fn prepare(
-    args: &GradeArgs,
-    source: &SuiteSelection,
-    suite: &Suite,
-    mut target: GradeTarget,
-) -> Result<Result<GradeRequest, PrepareError>, FatalError> {
-    let mut request = source.request(suite, &target)?;
-    if request.needs_item_programs(&args.recipe) {
-        let limits = args.program.limits.to_run_limits();
-        let prepared = build_runtime()?.block_on(request.prepare_given(&args.recipe, limits));
-        return Ok(prepared.map(|()| request));
-    }
-    if let Some(given) = target.program.take() {
-        match crate::cli::program::try_prepare(given, &suite.name, &args.recipe)? {
-            Ok(program) => target.program = Some(program),
-            Err(error) => return Ok(Err(error)),
-        }
-    }
-    source.request(suite, &target).map(Ok)
-}
-
-/// Grades one program. Also returns the exit code for a signal, if one interrupted it.
-fn grade_program(
-    args: &GradeArgs,
-    request: &GradeRequest,
-    output: &Output,
-) -> Result<(GradeDocument, Option<Exit>), FatalError> {
-    let mut executor = Executor::new(&args.program.limits, None, *output)?;
-    let mut reporter = ProgressReporter::new(output);
-    let partial_grade = placeholder_grade(&request.suite, Verdict::Unknown, "", "not run");
-    reporter.partial = Some((&args.program.reports, partial_grade));
-    let document = executor.block_on(async |stop| grade(request, &mut reporter, stop).await);
-    drop(reporter);
-    // The notes explain the scoring, so omit them if the program failed to start.
-    if let (Some(notes), None) = (&request.suite.notes, &document.start) {
-        output.info(&format!("{}\n", notes.trim()));
-    }
-    Ok((document, executor.signal_exit()))
+    let exit = reports.print_and_publish(&outcome, *format, output)?;
+    Ok(executor.signal_exit().unwrap_or(exit))
 }
 
 /// Grades a class. Prints the table and writes the reports even if `class.json` cannot be written.
@@ -288,70 +269,4 @@ fn print_class_plan(
         output.info(OVERRIDES_HINT);
     }
     Ok(Exit::Valid)
-}
-
-/// An observer that shows grading progress and writes partial results after each item.
-pub(crate) struct ProgressReporter<'a> {
-    output: &'a Output,
-    progress: Option<Progress>,
-    /// The report flags and the partial grade, if results are written after each item.
-    partial: Option<(&'a ReportFlags, GradeDocument)>,
-}
-
-impl<'a> ProgressReporter<'a> {
-    /// Creates a reporter that only shows progress.
-    pub(crate) fn new(output: &'a Output) -> Self {
-        Self {
-            output,
-            progress: None,
-            partial: None,
-        }
-    }
-}
-
-impl GradeObserver for ProgressReporter<'_> {
-    fn on_item_start(&mut self, item: &Item) {
-        self.progress = Some(Progress::new(self.output, &item.id));
-    }
-
-    fn on_event(&mut self, event: &Event) {
-        if let Some(progress) = &mut self.progress {
-            progress.on_event(event);
-        }
-    }
-
-    fn on_calibration(&mut self, timing: Timing) {
-        let scale = timing.time_scale();
-        if scale != 1.0 {
-            self.output.info(&format!(
-                "Measured {timing}. Runs and faults last {scale} times as long."
-            ));
-        }
-    }
-
-    fn on_item_finish(&mut self, result: &ItemResult) {
-        if let Some((reports, partial_grade)) = &mut self.partial {
-            let items = partial_grade
-                .items
-                .iter()
-                .map(|item| if item.id == result.id { result } else { item });
-            *partial_grade = GradeDocument::new(
-                &partial_grade.suite,
-                &partial_grade.title,
-                &[],
-                items.cloned().collect(),
-            );
-            let event =
-                json!({"name": result.id, "points": result.points, "verdict": result.verdict});
-            // Ignore write errors here. The final write to the same file reports them.
-            let _ = reports
-                .write_partial_grade(partial_grade)
-                .and(reports.log_event("item", &event));
-        }
-        self.progress = None;
-        if self.output.verbose {
-            self.output
-                .info(&format!("{}: {}", result.id, result.verdict.label()));
-        }
-    }
 }

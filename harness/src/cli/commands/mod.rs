@@ -9,6 +9,7 @@ pub(super) mod doctor;
 pub(super) mod explain;
 pub(super) mod generate;
 pub(super) mod grade;
+mod grade_progress;
 pub(super) mod list;
 pub(super) mod log;
 pub(super) mod new;

@@ -6,8 +6,9 @@ use clap::Args;
 use results::Exit;
 
 use crate::batch::campaign::{CalibrationTask, RunTask};
-use crate::batch::class::GradeTask;
+use crate::batch::class::ClassSubmission;
 use crate::batch::executor::{Task, serve_task};
+use crate::batch::grade_worker::{GivenProgram, GradeTask, Subject};
 use crate::batch::rerun::Rerun;
 use crate::cli::FatalError;
 use crate::cli::output::Output;
@@ -29,10 +30,11 @@ pub(crate) fn run(args: &WorkerArgs, output: &Output) -> Result<Exit, FatalError
     let serve = match args.kind.as_str() {
         CalibrationTask::KIND => serve_task::<CalibrationTask>,
         RunTask::KIND => serve_task::<RunTask>,
-        GradeTask::<SuiteSelection>::KIND => serve_task::<GradeTask<SuiteSelection>>,
+        GivenProgram::KIND => serve_task::<GradeTask<SuiteSelection, GivenProgram>>,
+        ClassSubmission::KIND => serve_task::<GradeTask<SuiteSelection, ClassSubmission>>,
         Rerun::KIND => serve_task::<Rerun>,
         kind => return Err(FatalError::usage(format!("unknown kind of task `{kind}`"))),
     };
-    output.print(&serve(args.parent_pid, &args.dir, *output)?)?;
+    serve(args.parent_pid, &args.dir, *output)?;
     Ok(Exit::Valid)
 }

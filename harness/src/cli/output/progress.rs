@@ -3,18 +3,14 @@
 use std::time::Duration;
 
 use checker::Verdict;
-use checker::formatting::pluralize;
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use results::render::escape_for_terminal;
 use workloads::Event;
-use workloads::event::{MessageEventKind, NodeEventKind};
+use workloads::event::NodeEventKind;
 
 use super::Output;
-use crate::batch::executor::{ProgressLine, Reporter};
+use crate::batch::executor::{ProgressLine, Reporter, RunStatus};
 use crate::terminal;
-
-/// The minimum interval between progress updates, measured on the run's clock.
-const REDRAW_INTERVAL_NS: u64 = 100_000_000;
 
 impl Reporter for Output {
     fn info(&self, text: &str) {
@@ -32,11 +28,7 @@ pub(crate) struct Progress {
     bar: ProgressBar,
     label: String,
     verbose: bool,
-    ops: u64,
-    failed: u64,
-    messages: u64,
-    faults: Vec<String>,
-    last_draw_ns: u64,
+    run: RunStatus,
     jobs: JobCounts,
 }
 
@@ -65,27 +57,9 @@ impl Progress {
             bar,
             label: label.to_owned(),
             verbose: output.verbose,
-            ops: 0,
-            failed: 0,
-            messages: 0,
-            faults: Vec::new(),
-            last_draw_ns: 0,
+            run: RunStatus::default(),
             jobs: JobCounts::default(),
         }
-    }
-
-    fn draw(&self) {
-        let (ops, failed) = (pluralize(self.ops, "operation"), self.failed);
-        let messages = pluralize(self.messages, "message");
-        let mut text = format!("{}: {ops}", self.label);
-        if failed > 0 {
-            text.push_str(&format!(" ({failed} unsuccessful)"));
-        }
-        text.push_str(&format!(", {messages}"));
-        for fault in &self.faults {
-            text.push_str(&format!(" | {fault}"));
-        }
-        set_message(&self.bar, &text);
     }
 }
 
@@ -96,36 +70,14 @@ fn set_message(bar: &ProgressBar, text: &str) {
 
 impl ProgressLine for Progress {
     fn on_event(&mut self, event: &Event) {
-        let time_ns = match event {
-            Event::Invoke(op) => op.time_ns,
-            Event::Complete(op) => {
-                self.ops += 1;
-                self.failed += u64::from(!op.is_ok());
-                op.completion.time_ns
-            }
-            Event::Message(message) => {
-                self.messages += u64::from(message.kind == MessageEventKind::Send);
-                message.time_ns
-            }
-            Event::Fault(fault) => {
-                let text = fault.spec.to_string();
-                if fault.is_start {
-                    self.faults.push(text);
-                } else {
-                    self.faults.retain(|active| *active != text);
-                }
-                0
-            }
-            Event::Node(node) => {
-                if self.verbose && matches!(node.kind, NodeEventKind::Problem(_)) {
-                    self.println(&node.describe());
-                }
-                node.time_ns
-            }
-        };
-        if time_ns >= self.last_draw_ns + REDRAW_INTERVAL_NS {
-            self.last_draw_ns = time_ns;
-            self.draw();
+        if self.verbose
+            && let Event::Node(node) = event
+            && matches!(node.kind, NodeEventKind::Problem(_))
+        {
+            self.println(&node.describe());
+        }
+        if let Some(status) = self.run.on_event(event) {
+            self.set_status(&status);
         }
     }
 

@@ -20,6 +20,7 @@ use crate::supervisor::{
     NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, StopReason,
     Supervisor,
 };
+pub(crate) use ports::port_lock_dir;
 pub(crate) use proxy::Proxy;
 
 /// Capacity of the channel from the supervisor to the engine, in events.

@@ -23,14 +23,11 @@ impl PortReservation {
     pub(super) fn reserve(count: usize) -> io::Result<Self> {
         match count {
             0 => Ok(Self::default()),
-            _ => Self::reserve_in(&lock_dir(), count),
+            _ => Self::reserve_in(&port_lock_dir()?, count),
         }
     }
 
     fn reserve_in(directory: &Path, count: usize) -> io::Result<Self> {
-        std::fs::create_dir_all(directory)?;
-        // Let other users share the directory. This fails harmlessly if another user owns it.
-        let _ = std::fs::set_permissions(directory, Permissions::from_mode(0o1777));
         let (mut numbers, mut locks) = (Vec::new(), Vec::new());
         // Each process starts at a different offset, to reduce contention.
         let length = PORT_RANGE.end - PORT_RANGE.start;
@@ -60,8 +57,14 @@ impl PortReservation {
     }
 }
 
-fn lock_dir() -> PathBuf {
-    std::env::temp_dir().join("splitbrain-ports")
+/// Creates and returns the directory of the locks. It does not depend on `TMPDIR`, which differs
+/// between workers.
+pub(crate) fn port_lock_dir() -> io::Result<PathBuf> {
+    let directory = PathBuf::from("/tmp/splitbrain-ports");
+    std::fs::create_dir_all(&directory)?;
+    // Let other users share the directory. This fails harmlessly if another user owns it.
+    let _ = std::fs::set_permissions(&directory, Permissions::from_mode(0o1777));
+    Ok(directory)
 }
 
 /// Locks the file at `path`. Returns `None` if it is already locked or cannot be opened.

@@ -47,6 +47,14 @@ impl WorkDirs {
         Self::create_in(slot, layout.hosts().map(final_dir))
     }
 
+    /// Locks a free slot for a worker, which divides it into slots again. Dropping the result
+    /// deletes the files in it.
+    pub(crate) fn acquire_empty() -> io::Result<Self> {
+        let slot = lock_free_slot(&create_private_dir(work_root())?.canonicalize()?)?;
+        fs::create_dir(&slot.0)?;
+        Self::create_in(slot, std::iter::empty())
+    }
+
     /// Creates a directory in `slot` for each of `final_dirs`, with the same name.
     fn create_in(
         (slot, lock): (PathBuf, Flock<File>),
@@ -108,10 +116,8 @@ impl WorkDirs {
 
 impl Drop for WorkDirs {
     fn drop(&mut self) {
-        if !self.nodes.is_empty() {
-            // Errors are ignored, because the next run in this slot removes any leftovers.
-            let _ignored = self.move_to_run_dir();
-        }
+        // Errors are ignored, because the next run in this slot removes any leftovers.
+        let _ignored = self.move_to_run_dir();
     }
 }
 

@@ -318,6 +318,10 @@ impl BuildError {
         match error.failure {
             CommandFailure::Host(cause) => Self::Stopped(cause),
             CommandFailure::Limit(limit) => stopped(limit.describe_for(&format!("`{command}`"))),
+            CommandFailure::TimedOut(limit) => Self::Stopped(StopReason::WallLimit(format!(
+                "`{command}` did not finish within {} s",
+                limit.as_secs()
+            ))),
             CommandFailure::Stalled(period) => stopped(format!(
                 "`{command}` was stopped because it made no progress for {} s",
                 period.as_secs()

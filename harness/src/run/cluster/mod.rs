@@ -31,6 +31,7 @@ use crate::driver::cancellation::Cancellation;
 use crate::engine::Setup;
 use crate::supervisor::{Grant, Program, StopReason, copy_tree};
 use build::{BuildError, BuiltTree};
+pub(crate) use packages::named_programs;
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
 use staging::LargeInputs;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use workloads::Scenario;
 
-use crate::supervisor::find_in_path;
+use crate::supervisor::{Grant, Program, find_in_path};
 
 /// The error for packages that a scenario needs, but that are not installed.
 #[derive(Debug, thiserror::Error)]
@@ -46,6 +46,37 @@ pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
         true => Ok(()),
         false => Err(MissingPackages { packages, files }),
     }
+}
+
+/// Returns the commands and packages of a scenario as programs, for the paths that they name.
+pub(crate) fn named_programs(scenario: &Scenario) -> Vec<Program> {
+    let builds = scenario
+        .processes
+        .iter()
+        .map(|process| process.build.as_slice());
+    let packages = scenario.packages.values().map(std::slice::from_ref);
+    let mut programs = Vec::new();
+    for command in scenario.commands(false).chain(builds).chain(packages) {
+        let Some(name) = command.first() else {
+            continue;
+        };
+        let mut program = Program::new(
+            find_command(name.as_ref(), scenario).unwrap_or_default(),
+            &[],
+        );
+        for grant in command.iter().flat_map(|word| Grant::from_user_word(word)) {
+            // In a path such as `/inputs/{node}.txt`, only the directory is known.
+            let fixed = grant
+                .path()
+                .ancestors()
+                .find(|path| !path.to_string_lossy().contains('{'));
+            program
+                .grants
+                .extend(fixed.map(|path| Grant::Named(path.to_owned())));
+        }
+        programs.push(program);
+    }
+    programs
 }
 
 /// Looks up a command without a directory in `PATH`, and then in the scenario's `path`.

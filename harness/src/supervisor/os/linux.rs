@@ -20,7 +20,9 @@ const TICK_MS: u64 = 10;
 impl ProcessInfo {
     /// Reads `/proc/PID/stat`. Returns `None` if the process does not exist.
     pub(crate) fn read(pid: Pid) -> Option<Self> {
-        parse_stat(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
+        // A process chooses its own name, which need not be UTF-8.
+        let line = fs::read(format!("/proc/{pid}/stat")).ok()?;
+        parse_stat(&String::from_utf8_lossy(&line))
     }
 
     /// Reads every process in `/proc`. Walking `/proc/PID/task/TID/children` would be cheaper, but

@@ -59,6 +59,45 @@ impl ProcessInfo {
     }
 }
 
+/// Returns the resident memory of a process that no file on a disk backs, in bytes. Returns 0 if it
+/// is unknown.
+pub(crate) fn resident_bytes(pid: Pid) -> u64 {
+    let read = |dir: &std::path::Path| {
+        let status = std::fs::read(dir.join("status")).ok()?;
+        let status = String::from_utf8_lossy(&status);
+        Some(parse_kib_field(&status, "RssAnon:")? + parse_kib_field(&status, "RssShmem:")?)
+    };
+    // The main thread has no such fields once it has exited.
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task"))
+        .into_iter()
+        .flatten();
+    threads
+        .flatten()
+        .find_map(|thread| read(&thread.path()))
+        .unwrap_or(0)
+}
+
+/// Returns the memory of this machine or container in bytes, if it is known.
+pub(crate) fn machine_memory_bytes() -> Option<u64> {
+    let read = |path| std::fs::read_to_string(path).ok();
+    let physical = parse_kib_field(&read("/proc/meminfo")?, "MemTotal:")?;
+    let files = [
+        "/sys/fs/cgroup/memory.max",
+        "/sys/fs/cgroup/memory/memory.limit_in_bytes",
+    ];
+    let limits = files
+        .into_iter()
+        .filter_map(|path| read(path)?.trim().parse().ok());
+    limits.chain([physical]).min()
+}
+
+/// Returns the value of a line such as `RssAnon: 12 kB`, in bytes.
+fn parse_kib_field(text: &str, name: &str) -> Option<u64> {
+    let value = text.lines().find_map(|line| line.strip_prefix(name))?;
+    let kib: u64 = value.split_whitespace().next()?.parse().ok()?;
+    Some(kib << 10)
+}
+
 /// Raises the soft `RLIMIT_NOFILE` to at least 4096, or to the hard limit if that is lower. The
 /// harness needs several descriptors per node, and programs inherit the limit.
 pub(crate) fn raise_open_file_limit() {
@@ -101,6 +140,13 @@ pub(crate) fn spawn_in_foreground(command: &mut Command) -> std::io::Result<Chil
     // SAFETY: the closure is async-signal-safe.
     unsafe { command.pre_exec(|| Ok(kill_on_parent_death()?)) };
     command.spawn().inspect(|_| catch_interrupts())
+}
+
+/// Lets `command` start in the cgroup whose file `cgroup.procs` is open as `members`.
+#[expect(unsafe_code, reason = "`pre_exec` is unsafe")]
+pub(crate) fn join_cgroup_on_spawn(command: &mut Command, members: std::fs::File) {
+    // SAFETY: `write` is async-signal-safe.
+    unsafe { command.pre_exec(move || Ok(nix::unistd::write(&members, b"0").map(drop)?)) };
 }
 
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);

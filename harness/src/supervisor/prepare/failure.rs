@@ -164,6 +164,13 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
             format!("the build used more than {limit_s} s of CPU time (--build-limit)"),
         ),
         (CommandFailure::Limit(limit), _) => (BuildLimit, limit.describe_for("the build")),
+        (CommandFailure::TimedOut(limit), _) => (
+            MachineOrProgram,
+            format!(
+                "the build did not finish within {} s of real time (--build-limit)",
+                limit.as_secs()
+            ),
+        ),
         (CommandFailure::Stalled(_), _) => (
             BuildLimit,
             format!("the build made no progress for {limit_s} s (--build-limit)"),

@@ -37,12 +37,12 @@ mod tests;
 mod upload;
 mod workspace;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub use archive::is_archive;
-pub(crate) use cache::CacheEntry;
+pub(crate) use cache::{CacheEntry, private_cache};
 pub use candidates::Candidates;
-pub(crate) use download::{Builder, Dependencies};
+pub(crate) use download::{Builder, Dependencies, GoCaches};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use failure::find_excuse;
 pub use failure::find_missing_library;
@@ -84,6 +84,21 @@ impl BuildOptions {
 pub fn is_project(given: &Program) -> bool {
     let path = given.to_absolute(Path::new(".")).bin;
     path.is_dir() || is_archive(&path) && path.exists()
+}
+
+/// Returns the files and directories that [`prepare_program`] may copy for the absolute path `bin`.
+pub(crate) fn source_paths(bin: &Path) -> Vec<PathBuf> {
+    let (path, _) = split_entry(bin);
+    match Language::detect_file(path) {
+        Some(language) if language.is_compiled() || language == Language::Shell => {
+            let (uploads, _) = related_files::project_of(path, language);
+            uploads
+                .iter()
+                .map(|upload| upload.path().to_owned())
+                .collect()
+        }
+        _ => vec![path.to_owned()],
+    }
 }
 
 /// Turns the program that the user named into one that can be started. `exercise` is the name of

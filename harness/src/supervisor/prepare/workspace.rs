@@ -69,6 +69,32 @@ impl BuildOptions {
         self.pattern.is_none() && self.build.is_none()
     }
 
+    /// Returns these options without `--program` and `--build`.
+    pub(crate) fn limit_only(&self) -> Self {
+        Self {
+            build_limit: self.build_limit,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the limit on the CPU time of one build.
+    pub(crate) fn cpu_limit(&self) -> Duration {
+        Duration::from_secs(self.build_limit.into())
+    }
+
+    /// Returns the grant for the script that `--build` runs. A project's own command has none.
+    pub(crate) fn grants(&self) -> Vec<Grant> {
+        let words = self
+            .build
+            .as_deref()
+            .and_then(shlex::split)
+            .unwrap_or_default();
+        words
+            .first()
+            .map(|command| Grant::from_user_word(command))
+            .unwrap_or_default()
+    }
+
     /// Returns whether `--program` differs between the items of a suite.
     pub(crate) fn has_placeholder(&self) -> bool {
         self.pattern.as_deref().is_some_and(has_placeholder)
@@ -299,12 +325,7 @@ impl Workspace {
             return Ok(());
         };
         let mut shell = self.shell(command, Vec::new());
-        // Only the user's own command can name further files to read.
-        shell.grants = options
-            .build
-            .as_deref()
-            .map(Grant::from_user_word)
-            .unwrap_or_default();
+        shell.grants = options.grants();
         self.run_build(shell, Some(&Dependencies::Declared), options)
             .await
     }
@@ -370,7 +391,7 @@ impl Workspace {
         logs.iter()
             .try_for_each(|log| fs::write(log, ""))
             .map_err(write_error)?;
-        let limit = Duration::from_secs(options.build_limit.into());
+        let limit = options.cpu_limit();
         let build = self
             .builder
             .run(shell, dependencies, "build", &self.dir, limit);

@@ -84,6 +84,17 @@ pub(crate) fn restored_environment() -> Option<&'static RecordedVariables> {
     RESTORED.get()
 }
 
+/// Returns the variables of this process for a confined worker, which cannot look up the defaults
+/// in the home directory.
+pub(crate) fn current_environment() -> RecordedVariables {
+    let to_text = |(name, value): (String, OsString)| (name, value.to_string_lossy().into_owned());
+    RecordedVariables {
+        values: inherited_vars().into_iter().map(to_text).collect(),
+        is_own: true,
+        project_dir: env::current_dir().unwrap_or_default(),
+    }
+}
+
 /// Returns a variable from the restored environment if there is one, or else from this process.
 pub(crate) fn env_var(name: &str) -> Option<OsString> {
     match own_recorded_values().map(|all| all.get(name)) {

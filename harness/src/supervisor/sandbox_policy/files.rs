@@ -9,8 +9,8 @@ use std::{env, fs, io};
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, View};
 
-use super::Settings;
 use super::env_vars::runtime_dirs;
+use super::{Settings, WorkerSettings};
 use crate::supervisor::{Grant, Program, find_in_path, shebang_interpreters};
 
 /// Executables in `PATH` that are often symlinks into an installation elsewhere.
@@ -29,7 +29,7 @@ const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions
 const PRIVATE_ENTRIES: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
 
 /// The paths that every program can read.
-static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
+pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
     let mut view = View::with_system_defaults();
     let path = super::env_var("PATH").unwrap_or_default();
     for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
@@ -94,7 +94,7 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
 }
 
 /// Exposes the folder and the grants of a program.
-fn add_program(view: &mut View, program: &Program) {
+pub(super) fn add_program(view: &mut View, program: &Program) {
     let grants = program.all_grants();
     let mut own_dirs = Vec::new();
     if let Some(folder) = &program.folder {
@@ -144,7 +144,7 @@ fn add_named_path(view: &mut View, path: &Path) {
 }
 
 /// Returns whether the directory of `file` is in `PATH`.
-fn is_in_search_path(file: &Path) -> bool {
+pub(super) fn is_in_search_path(file: &Path) -> bool {
     let search_path = super::env_var("PATH").unwrap_or_default();
     env::split_paths(&search_path).any(|dir| file.parent() == Some(&dir))
 }
@@ -186,7 +186,7 @@ fn add_folder(view: &mut View, path: &Path) {
 }
 
 /// Exposes the packages that Node.js finds from `folder`.
-fn add_node_packages(view: &mut View, folder: &Path) {
+pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
     let packages = folder
         .ancestors()
         .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
@@ -294,7 +294,10 @@ fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
 /// Returns the per-user directory for runs in virtual time. Each concurrent run keeps its working
 /// directories in its own numbered subdirectory.
 pub(crate) fn work_root() -> PathBuf {
-    format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
+    match WorkerSettings::current() {
+        Some(worker) => worker.scratch_dir.clone(),
+        None => format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into(),
+    }
 }
 
 /// Creates `dir` with mode 0700 if it is missing, and checks that the current user owns it.

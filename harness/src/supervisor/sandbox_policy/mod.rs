@@ -9,6 +9,7 @@ mod files;
 mod grading;
 mod shadow_memory;
 mod shims;
+mod worker;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -28,14 +29,15 @@ use shadow_memory::has_shadow_memory;
 
 pub(crate) use aliases::{is_installed, path_aliases};
 pub(crate) use env_vars::{
-    RecordedVariables, STABLE_CWD_PATH, env_var, program_environment, recorded_environment,
-    restore_environment, restored_environment,
+    RecordedVariables, STABLE_CWD_PATH, current_environment, env_var, program_environment,
+    recorded_environment, restore_environment, restored_environment,
 };
 pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
     submission_root, work_root,
 };
 pub(crate) use grading::{is_grading_submissions, is_started_by_grader, start_grading_submissions};
+pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link};
 
 /// Default of `--memory-limit`.
 const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
@@ -94,6 +96,9 @@ static SETTINGS: OnceLock<Settings> = OnceLock::new();
 
 /// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
 fn active_layers() -> Option<Layers> {
+    if let Some(worker) = WorkerSettings::current() {
+        return worker.layers;
+    }
     (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
 }
 
@@ -108,7 +113,7 @@ pub(crate) fn builds_offline(source: &Path) -> bool {
     let is_allowed = SETTINGS
         .get()
         .is_none_or(|settings| settings.flags.build_network);
-    let is_graded = is_grading_submissions() || submission_root(source).is_some();
+    let is_graded = WorkerSettings::current().is_some() || submission_root(source).is_some();
     is_graded && !is_allowed && active_layers().is_some()
 }
 
@@ -120,7 +125,8 @@ pub(crate) fn disk_limit_bytes() -> u64 {
     u64::from(given.unwrap_or(DEFAULT_DISK_LIMIT_MIB)) << 20
 }
 
-fn memory_limit_bytes() -> u64 {
+/// Returns the maximum memory of one process.
+pub(crate) fn memory_limit_bytes() -> u64 {
     let given = SETTINGS.get().and_then(|it| it.flags.memory_limit);
     u64::from(given.unwrap_or(DEFAULT_MEMORY_LIMIT_MIB)) << 20
 }
@@ -303,20 +309,13 @@ impl SandboxFactory {
 
     /// Returns the memory limit if the kernel does not enforce it, and one of `pids` exceeds it.
     pub(crate) fn exceeded_memory_limit(&self, pids: &[Pid]) -> Option<ResourceLimit> {
-        let resident_kib = |pid| {
-            let status = std::fs::read(format!("/proc/{pid}/status")).ok()?;
-            String::from_utf8_lossy(&status)
-                .split_once("\nRssAnon:")?
-                .1
-                .split_whitespace()
-                .next()?
-                .parse::<u64>()
-                .ok()
-        };
         let limit = memory_limit_bytes();
         let is_polled = self.has_shadow_memory && self.view.is_some();
-        (is_polled && pids.iter().any(|it| resident_kib(it) > Some(limit >> 10)))
-            .then_some(ResourceLimit::Memory(limit))
+        (is_polled
+            && pids
+                .iter()
+                .any(|pid| super::os::resident_bytes(*pid) > limit))
+        .then_some(ResourceLimit::Memory(limit))
     }
 
     /// Returns whether the program may read the file at a canonical path.

@@ -22,7 +22,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
 
-use crate::supervisor::{CommandError, CommandFailure, Grant, Program, run_to_completion};
+use crate::supervisor::{
+    CommandError, CommandFailure, Grant, Program, run_to_completion, wall_limit_of_command,
+};
+pub(crate) use go::GoCaches;
 use manifests::Manifests;
 
 /// The directory of the downloads, next to the copy of the project.
@@ -127,9 +130,17 @@ impl Builder {
         if let Some(dependencies) = dependencies
             && (self.is_offline || matches!(dependencies, Dependencies::Go(_)))
         {
-            build
-                .provide(dependencies, &Manifests::scan(&self.root)?)
-                .await?;
+            let manifests = Manifests::scan(&self.root)?;
+            let limit = wall_limit_of_command(cpu_limit);
+            match tokio::time::timeout(limit, build.provide(dependencies, &manifests)).await {
+                Ok(result) => result?,
+                Err(_) => {
+                    return Err(CommandError::new(
+                        CommandFailure::TimedOut(limit),
+                        Vec::new(),
+                    ));
+                }
+            }
         }
 
         let result = run_to_completion(&build.program, name, logs, cpu_limit).await;

@@ -1,0 +1,222 @@
+//! The parent's side of a confined worker: its sandbox, its deadline, and its limits on memory and
+//! disk space. The worker applies the limits of single runs. These hold even if it fails to.
+
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use results::run_dir::tree_entries;
+use serde::{Deserialize, Serialize};
+
+use super::cgroup::Cgroup;
+use crate::batch::inputs::{self, Inputs};
+use crate::driver::WorkDirs;
+use crate::driver::real_time::port_lock_dir;
+use crate::run::auth_tag::{self, SecretKey};
+use crate::supervisor::custom_model::{self, BuiltModels};
+use crate::supervisor::prepare::{GoCaches, private_cache};
+use crate::supervisor::sandbox_policy::{self, RecordedVariables, WorkerAccess, WorkerSettings};
+use crate::supervisor::{ProcessTable, configure_pre_exec, kill_descendants, os};
+
+/// The interval at which deadlines and memory are checked.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The number of polls between two measurements of the disk usage.
+const POLLS_PER_DISK_CHECK: u32 = 8;
+/// The time that a worker has to announce its first step.
+const STARTUP_LIMIT: Duration = Duration::from_secs(60);
+/// The time that a worker has to wrap up a step, in addition to half of the step's limit.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
+/// The memory and the disk space for the worker's own data, such as histories and copies.
+const BASE_BYTES: u64 = 2 << 30;
+/// The number of processes that may use all of `--memory-limit` at once.
+const MEMORY_FACTOR: u64 = 2;
+/// The number of nodes that may use all of `--disk-limit` at once.
+const DISK_FACTOR: u64 = 32;
+
+/// A limit at which the parent has killed a worker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum WorkerLimit {
+    #[error("the worker was killed, because it did not stop at its time limit (--wall-limit)")]
+    Deadline,
+    #[error("all processes together used more than {} MiB of memory (--memory-limit)", .0 >> 20)]
+    Memory(u64),
+    #[error("all files together took more than {} MiB (--disk-limit)", .0 >> 20)]
+    Disk(u64),
+}
+
+/// The state of the parent that a confined worker cannot read from the disk.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Inheritance {
+    settings: WorkerSettings,
+    variables: RecordedVariables,
+    inputs: Inputs,
+    models: BuiltModels,
+    key: Option<SecretKey>,
+}
+
+impl Inheritance {
+    /// Adopts the state in the worker.
+    pub(super) fn install(self) {
+        self.settings.install();
+        sandbox_policy::restore_environment(&self.variables);
+        inputs::inherit(self.inputs);
+        custom_model::inherit(self.models);
+        auth_tag::inherit_key(self.key);
+    }
+}
+
+/// The resources of one confined worker.
+pub(super) struct Confinement {
+    /// It is counted in polls, so that suspending the parent does not use it up.
+    remaining_time: Duration,
+    poll_count: u32,
+    max_memory_bytes: u64,
+    max_disk_bytes: u64,
+    /// The directories whose new entries count towards `max_disk_bytes`.
+    own_dirs: Vec<PathBuf>,
+    /// The time of the start, in seconds since 1970.
+    started_at_s: i64,
+    exceeded: Option<WorkerLimit>,
+    cgroup: Option<Cgroup>,
+    _scratch: WorkDirs,
+}
+
+impl Confinement {
+    /// Confines `command` to `access` and to directories of its own.
+    pub(super) fn new(
+        command: &mut Command,
+        access: &WorkerAccess,
+    ) -> io::Result<(Self, Inheritance)> {
+        let scratch = WorkDirs::acquire_empty()?;
+        let settings = WorkerSettings::new(
+            scratch.root().to_owned(),
+            private_cache(&(&access.readable, &access.uploads))?,
+        );
+        let models = custom_model::build_approved().clone();
+
+        let mut access = access.clone();
+        access.programs.extend(models.values().flatten().cloned());
+        access
+            .writable
+            .extend([settings.scratch_dir.clone(), settings.cache_dir.clone()]);
+        let own_dirs = access.writable.clone();
+        // Only clusters in real time need the locks, and they report the error.
+        access.writable.extend(port_lock_dir());
+        if let Some(caches) = GoCaches::shared() {
+            access.writable.extend([caches.build, caches.modules]);
+        }
+
+        // A submission that could exhaust the machine's memory could pass as its victim.
+        let machine_share = os::machine_memory_bytes().map_or(u64::MAX, |bytes| bytes / 4 * 3);
+        let max_memory_bytes =
+            machine_share.min(BASE_BYTES + MEMORY_FACTOR * sandbox_policy::memory_limit_bytes());
+        command.env("TMPDIR", scratch.root());
+        configure_pre_exec(command);
+        let cgroup = Cgroup::create(command, max_memory_bytes)?;
+        access.confine(command)?;
+
+        let confinement = Self {
+            remaining_time: STARTUP_LIMIT,
+            poll_count: 0,
+            max_memory_bytes,
+            max_disk_bytes: BASE_BYTES + DISK_FACTOR * sandbox_policy::disk_limit_bytes(),
+            own_dirs,
+            started_at_s: scratch.root().metadata()?.ctime(),
+            exceeded: None,
+            cgroup,
+            _scratch: scratch,
+        };
+        let inheritance = Inheritance {
+            settings,
+            variables: sandbox_policy::current_environment(),
+            inputs: inputs::snapshot(),
+            models,
+            key: auth_tag::secret_key(),
+        };
+        Ok((confinement, inheritance))
+    }
+
+    /// Sets the deadline for a step that starts now, and that the worker ends after `limit`.
+    pub(super) fn start_step(&mut self, limit: Duration) {
+        self.remaining_time = limit.saturating_add(limit / 2).saturating_add(GRACE_PERIOD);
+    }
+
+    /// Shortens the deadline, because the worker has been asked to stop.
+    pub(super) fn start_shutdown(&mut self) {
+        self.remaining_time = self.remaining_time.min(2 * GRACE_PERIOD);
+    }
+
+    /// Kills the worker if it has reached a limit. Must be called once per [`POLL_INTERVAL`].
+    pub(super) fn poll(&mut self, worker: Pid, processes: &ProcessTable) {
+        self.poll_count += 1;
+        self.remaining_time = self.remaining_time.saturating_sub(POLL_INTERVAL);
+        if self.exceeded.is_none()
+            && let Some(limit) = self.find_exceeded_limit(worker, processes)
+        {
+            self.exceeded = Some(limit);
+            // The worker stays the ancestor of all orphans, but must not report their deaths.
+            let _ = killpg(worker, Signal::SIGSTOP);
+            kill_descendants(worker);
+            let _ = killpg(worker, Signal::SIGKILL);
+        }
+    }
+
+    /// Returns the limit at which the worker was killed, if any.
+    pub(super) fn exceeded_limit(&self) -> Option<WorkerLimit> {
+        if self
+            .cgroup
+            .as_ref()
+            .is_some_and(Cgroup::has_reached_memory_limit)
+        {
+            return Some(WorkerLimit::Memory(self.max_memory_bytes));
+        }
+        self.exceeded
+    }
+
+    fn find_exceeded_limit(&self, worker: Pid, processes: &ProcessTable) -> Option<WorkerLimit> {
+        if self.remaining_time.is_zero() {
+            return Some(WorkerLimit::Deadline);
+        }
+        let pids = processes
+            .descendants(worker)
+            .into_iter()
+            .map(|process| process.pid);
+        let sizes = pids.chain([worker]).map(os::resident_bytes);
+        if self.cgroup.is_none() && sizes.sum::<u64>() > self.max_memory_bytes {
+            return Some(WorkerLimit::Memory(self.max_memory_bytes));
+        }
+        let is_due = self.poll_count.is_multiple_of(POLLS_PER_DISK_CHECK);
+        (is_due && self.exceeds_disk_limit()).then_some(WorkerLimit::Disk(self.max_disk_bytes))
+    }
+
+    /// Leaves out the results and cached builds of earlier commands.
+    fn exceeds_disk_limit(&self) -> bool {
+        let mut total = 0;
+        for entry in self
+            .own_dirs
+            .iter()
+            .flat_map(|dir| dir.read_dir())
+            .flatten()
+            .flatten()
+        {
+            // Unlike the time of the last modification, a program cannot set this one.
+            if entry
+                .metadata()
+                .is_ok_and(|file| file.ctime() < self.started_at_s)
+            {
+                continue;
+            }
+            for (_, bytes) in tree_entries(&entry.path()).flatten() {
+                total += bytes;
+                if total > self.max_disk_bytes {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,124 @@
+//! Collects the paths that the user's command line, suite and scenarios grant to a worker.
+
+use std::path::Path;
+
+use workloads::suite::ItemKind;
+
+use crate::batch::grade::{GradeRequest, GradeTarget};
+use crate::run::named_programs;
+use crate::supervisor::prepare::{
+    BuildOptions, PrepareError, PrepareErrorKind, is_archive, source_paths,
+};
+use crate::supervisor::sandbox_policy::{WorkerAccess, find_outward_link};
+use crate::supervisor::{Program, split_entry};
+
+/// Returns the paths that the suite of `request`, `--build` and the program's `args` name.
+pub(crate) fn suite_access(
+    request: &GradeRequest,
+    build: &BuildOptions,
+    args: &[String],
+) -> WorkerAccess {
+    let without_bin = Program {
+        grants: build.grants(),
+        ..Program::new("", args)
+    };
+    let mut programs = Vec::new();
+    for request in request.with_nested() {
+        programs.extend(for_each_item(request, &without_bin));
+        for item in &request.suite.items {
+            match &item.kind {
+                ItemKind::Transcript(case) => {
+                    programs.extend(case.peers.values().map(|peer| Program::new(peer, &[])));
+                }
+                ItemKind::Run(run) => {
+                    let scenario = workloads::resolve_scenario(&run.options);
+                    programs.extend(scenario.into_iter().flat_map(named_programs));
+                }
+                ItemKind::Suite(_) => {}
+            }
+        }
+    }
+    programs.dedup();
+    WorkerAccess {
+        programs,
+        ..WorkerAccess::default()
+    }
+}
+
+/// Like [`suite_access`], but includes the programs of `--bin` and `--dir`.
+///
+/// # Errors
+///
+/// Fails if one of their paths has a link through which a submission could grant itself access.
+pub(crate) fn given_access(
+    request: &GradeRequest,
+    target: &GradeTarget,
+) -> Result<WorkerAccess, PrepareError> {
+    let mut access = suite_access(request, &target.build, &[]);
+    for request in request.with_nested() {
+        // The directories of nested suites are inside `--dir`, if that is given.
+        if let Some(dir) = target.dir.as_ref().or(request.programs_dir.as_ref()) {
+            let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.clone());
+            refuse_outward_link(&dir)?;
+            access.readable.push(dir);
+        }
+        if let Some(given) = request
+            .program
+            .as_ref()
+            .filter(|program| program.folder.is_none())
+        {
+            for program in for_each_item(request, given) {
+                add_given_program(&mut access, program)?;
+            }
+        }
+    }
+    access.readable.sort();
+    access.readable.dedup();
+    Ok(access)
+}
+
+fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<(), PrepareError> {
+    for grant in program.all_grants() {
+        refuse_outward_link(split_entry(grant.path()).0)?;
+    }
+    let (path, _) = split_entry(&program.bin);
+    if path.exists() {
+        access.readable.extend(source_paths(path));
+    } else if !program.is_bare_name() {
+        // The error for a missing program suggests similar names.
+        access.listed.extend(path.parent().map(Path::to_owned));
+    }
+    // The files next to an archive are not part of it.
+    if is_archive(path) {
+        program.bin.clear();
+    }
+    access.programs.push(program);
+    Ok(())
+}
+
+/// Returns the forms that `program` takes in the items of a suite, with absolute paths.
+fn for_each_item(request: &GradeRequest, program: &Program) -> Vec<Program> {
+    let mut programs = Vec::new();
+    for item in &request.suite.items {
+        for label in item.labels() {
+            programs.push(program.for_item(label, request.suite.workload_name(item)));
+        }
+    }
+    programs.dedup();
+    let cwd = std::env::current_dir().unwrap_or_default();
+    programs
+        .iter()
+        .map(|program| program.to_absolute(&cwd))
+        .collect()
+}
+
+fn refuse_outward_link(path: &Path) -> Result<(), PrepareError> {
+    let Some(link) = find_outward_link(path) else {
+        return Ok(());
+    };
+    let message = format!(
+        "{} is a symbolic link that leads out of its directory. If you trust it, name its target.",
+        link.display()
+    );
+    Err(PrepareError::new(PrepareErrorKind::Unreadable, message))
+}

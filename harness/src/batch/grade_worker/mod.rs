@@ -1,0 +1,149 @@
+//! Grades each submission in a confined worker, alone or as part of a class.
+//!
+//! - `access`: the paths that the worker needs.
+//! - `notices`: the progress that the worker reports.
+//! - `queue`: replaces workers that die, and retries after faults of the machine.
+//! - `given`: the subject of a single `grade`.
+
+mod access;
+mod given;
+mod notices;
+mod queue;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use results::document::GradeDocument;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use workloads::suite::Suite;
+
+use super::error::FatalError;
+use super::executor::{Executor, Task};
+use super::grade::{GradeRequest, GradeTarget, StepOutcome, SuiteSource, grade, unprepared_grade};
+use super::inputs;
+use crate::driver::cancellation::{Cancellation, RunLimits};
+use crate::supervisor::deadline;
+use crate::supervisor::prepare::{PrepareError, PrepareErrorKind, Workspace};
+use crate::supervisor::sandbox_policy::{WorkerAccess, start_grading_submissions};
+pub(crate) use access::{given_access, suite_access};
+pub(crate) use given::GivenProgram;
+pub(crate) use notices::GradeNotice;
+use notices::NoticeSender;
+pub(crate) use queue::{GradeListener, grade_all};
+
+/// The request for grading a subject, and the copy that its programs run from, if it is needed later.
+pub(crate) type Prepared = (GradeRequest, Option<Workspace>);
+
+/// The origin of the programs to grade, which also decides what is kept of the results in `dir`.
+pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
+    /// The name by which a worker recognizes the type of its task.
+    const KIND: &'static str;
+
+    /// Removes the files of an earlier attempt, except those of `kept_steps`. Runs in the parent.
+    fn clear(&self, _dir: &Path, _kept_steps: &[&PathBuf]) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Finds and builds the programs.
+    async fn prepare<S: SuiteSource>(
+        task: &GradeTask<S, Self>,
+        suite: &Suite,
+        limits: RunLimits,
+    ) -> Result<Prepared, PrepareError>;
+
+    /// Is called after each item.
+    fn on_item_finish(&self, _dir: &Path) {}
+
+    /// Returns the final form of the grade.
+    fn finish(
+        &self,
+        _dir: &Path,
+        grade: GradeDocument,
+        _prepared: Option<Prepared>,
+    ) -> GradeDocument {
+        grade
+    }
+}
+
+/// The parameters for grading one subject.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct GradeTask<S, P> {
+    pub(crate) suite: S,
+    pub(crate) target: GradeTarget,
+    pub(crate) subject: P,
+    /// The directory of the results.
+    pub(crate) dir: PathBuf,
+    /// Whether someone other than the user wrote the programs. They then see neither the reference
+    /// nodes nor the files of the suite.
+    pub(crate) is_submission: bool,
+    /// Whether the parent shows the progress within runs.
+    pub(crate) is_watched: bool,
+    /// The steps that earlier attempts have settled, by directory.
+    pub(crate) steps: BTreeMap<PathBuf, StepOutcome>,
+    #[serde(skip)]
+    pub(crate) access: WorkerAccess,
+}
+
+impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
+    const KIND: &'static str = P::KIND;
+    type Notice = GradeNotice;
+    type Output = GradeDocument;
+
+    fn access(&self) -> Option<&WorkerAccess> {
+        Some(&self.access)
+    }
+
+    fn hidden_paths(&self) -> Vec<PathBuf> {
+        if self.is_submission {
+            inputs::read_files()
+        } else {
+            Vec::new()
+        }
+    }
+
+    fn execute(self, _: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
+        if self.is_submission {
+            start_grading_submissions();
+        }
+        executor.block_on(async |stop| self.grade(stop).await)
+    }
+}
+
+impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
+    async fn grade(&self, stop: &mut Cancellation) -> Result<GradeDocument, FatalError> {
+        // Runs and builds announce their own limits. This one covers the work around them.
+        let wall_limit = stop.limits.wall_limit(0.0);
+        deadline::start_step(wall_limit);
+        let suite = self.suite.load()?;
+        let mut prepared = tokio::select! {
+            prepared = P::prepare(self, &suite, stop.limits) => prepared,
+            cause = stop.cancelled() => {
+                return Err(FatalError::new(Exit::Terminated, cause.to_string()));
+            }
+        };
+
+        let document = match &mut prepared {
+            Ok((request, _)) => {
+                request.dir.clone_from(&self.dir);
+                grade(request, &mut NoticeSender::new(self), stop).await
+            }
+            Err(error) => unprepared_grade(&suite, error),
+        };
+
+        deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
+        Ok(self.subject.finish(&self.dir, document, prepared.ok()))
+    }
+
+    /// Builds the request for grading `target`, whose programs have been found.
+    pub(super) fn request(
+        &self,
+        suite: &Suite,
+        target: &GradeTarget,
+    ) -> Result<GradeRequest, PrepareError> {
+        let request = self.suite.request(suite, target);
+        request.map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))
+    }
+}

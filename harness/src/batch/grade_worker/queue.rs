@@ -1,0 +1,167 @@
+//! Runs grading workers until every subject has a grade.
+//!
+//! A worker that dies costs only the step that it was running, because a new worker continues
+//! after that step. Steps that the machine may have spoiled are tried once more at the end, alone,
+//! because another submission may have used up the disk, the memory or the CPU.
+
+use std::collections::VecDeque;
+use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
+
+use nix::libc::SIGKILL;
+use results::document::{GradeDocument, MACHINE_FAILED, MACHINE_OR_PROGRAM};
+use results::quote::escape_and_truncate_end;
+use results::run_dir::remove_tree;
+use workloads::suite::Suite;
+
+use super::{GradeNotice, GradeTask, Subject};
+use crate::batch::error::FatalError;
+use crate::batch::executor::{Batch, Executor, TaskResult, WorkerError, WorkerLimit};
+use crate::batch::grade::{StepOutcome, SuiteSource};
+
+/// The `cause` of an item that used more memory or disk space than a whole worker may.
+const RESOURCE_LIMIT: &str = "resource-limit";
+
+/// Receives the progress and the grades of the tasks, which it knows by their indices.
+pub(crate) trait GradeListener {
+    /// Receives a notice. If an item is tried again, its notices repeat.
+    fn on_notice(&mut self, _notice: GradeNotice) {}
+
+    /// Receives the final grade, or a partial one after a signal.
+    fn on_grade(&mut self, index: usize, grade: GradeDocument) -> Result<(), FatalError>;
+}
+
+/// Grades `tasks` against `suite`. Their results are in or below `dir`.
+pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
+    tasks: Vec<GradeTask<S, P>>,
+    suite: &Suite,
+    dir: &Path,
+    listener: &mut dyn GradeListener,
+    executor: &mut Executor,
+) -> Result<(), FatalError> {
+    let mut queue = GradeQueue {
+        pending: (0..tasks.len()).collect(),
+        retries: VecDeque::new(),
+        is_retrying: false,
+        current_steps: vec![None; tasks.len()],
+        tasks,
+        suite,
+        listener,
+    };
+    executor.run_batch(dir, &mut queue)
+}
+
+struct GradeQueue<'a, S, P> {
+    tasks: Vec<GradeTask<S, P>>,
+    /// The step that the worker of each task is running.
+    current_steps: Vec<Option<PathBuf>>,
+    pending: VecDeque<usize>,
+    retries: VecDeque<usize>,
+    is_retrying: bool,
+    suite: &'a Suite,
+    listener: &'a mut dyn GradeListener,
+}
+
+impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
+    type Task = GradeTask<S, P>;
+    /// The index of the task.
+    type Tag = usize;
+
+    fn next_task(&mut self, is_idle: bool) -> Result<Option<(usize, Self::Task)>, FatalError> {
+        loop {
+            if self.pending.is_empty() && is_idle {
+                self.is_retrying = true;
+                self.pending.extend(self.retries.pop_front());
+            }
+            let Some(index) = self.pending.pop_front() else {
+                return Ok(None);
+            };
+            let task = &self.tasks[index];
+            match task
+                .subject
+                .clear(&task.dir, &Vec::from_iter(task.steps.keys()))
+            {
+                Ok(()) => return Ok(Some((index, task.clone()))),
+                Err(error) => self.on_finish(index, Err(error.into()))?,
+            }
+        }
+    }
+
+    fn on_notice(&mut self, &index: &usize, notice: GradeNotice) {
+        match notice {
+            GradeNotice::StepStart(dir) => self.current_steps[index] = Some(dir),
+            GradeNotice::StepFinish(result) => {
+                let finished = self.current_steps[index]
+                    .take()
+                    .zip(result.map(StepOutcome::Finished));
+                self.tasks[index].steps.extend(finished);
+            }
+            other => self.listener.on_notice(other),
+        }
+    }
+
+    fn on_finish(
+        &mut self,
+        index: usize,
+        result: TaskResult<Self::Task>,
+    ) -> Result<(), FatalError> {
+        let task = &mut self.tasks[index];
+        let grade = match (result, self.current_steps[index].take()) {
+            (Ok(grade), _) => grade,
+            (Err(error), Some(step)) => {
+                // The files are incomplete, and may be what has reached the limit.
+                let _ = remove_tree(&step);
+                task.steps.insert(step, aborted_by(&error));
+                self.pending.push_front(index);
+                return Ok(());
+            }
+            (Err(error), None) => task.grade_without_worker(self.suite, &aborted_by(&error)),
+        };
+
+        if grade.is_worth_retrying() && !grade.interrupted && !self.is_retrying {
+            task.steps.retain(|_, outcome| !is_worth_retrying(outcome));
+            self.retries.push_back(index);
+            return Ok(());
+        }
+        task.steps.clear();
+        self.listener.on_grade(index, grade)
+    }
+}
+
+impl<S, P: Subject> GradeTask<S, P> {
+    /// Returns the grade for a worker that has died outside of any step.
+    fn grade_without_worker(&self, suite: &Suite, failure: &StepOutcome) -> GradeDocument {
+        let items = suite.items.iter().map(|item| {
+            let outcome = self.steps.get(&self.dir.join(&item.id)).unwrap_or(failure);
+            outcome.clone().into_result(item)
+        });
+        let grade = GradeDocument::new(&suite.name, &suite.title, &[], items.collect());
+        // The files may have killed the worker, so this process must not read them for a report.
+        let _ = self.subject.clear(&self.dir, &[]);
+        self.subject.finish(&self.dir, grade, None)
+    }
+}
+
+/// Decides who is to blame for the death of a worker.
+fn aborted_by(error: &WorkerError) -> StepOutcome {
+    let cause = match error {
+        WorkerError::Io(_) => MACHINE_FAILED,
+        WorkerError::Failed { status, .. } if status.signal() == Some(SIGKILL) => MACHINE_FAILED,
+        // A program may have found a way to crash or to hang the harness.
+        WorkerError::Failed { .. } | WorkerError::Limit(WorkerLimit::Deadline) => {
+            MACHINE_OR_PROGRAM
+        }
+        WorkerError::Limit(WorkerLimit::Memory(_) | WorkerLimit::Disk(_)) => RESOURCE_LIMIT,
+    };
+    StepOutcome::Aborted {
+        cause: cause.to_owned(),
+        note: escape_and_truncate_end(&error.to_string(), 400),
+    }
+}
+
+fn is_worth_retrying(outcome: &StepOutcome) -> bool {
+    match outcome {
+        StepOutcome::Finished(result) => result.is_worth_retrying(),
+        StepOutcome::Aborted { cause, .. } => cause != RESOURCE_LIMIT,
+    }
+}

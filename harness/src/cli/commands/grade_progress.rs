@@ -1,0 +1,147 @@
+//! Shows the progress of grading one program, and saves its partial results.
+
+use checker::Verdict;
+use results::document::{GradeDocument, ItemResult};
+use serde_json::json;
+use workloads::Event;
+use workloads::campaign::Timing;
+use workloads::suite::{Item, Suite};
+
+use crate::batch::executor::ProgressLine;
+use crate::batch::grade::{GradeObserver, placeholder_grade};
+use crate::batch::grade_worker::{GradeListener, GradeNotice};
+use crate::cli::FatalError;
+use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::output::Output;
+use crate::cli::output::progress::Progress;
+
+/// An observer that shows a progress line for the current item.
+pub(super) struct ProgressReporter<'a> {
+    output: &'a Output,
+    line: Option<Progress>,
+}
+
+impl<'a> ProgressReporter<'a> {
+    pub(super) fn new(output: &'a Output) -> Self {
+        Self { output, line: None }
+    }
+
+    fn start_line(&mut self, item: &str) {
+        self.line = Some(Progress::new(self.output, item));
+    }
+}
+
+impl GradeObserver for ProgressReporter<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.start_line(&item.id);
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        if let Some(line) = &mut self.line {
+            line.on_event(event);
+        }
+    }
+
+    fn on_calibration(&mut self, timing: Timing) {
+        let scale = timing.time_scale();
+        if scale != 1.0 {
+            self.output.info(&format!(
+                "Measured {timing}. Runs and faults last {scale} times as long."
+            ));
+        }
+    }
+
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        self.line = None;
+        if self.output.verbose {
+            self.output
+                .info(&format!("{}: {}", result.id, result.verdict.label()));
+        }
+    }
+}
+
+/// The grade of a program while a worker computes it. The reports are updated after each item, in
+/// case an autograder kills this process.
+pub(super) struct LiveGrade<'a> {
+    grade: GradeDocument,
+    is_final: bool,
+    has_started_item: bool,
+    reports: &'a ReportFlags,
+    progress: ProgressReporter<'a>,
+}
+
+impl<'a> LiveGrade<'a> {
+    /// Writes the reports for a grade in which no item has run.
+    pub(super) fn start(
+        suite: &Suite,
+        reports: &'a ReportFlags,
+        output: &'a Output,
+    ) -> Result<Self, FatalError> {
+        let grade = placeholder_grade(suite, Verdict::Unknown, "", "not run");
+        reports.write_partial_grade(&grade)?;
+        Ok(Self {
+            grade,
+            is_final: false,
+            has_started_item: false,
+            reports,
+            progress: ProgressReporter::new(output),
+        })
+    }
+
+    /// Ends the progress output, and returns the grade.
+    pub(super) fn finish(mut self, suite: &Suite) -> GradeDocument {
+        self.progress.line = None;
+        // The notes explain the scoring, so omit them if the program failed to start.
+        if let Some(notes) = suite.notes.as_ref().filter(|_| self.has_started_item) {
+            self.progress.output.info(&format!("{}\n", notes.trim()));
+        }
+        self.grade.interrupted |= !self.is_final;
+        self.grade
+    }
+
+    fn record_item(&mut self, result: &ItemResult) {
+        // A new worker repeats the results of its predecessor.
+        let is_known = |item: &ItemResult| item.id == result.id && item.verdict != Verdict::Unknown;
+        if self.grade.items.iter().any(is_known) {
+            return;
+        }
+        let items = self.grade.items.iter();
+        let items = items.map(|item| if item.id == result.id { result } else { item });
+        self.grade = GradeDocument::new(
+            &self.grade.suite,
+            &self.grade.title,
+            &[],
+            items.cloned().collect(),
+        );
+
+        let event = json!({"name": result.id, "points": result.points, "verdict": result.verdict});
+        // Ignore write errors here. The final write to the same file reports them.
+        let _ = self.reports.write_partial_grade(&self.grade);
+        let _ = self.reports.log_event("item", &event);
+        self.progress.on_item_finish(result);
+    }
+}
+
+impl GradeListener for LiveGrade<'_> {
+    fn on_notice(&mut self, notice: GradeNotice) {
+        match (notice, &self.progress.line) {
+            (GradeNotice::ItemStart(id), _) => {
+                self.has_started_item = true;
+                self.progress.start_line(&id);
+            }
+            (GradeNotice::Status(status), Some(line)) => line.set_status(&status),
+            (GradeNotice::Problem(text), Some(line)) if self.progress.output.verbose => {
+                line.println(&text)
+            }
+            (GradeNotice::Calibration(timing), _) => self.progress.on_calibration(timing),
+            (GradeNotice::ItemFinish(result), _) => self.record_item(&result),
+            _ => {}
+        }
+    }
+
+    fn on_grade(&mut self, _: usize, grade: GradeDocument) -> Result<(), FatalError> {
+        self.grade = grade;
+        self.is_final = true;
+        Ok(())
+    }
+}
