@@ -39,6 +39,7 @@ impl Layers {
         let all = [
             ("files", shared && self.landlock_abi < LANDLOCK_ABI_TRUNCATE),
             ("file-metadata", shared),
+            ("symbolic-links", shared),
             ("shared-memory", shared),
             ("process-list", shared),
             ("stray-processes", shared),

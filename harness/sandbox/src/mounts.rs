@@ -27,6 +27,7 @@ enum MountStep {
     SetReadOnly {
         recursive: bool,
     },
+    DisableLinks,
     Write(String),
     PivotRoot,
 }
@@ -118,6 +119,13 @@ impl MountPlan {
                 }
                 Access::Hidden => read_only(c"/dev/null".into()),
             });
+            if view
+                .link_free_dir
+                .as_ref()
+                .is_some_and(|dir| path.starts_with(dir))
+            {
+                steps.entry(path).or_default().push(MountStep::DisableLinks);
+            }
         }
         let all = steps
             .into_iter()
@@ -160,6 +168,7 @@ impl MountStep {
                 let flags = if *recursive { libc::AT_RECURSIVE } else { 0 };
                 sys::mount_setattr(path, flags, libc::MOUNT_ATTR_RDONLY)
             }
+            Self::DisableLinks => sys::mount_setattr(path, 0, libc::MOUNT_ATTR_NOSYMFOLLOW),
             Self::Write(text) => crate::write_kernel_file(path, text.as_bytes()),
             Self::PivotRoot => {
                 sys::chdir(path)?;

@@ -18,6 +18,7 @@ mod names;
 mod output;
 mod program;
 mod scenario;
+mod shipped_files;
 mod store;
 mod suite;
 mod workload;

@@ -5,16 +5,31 @@ use std::path::{Path, PathBuf};
 use results::Exit;
 use workloads::loader::is_scenario_file;
 use workloads::scenario::{BUILT_IN, built_in};
-use workloads::{Scenario, load_scenario_with, scenario_by_name, scenario_of, workload_names};
+use workloads::{
+    Scenario, load_scenario, load_scenario_with, scenario_by_name, scenario_of, workload_names,
+};
 
-use super::{FatalError, names, workload};
-use crate::batch::inputs;
+use super::{FatalError, names, shipped_files, workload};
+use crate::batch::inputs::{self, Fact};
 use crate::run::{RunError, check_packages};
 use crate::supervisor::Program;
 
 /// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
 /// `base`.
 pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
+    load_with_files(base, name, false)
+}
+
+/// Like [`load`], for an item of a suite. Its checking scripts are kept apart from the project.
+pub(crate) fn load_for_suite(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
+    load_with_files(base, name, true)
+}
+
+fn load_with_files(
+    base: &Path,
+    name: &str,
+    is_in_suite: bool,
+) -> Result<&'static Scenario, FatalError> {
     let path = base.join(name);
     let is_path = name.ends_with(".toml") || name.contains('/');
     if !is_path && let Ok(scenario) = scenario_by_name(name) {
@@ -29,8 +44,12 @@ pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, FatalEr
         return workload::find(base, name).map(scenario_of);
     }
     let find = |name: &str| workload::find(&path.with_file_name(""), name).map_err(|it| it.message);
-    load_scenario_with(name, &text, &find)
-        .map_err(|it| FatalError::invalid_file("scenario", name, &it))
+    let invalid = |errors| FatalError::invalid_file("scenario", name, &errors);
+    let complete = inputs::remember(&path, Fact::SelfContainedText, || {
+        let scenario = load_scenario_with(name, &text, &find).map_err(invalid)?;
+        shipped_files::embed(scenario, &path.with_file_name(""), is_in_suite)
+    })?;
+    load_scenario(name, &complete).map_err(invalid)
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.

@@ -30,6 +30,9 @@ pub struct Program {
     pub cluster_dir: Option<PathBuf>,
     /// Whether the program has no network although it has a `dir`.
     pub is_offline: bool,
+    /// Whether the program must not follow the symbolic links in `folder`, because a submission
+    /// could point them at the program's own files.
+    pub distrusts_links: bool,
     /// Whether the program runs as the user `nobody` when Splitbrain is root, because some servers
     /// refuse root. It then owns all of root's files. Requires user namespaces.
     #[serde(default)]

@@ -184,7 +184,7 @@ fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
                     text: step.command.join(" "),
                     program: Program {
                         is_unprivileged: root != Root::Project,
-                        ..programs.expand(node, &step.command, &BTreeMap::new())
+                        ..programs.expand(node, &step.command, &BTreeMap::new(), None)
                     },
                 }),
         );
@@ -217,7 +217,7 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
             original.unwrap_or(Path::new(dir)).to_owned()
         });
     let step = |command: Vec<String>| {
-        let mut program = programs.expand(process, &command, &table.env);
+        let mut program = programs.expand(process, &command, &table.env, None);
         program.dir.clone_from(&dir);
         if go::is_build(&command) {
             program

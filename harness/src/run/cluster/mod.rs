@@ -7,12 +7,14 @@
 //! - `programs`: turns the commands of the scenario into programs.
 //! - `go`: builds the program of `go run` in advance.
 //! - `packages`: finds installed programs.
+//! - `shipped`: the read-only files that the scenario brings for its own processes.
 //! - `staging`: copies the project, and writes the scenario's input files.
 
 mod build;
 mod go;
 mod packages;
 mod programs;
+mod shipped;
 mod staging;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +41,9 @@ use staging::LargeInputs;
 /// Nominal length of a run over TCP including its builds, in seconds. The CPU and wall-clock limits
 /// are derived from it.
 pub(super) const NOMINAL_DURATION_S: f64 = 600.0;
+
+/// The directory for the files that a scenario ships, next to the directories of the nodes.
+const SHIPPED_DIR: &str = ".files";
 
 /// A directory in which hosts work. The project comes last, because its cache entry stays locked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -156,15 +161,24 @@ impl<'a> Preparation<'a> {
                 copy_tree(&built.logs_dir, spec.nodes_dir)?;
             }
         }
+        let top = machine
+            .work_dir(0)
+            .and_then(Path::parent)
+            .unwrap_or(spec.nodes_dir);
+        let shipped_dir = std::path::absolute(top.join(SHIPPED_DIR))?;
         for (index, process) in layout
             .processes
             .iter()
             .enumerate()
             .filter(|_| layout.has_network)
         {
-            let mut program =
-                self.programs
-                    .for_process(index, &spec.host_dirs[process.host], machine);
+            let shipped = self.programs.ship_files(index, &shipped_dir)?;
+            let mut program = self.programs.for_process(
+                index,
+                &spec.host_dirs[process.host],
+                machine,
+                shipped.as_ref(),
+            );
             // Build output may refer to the directory in which it was built.
             let built = self.roots[&Root::of_host(layout, process.host)].as_ref();
             let built =

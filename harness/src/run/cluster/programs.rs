@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use results::run_dir::PROGRAMS_DIR;
 use workloads::Scenario;
-use workloads::scenario::{Layout, Process, Role, Variables};
+use workloads::scenario::{FILES_VARIABLE, Layout, Process, Role, Variables};
 
 use super::packages::find_command;
+use super::shipped::ShippedFiles;
 use super::{Root, go};
 use crate::run::RunError;
 use crate::run::host::Host;
@@ -64,91 +65,132 @@ impl<'a> Programs<'a> {
         files.collect()
     }
 
+    /// Writes the files that the scenario ships for a process below `top`, if it lists any.
+    pub(super) fn ship_files(
+        &self,
+        process: usize,
+        top: &Path,
+    ) -> io::Result<Option<ShippedFiles<'a>>> {
+        let table = self.layout.processes[process]
+            .table
+            .as_ref()
+            .map(|(index, _)| *index);
+        let mut users = self.scenario.file_users().into_iter();
+        let Some(user) = users.find(|user| user.table == table && user.files.is_some()) else {
+            return Ok(None);
+        };
+        let project = self.project().unwrap_or(Path::new("")).to_string_lossy();
+        let files =
+            self.scenario
+                .files_of(&user, self.layout, self.layout.node_of(process), &project);
+        ShippedFiles::write(user, &files, &top.join(&self.layout.ids[process])).map(Some)
+    }
+
     /// Returns the program that runs `command` for a process, without its working directory.
     ///
-    /// Outside the copy of the project, a word that names a file of the project refers to that
-    /// file.
+    /// A word that names a `shipped` file refers to that file. Outside the copy of the project, so
+    /// does a word that names a file of the project, unless the process runs shipped code.
     pub(super) fn expand(
         &self,
         process: usize,
         command: &[String],
         env: &BTreeMap<String, String>,
+        shipped: Option<&ShippedFiles<'_>>,
     ) -> Program {
-        let host = self.layout.processes[process].host;
-        let project = self.project().unwrap_or(Path::new("")).to_string_lossy();
-        let variables = Variables::new(
-            self.scenario,
-            self.layout,
-            self.layout.node_of(process),
-            &project,
+        let spec = &self.layout.processes[process];
+        let variables_with = |project: &Path, files: &Path| {
+            let node = self.layout.node_of(process);
+            Variables::new(self.scenario, self.layout, node, &project.to_string_lossy())
+                .with(FILES_VARIABLE, &files.to_string_lossy())
+        };
+        let variables = variables_with(
+            self.project().unwrap_or(Path::new("")),
+            shipped.map_or(Path::new(""), |files| &files.dir),
         );
-        let root = Root::of_host(self.layout, host);
+
+        let runs_shipped_code = shipped.is_some_and(ShippedFiles::has_code);
         let outside = self
             .project()
-            .filter(|_| self.layout.processes[process].dir.is_none());
+            .filter(|_| spec.dir.is_none() && !runs_shipped_code);
+        let root = Root::of_host(self.layout, spec.host);
         let own_files = outside.map(|_| self.files(root)).unwrap_or_default();
-        let mut words = command.iter().map(|word| {
-            let word = variables.expand(word);
+        let resolve = |word: String| {
             let is_own = own_files.contains_key(word.trim_start_matches("./"));
-            let file = outside
+            let in_project = outside
                 .map(|dir| dir.join(&word))
-                .filter(|it| it.is_file() && !is_own);
+                .filter(|file| file.is_file() && !is_own);
+            let file = shipped
+                .and_then(|files| files.resolve(&word))
+                .or(in_project);
             file.map_or(word, |file| file.to_string_lossy().into_owned())
-        });
-        let bin = PathBuf::from(words.next().expect("a command is not empty"));
-        let is_named = || self.scenario.uses_variable(|name| name == "project");
-        let readable = self.project().filter(|_| outside.is_some() || is_named());
-        let mut grants = Vec::from_iter(readable.map(|dir| Grant::Read(dir.to_owned())));
-        // The path of the project can contain names from a submission, so it is left out here.
-        let own_words = Variables::new(
-            self.scenario,
-            self.layout,
-            self.layout.node_of(process),
-            ".",
-        );
+        };
+        let (name, args) = command.split_first().expect("a command is not empty");
+        let name = variables.expand(name);
+        // A file of the project cannot replace an installed program, such as `python3`.
+        let bin =
+            find_command(name.as_ref(), self.scenario).unwrap_or_else(|| resolve(name).into());
+        let args = args.iter().map(|word| resolve(variables.expand(word)));
+        let mut program = Program::with_derived_args(bin, args.collect());
+        for (name, value) in env {
+            program.env.push((name.clone(), variables.expand(value)));
+        }
+
+        if outside.is_some() || self.scenario.uses_variable(|name| name == "project") {
+            program
+                .grants
+                .extend(self.project().map(|dir| Grant::Read(dir.to_owned())));
+        }
+        // The real directories can have names from a submission in their paths.
+        let own_words = variables_with(Path::new("."), Path::new("."));
         for word in command {
-            grants.extend(Grant::from_user_word(&own_words.expand(word)));
+            program
+                .grants
+                .extend(Grant::from_user_word(&own_words.expand(word)));
         }
-        Program {
-            env: env
-                .iter()
-                .map(|(name, value)| (name.clone(), variables.expand(value)))
-                .collect(),
-            grants,
-            ..Program::with_derived_args(
-                find_command(&bin, self.scenario).unwrap_or(bin),
-                words.collect(),
-            )
+        if let Some(shipped) = shipped {
+            shipped.apply_to(&mut program);
         }
+        program
     }
 
     /// Returns the program of a process whose host works in `root`.
-    pub(super) fn for_process(&self, process: usize, root: &Path, machine: &Host) -> Program {
+    pub(super) fn for_process(
+        &self,
+        process: usize,
+        root: &Path,
+        machine: &Host,
+        shipped: Option<&ShippedFiles<'_>>,
+    ) -> Program {
         let (layout, spec) = (self.layout, &self.layout.processes[process]);
         let own = match (self.table(process), &self.scenario.adapter) {
-            (Some(table), _) if self.is_replaced(process) => Program {
-                env: [
-                    self.given.env.clone(),
-                    self.expand(process, &["-".into()], &table.env).env,
-                ]
-                .concat(),
-                grants: self
-                    .given
-                    .folder
-                    .clone()
-                    .map(Grant::Read)
-                    .into_iter()
-                    .chain(self.given.grants.clone())
-                    .collect(),
-                derived_args: self.given.derived_args.clone(),
-                ..Program::new(&self.given.bin, &self.given.args)
-            },
+            (Some(table), _) if self.is_replaced(process) => {
+                let mut program = Program {
+                    source: None,
+                    cluster_dir: None,
+                    ..self.given.clone()
+                };
+                program
+                    .env
+                    .extend(self.expand(process, &["-".into()], &table.env, shipped).env);
+                program
+                    .grants
+                    .extend(program.folder.take().map(Grant::Read));
+                program
+                    .grants
+                    .extend(shipped.map(|files| Grant::Read(files.dir.clone())));
+                program
+            }
             (Some(table), _) => Program {
                 // Installed servers often refuse to run as root.
                 is_unprivileged: spec.role == Role::Server && !layout.is_in_project(spec.host),
-                ..self.expand(process, &go::run_command(&table.command), &table.env)
+                ..self.expand(
+                    process,
+                    &go::run_command(&table.command),
+                    &table.env,
+                    shipped,
+                )
             },
-            (None, Some(adapter)) => self.expand(process, &adapter.command, &adapter.env),
+            (None, Some(adapter)) => self.expand(process, &adapter.command, &adapter.env, shipped),
             (None, None) => unreachable!("only an adapter has no [[process]]"),
         };
         let ports = machine.ports(layout, process);

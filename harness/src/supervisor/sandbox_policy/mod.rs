@@ -352,6 +352,9 @@ impl SandboxFactory {
             return Err(io::Error::other(StartError::DirectoryOutside));
         }
         view.set_access(Access::Write, [node_dir, &directory]);
+        if let Some(folder) = folder.as_ref().filter(|_| self.program.distrusts_links) {
+            view.disable_links_below(folder);
+        }
         let policy = Policy {
             view,
             working_dir: directory,

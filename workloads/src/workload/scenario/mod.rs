@@ -7,6 +7,7 @@
 //! - `tables`, `requests`, `faults`, `checks`: the tables of the file.
 //! - `placement`, `clients`: assign the processes and clients to nodes, which gives a [`Layout`].
 //! - `ignored_options`: the run options that have no effect on a scenario.
+//! - `shipped`: the read-only files that a scenario brings for its own processes.
 //! - `template`, `environment`: the variables of commands, files and processes.
 
 mod built_in;
@@ -22,6 +23,7 @@ mod layout;
 mod parse;
 mod placement;
 mod requests;
+mod shipped;
 mod tables;
 mod template;
 #[cfg(test)]
@@ -54,6 +56,7 @@ pub use layout::{
 pub(crate) use parse::parse;
 pub(crate) use requests::RawRequest;
 pub use requests::ScriptedRequest;
+pub use shipped::{FILES_VARIABLE, FileUser};
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process, TaskPhase};
 pub(crate) use tables::{Client, Redirect};
 pub use template::Variables;
@@ -96,6 +99,8 @@ pub struct Scenario {
     pub search_path: Vec<String>,
     /// The contents of the files that a built-in scenario gives to its adapter, by name.
     pub embedded_files: BTreeMap<String, String>,
+    /// The contents of the files that `files` keys list, by path.
+    shipped_files: BTreeMap<String, String>,
     /// The text to add to the report of each kind of anomaly.
     pub(crate) explanations: Vec<(AnomalyKind, String)>,
     /// The names of the nodes. `None` if they are `n0`, `n1`, ..., and their number is an option.
@@ -147,6 +152,7 @@ impl Scenario {
             packages: BTreeMap::new(),
             search_path: Vec::new(),
             embedded_files: BTreeMap::new(),
+            shipped_files: BTreeMap::new(),
             explanations: Vec::new(),
             node_names: None,
             clients: Vec::new(),

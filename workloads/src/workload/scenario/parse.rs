@@ -119,6 +119,9 @@ struct Embedded {
     /// The files of a built-in scenario's adapter, by name.
     #[serde(default)]
     files: BTreeMap<String, String>,
+    /// The files that `files` keys list, by path.
+    #[serde(default)]
+    shipped: BTreeMap<String, String>,
 }
 
 /// Parses and validates a scenario. `find` loads its workload.
@@ -143,6 +146,7 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             packages: raw.packages,
             search_path: header.path,
             embedded_files: raw.embedded.files,
+            shipped_files: raw.embedded.shipped,
             explanations: parse_explanations(&mut file.cursor("explain"), raw.explain),
             clients: raw.client,
             redirects: raw.call,
@@ -156,6 +160,7 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
         }
         scenario.apply_defaults(file, raw.options.run, raw.options.nodes);
         validate_tables(file, &mut scenario);
+        scenario.validate_shipped_files(file);
         for (i, request) in raw.request.into_iter().enumerate() {
             let at = &mut file.cursor(&format!("request.{i}"));
             scenario.requests.push(request.resolve(at));

@@ -45,6 +45,10 @@ pub struct Process {
     /// Additional environment variables. Variables are expanded in their values.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
+    /// Files and directories next to the scenario, or paths of `[[file]]` tables, of which this
+    /// program gets a read-only copy in `{files}`. A word of `command` that names one refers to it.
+    #[schemars(extend("examples" = [["check.py"]]))]
+    pub(super) files: Option<Vec<String>>,
     /// The nodes that run this process, such as `["n0"]`. By default, a background process runs on
     /// all nodes, and a foreground process on a host of its own.
     #[serde(default)]
@@ -180,6 +184,10 @@ pub struct Adapter {
     /// Additional environment variables. Variables are expanded in their values.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
+    /// Files and directories next to the scenario, or paths of `[[file]]` tables, of which this
+    /// program gets a read-only copy in `{files}`. A word of `command` that names one refers to it.
+    #[schemars(extend("examples" = [["check.py"]]))]
+    pub(super) files: Option<Vec<String>>,
 }
 
 /// A client of the workload. The tables repeat until there are `concurrency` clients.

@@ -8,9 +8,9 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-use super::Scenario;
 use super::layout::{Layout, ipv4_address};
 use super::tables::NodeFile;
+use super::{FILES_VARIABLE, Scenario};
 
 /// Matches an escaped name (group 1), a shell variable, or a variable (group 2).
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
@@ -26,7 +26,7 @@ impl Variables {
     #[must_use]
     pub fn new(scenario: &Scenario, layout: &Layout, host: usize, project: &str) -> Self {
         let built_in = |host| Self::built_in(layout, host, project);
-        let mut all = built_in(host);
+        let mut all = built_in(host).with(FILES_VARIABLE, "");
         for (name, each) in &scenario.each {
             let expand = |node| built_in(node).expand(&each.text);
             let pieces: Vec<String> = (0..layout.node_count).map(expand).collect();
@@ -34,6 +34,13 @@ impl Variables {
             all.0.insert(name.clone(), pieces.join(separator));
         }
         all
+    }
+
+    /// Sets a variable.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: &str) -> Self {
+        self.0.insert(name.to_owned(), value.to_owned());
+        self
     }
 
     /// Returns the variables that do not come from `[each]`.
@@ -93,7 +100,7 @@ impl Scenario {
         let files = self
             .files
             .iter()
-            .filter(|it| it.on.contains(&layout.ids[host]));
+            .filter(|file| file.on.contains(&layout.ids[host]) && !self.is_shipped(&file.path));
         let expand = |file: &NodeFile| {
             let text = variables.expand(&file.text).repeat(file.times);
             (variables.expand(&file.path), text)

@@ -1,0 +1,108 @@
+//! Embeds the files that a scenario ships in its text, so that runs and workers need only that text.
+
+use std::io;
+use std::path::Path;
+
+use results::Exit;
+use toml::{Table, Value};
+use walkdir::WalkDir;
+use workloads::Scenario;
+
+use super::FatalError;
+use crate::batch::inputs;
+
+/// Maximum total size of the files of one scenario. Every run stores them.
+const MAX_BYTES: u64 = 1 << 20;
+
+/// Returns the text of `scenario` with the contents of its `files`, which are in `dir`.
+///
+/// If the scenario `is_in_suite`, the project is a student's, so `files` also gets its defaults.
+pub(super) fn embed(
+    scenario: &Scenario,
+    dir: &Path,
+    is_in_suite: bool,
+) -> Result<String, FatalError> {
+    let text = scenario.text.as_deref().unwrap_or_default();
+    let original: Table = text.parse().expect("the scenario has been parsed");
+    let mut root = original.clone();
+
+    let mut names = Vec::new();
+    for user in scenario.file_users() {
+        names.extend_from_slice(user.files.unwrap_or_default());
+        if is_in_suite
+            && let Some(default) = scenario.default_files(&user, |name| dir.join(name).is_file())
+        {
+            let table = match user.table {
+                Some(index) => &mut root["process"][index],
+                None => &mut root["adapter"],
+            };
+            names.extend_from_slice(&default);
+            as_table(table).insert("files".to_owned(), default.into());
+        }
+    }
+    names.retain(|name| !scenario.contains_file(name));
+    names.sort();
+    names.dedup();
+
+    let mut remaining_bytes = MAX_BYTES;
+    for name in names {
+        let files = read_tree(dir, &name, &mut remaining_bytes).map_err(|error| {
+            let message = format!(
+                "{}: cannot ship {name} (`files`): {error}",
+                scenario.options.workload
+            );
+            FatalError::new(Exit::NoInput, message)
+        })?;
+        subtable(subtable(&mut root, "embedded"), "shipped").extend(files);
+    }
+    // Formatting the table loses the comments.
+    Ok(if root == original {
+        text.to_owned()
+    } else {
+        root.to_string()
+    })
+}
+
+/// Returns the text of each file at or below `dir/name`, by its path relative to `dir`.
+fn read_tree(dir: &Path, name: &str, remaining_bytes: &mut u64) -> io::Result<Table> {
+    let unsuitable = || {
+        let limit_mib = MAX_BYTES >> 20;
+        io::Error::other(format!(
+            "expected text files of at most {limit_mib} MiB in total. Give the absolute path of \
+             any other file in `command`."
+        ))
+    };
+    let entries = WalkDir::new(dir.join(name)).follow_links(true).into_iter();
+    let is_clutter = |name: &str| name == "__pycache__" || name.starts_with('.');
+    let entries = entries.filter_entry(|entry| {
+        entry.depth() == 0 || !is_clutter(&entry.file_name().to_string_lossy())
+    });
+
+    let mut files = Table::new();
+    for entry in entries {
+        let entry = entry?;
+        if !entry.file_type().is_file() {
+            continue;
+        }
+        *remaining_bytes = remaining_bytes
+            .checked_sub(entry.metadata()?.len())
+            .ok_or_else(unsuitable)?;
+        let text = match inputs::read_to_string(entry.path()) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => return Err(unsuitable()),
+            result => result?,
+        };
+        let path = entry.path().strip_prefix(dir).unwrap_or(entry.path());
+        files.insert(path.display().to_string(), text.into());
+    }
+    Ok(files)
+}
+
+fn subtable<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
+    as_table(parent.entry(key).or_insert_with(|| Table::new().into()))
+}
+
+fn as_table(value: &mut Value) -> &mut Table {
+    value
+        .as_table_mut()
+        .expect("the scenario has been validated")
+}

@@ -1,0 +1,99 @@
+//! Gives a process the files that its scenario ships, in a directory that no other process sees.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use results::untrusted::UntrustedDir;
+use workloads::scenario::FileUser;
+
+use crate::supervisor::sandbox_policy::env_var;
+use crate::supervisor::{Grant, Program};
+
+/// The copies for one process.
+pub(super) struct ShippedFiles<'a> {
+    user: FileUser<'a>,
+    pub(super) dir: PathBuf,
+    /// A writable directory that replaces the project as the home of the process.
+    home: PathBuf,
+}
+
+impl<'a> ShippedFiles<'a> {
+    /// Writes `files` below the new directory `top`.
+    pub(super) fn write(
+        user: FileUser<'a>,
+        files: &BTreeMap<String, String>,
+        top: &Path,
+    ) -> io::Result<Self> {
+        // Where links are followed, a submission must at least not guess a path to link to.
+        let secret = blake3::hash(format!("{files:?}").as_bytes()).to_hex();
+        let shipped = Self {
+            user,
+            dir: top.join(&secret[..16]),
+            home: top.join("home"),
+        };
+        fs::create_dir_all(&shipped.dir)?;
+        fs::create_dir_all(&shipped.home)?;
+
+        let handle = UntrustedDir::open(&shipped.dir)?;
+        for (name, text) in files {
+            handle.write(name, text.as_bytes())?;
+            fs::set_permissions(shipped.dir.join(name), Permissions::from_mode(0o555))?;
+        }
+        Ok(shipped)
+    }
+
+    /// Returns whether the code of the process is among the files, or in its command.
+    pub(super) fn has_code(&self) -> bool {
+        self.user.runs_shipped_code()
+    }
+
+    /// Returns the copy that a word of the command names, if any.
+    pub(super) fn resolve(&self, word: &str) -> Option<PathBuf> {
+        self.user
+            .lists(word)
+            .then(|| self.dir.join(word).components().collect())
+    }
+
+    /// Lets `program` read the copies. If it runs them, also keeps it from loading the project's.
+    pub(super) fn apply_to(&self, program: &mut Program) {
+        program.grants.push(Grant::Read(self.dir.clone()));
+        if !self.has_code() {
+            return;
+        }
+        program.grants.push(Grant::Write(self.home.clone()));
+        program.distrusts_links = true;
+
+        // Runtimes load code from the home directory, and Python also from the working directory.
+        let home = self.home.display().to_string();
+        let variables = [
+            ("HOME", home.clone()),
+            ("TMPDIR", home),
+            ("PYTHONSAFEPATH", "1".to_owned()),
+            ("PYTHONPATH", self.python_path(program)),
+        ];
+        // The scenario's own variables come later, and take precedence.
+        program
+            .env
+            .splice(..0, variables.map(|(name, value)| (name.to_owned(), value)));
+    }
+
+    /// `PYTHONSAFEPATH` also removes the directory of the script, so this adds it again.
+    fn python_path(&self, program: &Program) -> String {
+        let words = crate::supervisor::program_argv(program);
+        let parents = words.iter().filter_map(|word| Path::new(word).parent());
+        let own = parents
+            .filter(|dir| dir.starts_with(&self.dir))
+            .chain([self.dir.as_path()]);
+        let mut dirs = Vec::from_iter(own.map(|dir| dir.display().to_string()));
+
+        // A relative entry would refer to the project.
+        let inherited = env_var("PYTHONPATH").unwrap_or_default();
+        let inherited = std::env::split_paths(&inherited).filter(|dir| dir.is_absolute());
+        dirs.extend(inherited.map(|dir| dir.display().to_string()));
+        dirs.dedup();
+        dirs.join(":")
+    }
+}

@@ -1,0 +1,206 @@
+//! The files that a scenario ships for its own processes, such as checking scripts and inputs.
+//!
+//! A process lists them in its `files` key, and gets a read-only copy outside the project. The
+//! project may be a student's, and can then neither replace nor read them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::template::variable_names;
+use super::{Layout, Scenario, TaskPhase, Variables};
+use crate::syntax::toml_file::TomlFile;
+
+/// The variable for the directory of a process's copies.
+pub const FILES_VARIABLE: &str = "files";
+/// The extensions by which the script of a command is recognized.
+const SCRIPT_EXTENSIONS: [&str; 7] = ["cjs", "js", "mjs", "pl", "py", "rb", "sh"];
+
+/// A `[[process]]` or the `[adapter]`, either of which can have `files`.
+#[derive(Debug, Clone, Copy)]
+pub struct FileUser<'a> {
+    /// The index of the `[[process]]`, or `None` for the adapter.
+    pub table: Option<usize>,
+    /// The value of `files`, if the key is set.
+    pub files: Option<&'a [String]>,
+    command: &'a [String],
+    /// Whether it decides the verdict: it is a test, a final task or the adapter.
+    is_judge: bool,
+}
+
+impl<'a> FileUser<'a> {
+    /// Returns whether `word` is one of the listed paths, or a path below one.
+    #[must_use]
+    pub fn lists(&self, word: &str) -> bool {
+        let is_below = |name: &String| Path::new(trim(word)).starts_with(trim(name));
+        self.files.unwrap_or_default().iter().any(is_below)
+    }
+
+    /// Returns whether the code of the process comes from the scenario, and not from the project.
+    #[must_use]
+    pub fn runs_shipped_code(&self) -> bool {
+        match self.script() {
+            Some(script) => self.lists(script) || uses_files_variable(script),
+            None => self.is_judge && self.files.is_some(),
+        }
+    }
+
+    /// Returns the word that names the program's own file, as `check.py` in `python3 check.py a.py`.
+    fn script(&self) -> Option<&'a str> {
+        let is_script = |word: &&String| {
+            let extension = word.rsplit_once('.').map(|(_, extension)| extension);
+            !word.contains(' ')
+                && extension.is_some_and(|extension| SCRIPT_EXTENSIONS.contains(&extension))
+        };
+        let executable = self
+            .command
+            .first()
+            .filter(|word| word.contains('/') && !word.starts_with('/'));
+        executable
+            .or_else(|| self.command.iter().find(is_script))
+            .map(|word| trim(word))
+    }
+
+    fn table_name(&self) -> String {
+        self.table
+            .map_or("adapter".to_owned(), |index| format!("process.{index}"))
+    }
+}
+
+impl Scenario {
+    /// Returns the processes, followed by the adapter if there is one.
+    #[must_use]
+    pub fn file_users(&self) -> Vec<FileUser<'_>> {
+        let processes = self
+            .processes
+            .iter()
+            .enumerate()
+            .map(|(index, process)| FileUser {
+                table: Some(index),
+                files: process.files.as_deref(),
+                command: &process.command,
+                is_judge: matches!(process.phase, Some(TaskPhase::Test | TaskPhase::Final)),
+            });
+        let adapter = self.adapter.iter().map(|adapter| FileUser {
+            table: None,
+            files: adapter.files.as_deref(),
+            command: &adapter.command,
+            is_judge: true,
+        });
+        processes.chain(adapter).collect()
+    }
+
+    /// Returns the value that `files` has in a suite if `user` does not set it: the script of a
+    /// judging process, provided that the scenario has one. `is_beside` tells whether a file is
+    /// next to the scenario.
+    #[must_use]
+    pub fn default_files(
+        &self,
+        user: &FileUser<'_>,
+        is_beside: impl Fn(&str) -> bool,
+    ) -> Option<Vec<String>> {
+        if !user.is_judge || user.files.is_some() {
+            return None;
+        }
+        let Some(script) = user.script() else {
+            // Inline Python code would import modules from the project.
+            let has_inline_code =
+                user.command[0].contains("python") && user.command.iter().any(|word| word == "-c");
+            return has_inline_code.then(Vec::new);
+        };
+        // A teacher may keep a solution next to the scenario.
+        let is_under_test =
+            |other: &FileUser<'_>| !other.is_judge && other.script() == Some(script);
+        let is_own = !script.starts_with('/') && (self.contains_file(script) || is_beside(script));
+        (is_own && !self.file_users().iter().any(is_under_test)).then(|| vec![script.to_owned()])
+    }
+
+    /// Returns whether the text of the scenario has a file at or below `name`.
+    #[must_use]
+    pub fn contains_file(&self, name: &str) -> bool {
+        let inline = self.files.iter().map(|file| &file.path);
+        let mut paths = inline.chain(self.shipped_files.keys());
+        paths.any(|path| Path::new(trim(path)).starts_with(trim(name)))
+    }
+
+    /// Returns whether a process lists `path`. Such a `[[file]]` is not written anywhere else.
+    pub(super) fn is_shipped(&self, path: &str) -> bool {
+        self.file_users().iter().any(|user| user.lists(path))
+    }
+
+    /// Returns the contents of the files that `user` gets on `host`, by relative path.
+    #[must_use]
+    pub fn files_of(
+        &self,
+        user: &FileUser<'_>,
+        layout: &Layout,
+        host: usize,
+        project: &str,
+    ) -> BTreeMap<String, String> {
+        let mut files = self.shipped_files.clone();
+        files.retain(|path, _| user.lists(path));
+
+        let variables = Variables::new(self, layout, host, project);
+        for file in &self.files {
+            if user.lists(&file.path) && file.on.contains(&layout.ids[host]) {
+                files.insert(
+                    variables.expand(&file.path),
+                    variables.expand(&file.text).repeat(file.times),
+                );
+            }
+        }
+        files
+    }
+
+    /// Reports the uses of `files` in which a file of the project would take the place of the
+    /// scenario's.
+    pub(super) fn validate_shipped_files(&self, file: &mut TomlFile<'_>) {
+        let users = self.file_users();
+        for user in &users {
+            let at = &mut file.cursor(&user.table_name());
+            for name in user.files.unwrap_or_default() {
+                at.validate_relative_path("files", name);
+                if matches!(trim(name), "" | ".") {
+                    at.error("files", "list the files and directories by name");
+                }
+            }
+            let build = user
+                .table
+                .map_or(&[][..], |index| &self.processes[index].build);
+            let is_go_run = user.command.iter().take(2).eq(["go", "run"]);
+            let is_go_source = |word: &&String| {
+                is_go_run && (word.ends_with(".go") || user.command.get(2) == Some(word))
+            };
+            let mut compiled = build.iter().chain(user.command.iter().filter(is_go_source));
+            if let Some(word) = compiled.find(|word| user.lists(word)) {
+                at.error("files", format!("a build cannot use {word}: build the program yourself, and give its absolute path"));
+            }
+            let compound = user.command.iter().filter(|word| !user.lists(word));
+            let mut parts =
+                compound.flat_map(|word| word.split([' ', '=', '<', ';', '\'', '"', '\n']));
+            if let Some(name) = parts.find(|part| user.lists(part)) {
+                at.error(
+                    "command",
+                    format!("inside a longer word, write {{{FILES_VARIABLE}}}/{name} for {name}"),
+                );
+            }
+        }
+
+        for (table, key, text) in self.templates() {
+            let has_files =
+                |user: &FileUser<'_>| user.files.is_some() && user.table_name() == table;
+            if uses_files_variable(text) && (key == "build" || !users.iter().any(has_files)) {
+                let message =
+                    "{files} is available only in the `command` and `env` next to a `files` key";
+                file.cursor(&table).error(key, message);
+            }
+        }
+    }
+}
+
+fn uses_files_variable(text: &str) -> bool {
+    variable_names(text).any(|name| name == FILES_VARIABLE)
+}
+
+fn trim(path: &str) -> &str {
+    path.trim_start_matches("./")
+}
