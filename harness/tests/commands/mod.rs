@@ -33,8 +33,8 @@ const SERVE_ARGS: &str = r#". --port 0 > url &
     until grep -qs http url; do kill -0 $! || exit; done
     python3 -c 'import http.client, sys
 server = http.client.HTTPConnection(sys.argv[1])
-server.request("GET", "/run/report.html")
-print(server.getresponse().read())' "$(cut -d / -f 3 url)"
+server.request("GET", f"/{sys.argv[2]}/run/report.html")
+print(server.getresponse().read())' "$(cut -d / -f 3 url)" "$(cut -d / -f 4 url)"
     kill $!"#;
 
 /// Runs the shell command `setup`, and then `splitbrain` with `args`. Asserts the exit code, and
