@@ -78,14 +78,10 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         Command::Campaign(args) if args.merge.is_empty() => (&args.limits, &args.out),
         _ => return Ok(()),
     };
-    // Plans and the arguments of programs hold paths as text.
-    let cwd = std::env::current_dir()?;
-    if let Some(dir) = out.iter().chain([&cwd]).find(|dir| dir.to_str().is_none()) {
-        let error = format!(
-            "the path {} is not valid UTF-8. Rename it, or use another directory.",
-            dir.display()
-        );
-        return Err(FatalError::new(Exit::Config, error));
+    // `grade` puts this error into its reports.
+    if !matches!(command, Command::Grade(_)) {
+        crate::supervisor::require_utf8_dirs(out.as_slice())
+            .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
     }
     limits.init_sandbox(out.as_slice())?;
     // The report of a campaign or of `grade --all` covers many runs, possibly from several

@@ -63,7 +63,7 @@ pub(crate) use model_process::{MODEL_TIMEOUT, start_model};
 pub use outbox::SendError;
 pub use program::{Program, program_argv};
 pub(crate) use program::{
-    fill_placeholders, find_in_path, has_placeholder, join_entry, split_entry,
+    fill_placeholders, find_in_path, has_placeholder, join_entry, require_utf8_dirs, split_entry,
 };
 pub(crate) use shebang::shebang_interpreters;
 pub use start_error::StartError;

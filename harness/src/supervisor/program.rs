@@ -189,6 +189,18 @@ impl Program {
     }
 }
 
+/// Checks that `dirs` and the current directory have UTF-8 paths, as the arguments of programs must.
+pub(crate) fn require_utf8_dirs(dirs: &[PathBuf]) -> std::io::Result<()> {
+    let cwd = env::current_dir()?;
+    match dirs.iter().chain([&cwd]).find(|dir| dir.to_str().is_none()) {
+        Some(dir) => Err(std::io::Error::other(format!(
+            "the path {} is not valid UTF-8. Rename it, or use another directory.",
+            dir.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Substitutes `{item}` and `{workload}` in `text`.
 pub(crate) fn fill_placeholders(text: &str, item: &str, workload: &str) -> String {
     text.replace("{item}", item).replace("{workload}", workload)

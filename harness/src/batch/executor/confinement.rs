@@ -20,7 +20,9 @@ use crate::run::auth_tag::{self, SecretKey};
 use crate::supervisor::custom_model::{self, BuiltModels};
 use crate::supervisor::prepare::{GoCaches, private_cache};
 use crate::supervisor::sandbox_policy::{self, RecordedVariables, WorkerAccess, WorkerSettings};
-use crate::supervisor::{ProcessTable, configure_pre_exec, kill_descendants, os};
+use crate::supervisor::{
+    ProcessTable, configure_pre_exec, kill_descendants, os, require_utf8_dirs,
+};
 
 /// The interval at which deadlines and memory are checked.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -91,6 +93,7 @@ impl Confinement {
         command: &mut Command,
         access: &WorkerAccess,
     ) -> io::Result<(Self, Inheritance)> {
+        require_utf8_dirs(&access.writable)?;
         let scratch = WorkDirs::acquire_empty()?;
         let settings = WorkerSettings::new(
             scratch.root().to_owned(),
