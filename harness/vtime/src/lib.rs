@@ -26,6 +26,7 @@ mod aliases;
 mod capabilities;
 mod command;
 mod debuggee;
+mod failure;
 mod socket;
 
 cfg_if::cfg_if! {
@@ -61,6 +62,7 @@ pub use command::{
     LostChange, Progress, SchedulingPolicy, Settings, TimeNs,
 };
 pub use debuggee::{Activity, Debuggee, Runtime};
+pub use failure::{Failure, HostFault, ProgramFault};
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
 pub use socket::{
     ConnectError, ConnectionId, Datagram, End, Host, Side, SocketCommand, SocketEvent, Timeouts,

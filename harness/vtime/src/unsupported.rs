@@ -14,6 +14,7 @@ use crate::command::{
     ClockSkew, Command, DiskFault, Error, Event, LostChange, Progress, Settings, TimeNs,
 };
 use crate::debuggee::{Debuggee, Runtime};
+use crate::failure::Failure;
 use crate::model::determinism::{Determinism, Diagnostics};
 use crate::socket::{Host, SocketCommand};
 
@@ -76,7 +77,7 @@ impl World {
         fn now_ns() -> TimeNs;
         fn cpu_time(usize) -> Duration;
         fn pids(usize) -> Vec<i32>;
-        fn resource_error() -> Option<std::io::Error>;
+        fn failure() -> Option<Failure>;
         fn buffered_stdin_bytes(usize) -> usize;
     }
 

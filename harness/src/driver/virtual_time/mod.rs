@@ -15,7 +15,7 @@ pub(crate) mod work_dirs;
 use std::io;
 
 use results::document::NodeStacks;
-use vtime::{Event as WorldEvent, EventKind, Progress, TimeSlice, World};
+use vtime::{Event as WorldEvent, EventKind, Failure, Progress, TimeSlice, World};
 use workloads::Event;
 
 use super::executor::Driver;
@@ -104,7 +104,15 @@ pub(crate) async fn run(
         debugger::say(&format!("The replay was cut short: {reason}"));
     }
     nodes.inspect(TimeNs::MAX);
-    Ok((nodes.finish(is_graceful), outcome))
+    let reports = nodes.finish(is_graceful);
+
+    let is_interrupted = stop.reason.as_ref().is_some_and(StopReason::is_interrupt);
+    if let Some(failure @ Failure::Host(_)) = world.failure()
+        && !is_interrupted
+    {
+        stop.record(process::stop_reason(failure));
+    }
+    Ok((reports, outcome))
 }
 
 impl Driver<'_, VirtualBackend<'_>> {
@@ -129,7 +137,7 @@ impl Driver<'_, VirtualBackend<'_>> {
         }
     }
 
-    /// Runs the world for one time slice. Fails if the host runs out of a resource.
+    /// Runs the world for one time slice. Fails if the tracer cannot go on.
     fn run_time_slice(&mut self) -> Result<(), StopReason> {
         let (time_slice, mut events) = (TimeSlice::start(), Vec::new());
         while !self.is_done && !time_slice.is_expired() {
@@ -137,10 +145,8 @@ impl Driver<'_, VirtualBackend<'_>> {
             self.inspect(self.now_ns)?;
             self.backend.unmute_all();
             let progress = self.backend.world.run(&mut events);
-            if let Some(error) = self.backend.world.resource_error() {
-                return Err(StopReason::HostFailure(format!(
-                    "tracing the nodes failed: {error}"
-                )));
+            if let Some(failure) = self.backend.world.failure() {
+                return Err(process::stop_reason(failure));
             }
             events.retain(|event| !self.write_log(event));
             if events.is_empty() && progress == Progress::Unfinished {

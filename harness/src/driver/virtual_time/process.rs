@@ -6,15 +6,16 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use vtime::{Command, EventKind, Progress, SocketEvent, TimeSlice, World};
+use vtime::{Command, EventKind, Failure, Progress, SocketEvent, TimeSlice, World};
 
 use crate::supervisor::sandbox_policy::{
     STABLE_CWD_PATH, SandboxFactory, disk_limit_bytes, program_environment,
 };
 use crate::supervisor::{
     BUILD_DISK_FACTOR, CommandError, ExitStatus, NodeLimits, Program, ResourceLimit, StartError,
-    StderrLog, assertions, classify_end, exceeded_disk_limit,
+    StderrLog, StopReason, assertions, classify_end, exceeded_disk_limit,
 };
 
 /// Starts the program of `factory` as `node`. It works in `node_dir` unless it has a `dir`.
@@ -75,6 +76,16 @@ pub(super) fn exceeded_limit(
     exceeded_disk_limit(dir, &pids, max_bytes).or_else(|| factory.exceeded_memory_limit(&pids))
 }
 
+/// Returns the reason for stopping a run after a failure of its world.
+pub(super) fn stop_reason(failure: Failure) -> StopReason {
+    match failure {
+        Failure::Host(fault) => {
+            StopReason::HostFailure(format!("tracing the nodes failed: {fault}"))
+        }
+        Failure::Program(fault) => StopReason::Limit(fault.to_string()),
+    }
+}
+
 pub(super) fn exit_status(exit: vtime::ExitStatus) -> ExitStatus {
     match exit {
         vtime::ExitStatus::Code(code) => ExitStatus::Code(code),
@@ -105,7 +116,7 @@ pub(crate) async fn run_to_completion(
     let mut ended = spawn(world, 0, &factory, logs).err().map(Err);
     world.close_stdin(0);
     let (mut events, mut is_stalled) = (Vec::new(), false);
-    while ended.is_none() && !is_stalled {
+    while ended.is_none() && !is_stalled && world.failure().is_none() {
         // This lets the caller cancel the command.
         tokio::task::yield_now().await;
         let time_slice = TimeSlice::start();
@@ -135,6 +146,15 @@ pub(crate) async fn run_to_completion(
                 EventKind::Socket(_) | EventKind::Sync(_) | EventKind::DiskFault(_) => {}
             }
         }
+    }
+    match world.failure() {
+        Some(Failure::Host(fault)) => return Err(io::Error::other(fault).into()),
+        Some(Failure::Program(fault)) => {
+            world.kill(0);
+            stderr.append(format!("{fault}\n").as_bytes());
+            ended = Some(Ok(ExitStatus::Signal(Signal::SIGKILL as i32)));
+        }
+        None => {}
     }
     classify_end(ended, limit, logs, [stdout.tail(), stderr.tail()].concat())
 }

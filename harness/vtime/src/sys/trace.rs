@@ -278,6 +278,16 @@ pub(crate) fn namespace_tid(tid: Tid) -> Option<Tid> {
     ids.split_ascii_whitespace().next_back()?.parse().ok()
 }
 
+/// Returns the threads that the kernel lists for a process, including dead ones.
+pub(crate) fn thread_ids(process: Tid) -> Vec<Tid> {
+    let Ok(entries) = std::fs::read_dir(format!("/proc/{process}/task")) else {
+        return Vec::new();
+    };
+    entries
+        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok())
+        .collect()
+}
+
 /// Returns the size of a page of memory.
 pub(crate) fn page_bytes() -> u64 {
     // SAFETY: the call takes no pointers.

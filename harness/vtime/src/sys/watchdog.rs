@@ -14,11 +14,12 @@ use nix::unistd::gettid;
 pub(crate) const TICK_MS: u64 = 10;
 
 /// A timer that interrupts this thread's blocking calls every [`TICK_MS`]. Its signal is unblocked
-/// only between [`Ticker::enable`] and [`Ticker::disable`], so that the thread's other work, such
-/// as moving files, does not fail with `EINTR`.
+/// only while it is enabled, so that the thread's other work, such as moving files, does not fail
+/// with `EINTR`.
 pub(crate) struct Ticker {
     _timer: Timer,
     signals: SigSet,
+    is_enabled: bool,
 }
 
 impl Ticker {
@@ -37,17 +38,20 @@ impl Ticker {
         Ok(Self {
             _timer: timer,
             signals,
+            is_enabled: false,
         })
     }
 
-    /// Unblocks the timer signal, so that ticks interrupt blocking calls.
-    pub(crate) fn enable(&self) {
-        let _result = self.signals.thread_unblock();
-    }
-
-    /// Blocks the timer signal.
-    pub(crate) fn disable(&self) {
-        let _result = self.signals.thread_block();
+    /// Sets whether ticks interrupt blocking calls, and returns the previous setting.
+    pub(crate) fn set_enabled(&mut self, is_enabled: bool) -> bool {
+        if is_enabled != self.is_enabled {
+            let _result = if is_enabled {
+                self.signals.thread_unblock()
+            } else {
+                self.signals.thread_block()
+            };
+        }
+        std::mem::replace(&mut self.is_enabled, is_enabled)
     }
 }
 

@@ -130,6 +130,7 @@ impl World {
                 self.resume_or_yield(id);
             }
             SyscallAction::PassThrough => self.pass_to_kernel(id),
+            SyscallAction::Fork => self.resume_until_syscall_exit(id),
             SyscallAction::PassWithFixups(fixups) => {
                 self.thread_mut(id).fixups = fixups;
                 self.pass_to_kernel(id);
@@ -318,6 +319,11 @@ impl World {
             && registers.return_value() >= 0
         {
             TraceeMemory(thread.tid).write(at, &value.to_le_bytes());
+        }
+        if registers.return_value() == -i64::from(libc::EAGAIN)
+            && syscalls::filter::FORKS.contains(&thread.registers.syscall_number())
+        {
+            self.on_fork_refused();
         }
         if let Some(sender) = fixups.sender
             && let Ok(result @ 1..) = u64::try_from(registers.return_value())

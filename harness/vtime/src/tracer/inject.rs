@@ -10,7 +10,7 @@ use super::state::ThreadId;
 use super::syscalls::filter;
 use crate::arch;
 use crate::sys::trace;
-use crate::sys::trace::{Stop, Tid, WaitResult};
+use crate::sys::trace::{Stop, Tid};
 
 impl World {
     /// Runs a non-blocking system call in a thread that is stopped in another one, and returns the
@@ -61,14 +61,13 @@ impl World {
     fn wait_for_stop(&mut self, id: ThreadId, wanted: Stop, resume: fn(Tid, i32)) -> Option<()> {
         let tid = self.thread(id).tid;
         loop {
-            match trace::wait(tid) {
-                WaitResult::Interrupted => {}
-                WaitResult::Stop(stop) if stop == wanted => return Some(()),
-                WaitResult::Stop(Stop::Signal(signal)) => {
+            match self.next_stop(self.thread(id).process, tid)? {
+                stop if stop == wanted => return Some(()),
+                Stop::Signal(signal) => {
                     self.thread_mut(id).pending_signal = signal;
                     resume(tid, 0);
                 }
-                WaitResult::Stop(_) | WaitResult::Gone => return None,
+                _ => return None,
             }
         }
     }

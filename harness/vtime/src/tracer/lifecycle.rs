@@ -5,13 +5,13 @@
 
 use super::World;
 use super::state::{Fixups, ProcessId, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
-use crate::arch::{self, CHILD_TID_ARG};
+use crate::arch::CHILD_TID_ARG;
 use crate::command::ExitStatus;
 use crate::image::page::PageState;
 use crate::memory::TraceeMemory;
 use crate::model::futex::FutexKey;
 use crate::model::signals::SignalAction;
-use crate::sys::trace::{Stop, Tid, WaitResult};
+use crate::sys::trace::{Stop, Tid};
 use crate::sys::watchdog::thread_stat;
 use crate::sys::{ipc, trace};
 
@@ -24,11 +24,7 @@ impl World {
     /// Handles the stop after the running thread has created a thread or process.
     pub(super) fn on_clone(&mut self, parent: ThreadId, child: Tid, is_vfork: bool) {
         let tid = self.thread(parent).tid;
-        wait_for_first_stop(child);
-        let Some(registers) = arch::get_registers(tid) else {
-            return;
-        };
-        self.thread_mut(parent).registers = registers;
+        let registers = self.thread(parent).registers;
         let is_clone = registers.syscall_number() == libc::SYS_clone;
         let flags = if is_clone { registers.arg(0) } else { 0 };
         let parent_process = self.thread(parent).process;
@@ -38,6 +34,8 @@ impl World {
             let node = self.node_index(parent);
             self.add_process(node, child, Some(parent_process))
         };
+        // A new tracee stops before its first instruction.
+        self.next_stop(process, child);
         let virtual_id = match self.add_thread(child, process) {
             Some(id) => {
                 if flags & CLONE_CHILD_CLEARTID != 0 {
@@ -89,9 +87,9 @@ impl World {
         let tid = self.thread(id).tid;
         loop {
             trace::cont_to_syscall(tid, 0);
-            match wait_uninterrupted(tid) {
-                WaitResult::Stop(Stop::VforkDone) => {}
-                WaitResult::Stop(Stop::Syscall) => break,
+            match self.next_stop(self.thread(id).process, tid) {
+                Some(Stop::VforkDone) => {}
+                Some(Stop::Syscall) => break,
                 _ => return,
             }
         }
@@ -110,7 +108,7 @@ impl World {
         for other in self.siblings(id) {
             let tid = self.thread(other).tid;
             if tid != leader && thread_stat(tid).is_some_and(|d| d.state == 'Z') {
-                wait_for_exit(tid);
+                self.wait_for_exit(self.thread(id).process, tid);
                 self.remove_thread(other);
             }
         }
@@ -126,7 +124,7 @@ impl World {
         );
         let others: Vec<ThreadId> = self.siblings(id);
         for other in others {
-            wait_for_exit(self.thread(other).tid);
+            self.wait_for_exit(process, self.thread(other).tid);
             self.remove_thread(other);
         }
         self.futexes.remove_process(process);
@@ -143,15 +141,13 @@ impl World {
     }
 
     /// Handles the disappearance of the running thread's ID. Either the thread called `execve` and
-    /// took over the ID of the thread group leader, or its process is treated as killed.
+    /// took over the ID of the thread group leader, or its process has died.
     pub(super) fn on_thread_gone(&mut self, id: ThreadId) {
         let leader = self.thread_process(id).tid;
         let tid = self.thread(id).tid;
-        if tid == leader || wait_uninterrupted(leader) != WaitResult::Stop(Stop::Exec) {
-            let process = self.thread(id).process;
-            self.remove_thread(id);
-            self.on_process_exit(process, ExitStatus::Signal(libc::SIGKILL));
-            return;
+        let process = self.thread(id).process;
+        if tid == leader || self.next_stop(process, leader) != Some(Stop::Exec) {
+            return self.reap(process);
         }
         let old: Vec<ThreadId> = self
             .siblings(id)
@@ -169,7 +165,10 @@ impl World {
     /// Handles the `exit` system call of the running thread.
     pub(super) fn exit_thread(&mut self, id: ThreadId) {
         let is_leader = self.thread(id).tid == self.thread_process(id).tid;
-        let is_last_thread = self.siblings(id).is_empty();
+        let is_last_thread = self
+            .siblings(id)
+            .into_iter()
+            .all(|other| self.thread(other).state == ThreadState::Zombie);
         if is_last_thread {
             self.exit_process(id, 0);
             return;
@@ -183,8 +182,10 @@ impl World {
             }
             self.thread_mut(id).state = ThreadState::Zombie;
             self.wake_joiners(id);
-        } else if let WaitResult::Stop(Stop::Exited(exit)) = wait_for_exit(self.thread(id).tid) {
-            self.on_thread_exit(id, exit);
+        } else {
+            self.wait_for_exit(self.thread(id).process, self.thread(id).tid);
+            self.wake_joiners(id);
+            self.remove_thread(id);
         }
     }
 
@@ -205,15 +206,9 @@ impl World {
         let is_leader = self.thread(id).tid == self.thread_process(id).tid;
         self.remove_thread(id);
         if is_leader {
-            self.on_process_exit(process, exit);
-        } else {
-            self.reap(process);
+            self.process_mut(process).reaped_status = Some(exit);
         }
-    }
-
-    fn on_thread_exit(&mut self, id: ThreadId, _exit: ExitStatus) {
-        self.wake_joiners(id);
-        self.remove_thread(id);
+        self.reap(process);
     }
 
     /// Wakes a futex waiter that is joining the thread. The kernel has already zeroed the
@@ -232,20 +227,21 @@ impl World {
     }
 
     /// Reaps all threads of an exiting process, the thread group leader last.
-    fn reap(&mut self, process: ProcessId) {
+    pub(super) fn reap(&mut self, process: ProcessId) {
         let leader = self.processes[&process].tid;
-        let mut exit = ExitStatus::Signal(libc::SIGKILL);
         let (last, rest): (Vec<ThreadId>, Vec<ThreadId>) = self.processes[&process]
             .threads
             .iter()
             .partition(|id| self.threads[id].tid == leader);
         for id in rest {
-            wait_for_exit(self.thread(id).tid);
+            self.wait_for_exit(process, self.thread(id).tid);
             self.remove_thread(id);
         }
-        if let WaitResult::Stop(Stop::Exited(status)) = wait_for_exit(leader) {
-            exit = status;
-        }
+        self.wait_for_exit(process, leader);
+
+        let status = self.processes[&process].reaped_status;
+        let exit = status.unwrap_or(ExitStatus::Signal(libc::SIGKILL));
+        self.check_exit(process, exit);
         last.into_iter().for_each(|id| self.remove_thread(id));
         self.on_process_exit(process, exit);
     }
@@ -299,7 +295,7 @@ impl World {
             let Some(id) = self.processes.keys().find(alive).copied() else {
                 break;
             };
-            trace::kill(self.processes[&id].tid, libc::SIGKILL);
+            self.send_sigkill(id);
             self.reap(id);
         }
         let remaining: Vec<ProcessId> = self
@@ -356,30 +352,5 @@ impl World {
             .copied()
             .filter(|other| *other != id)
             .collect()
-    }
-}
-
-fn wait_uninterrupted(tid: Tid) -> WaitResult {
-    loop {
-        let result = trace::wait(tid);
-        if result != WaitResult::Interrupted {
-            return result;
-        }
-    }
-}
-
-/// Waits for the stop that a new tracee enters automatically before its first instruction.
-fn wait_for_first_stop(tid: Tid) {
-    let _stop = wait_uninterrupted(tid);
-}
-
-/// Waits for an exiting thread to terminate, resuming it from any stops along the way.
-fn wait_for_exit(tid: Tid) -> WaitResult {
-    loop {
-        match wait_uninterrupted(tid) {
-            WaitResult::Stop(Stop::Exited(exit)) => return WaitResult::Stop(Stop::Exited(exit)),
-            WaitResult::Stop(_) => trace::cont(tid, 0),
-            other => return other,
-        }
     }
 }

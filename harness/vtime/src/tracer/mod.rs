@@ -8,6 +8,8 @@
 //! - `debug`: gdb, pdb and stack dumps.
 //! - `files`: the names of directories, and the files that programs have used.
 //! - `lifecycle`: clone, exec and exit.
+//! - `stops`: bounded waits for a stop that is due at once.
+//! - `failures`: the conditions that end a run, and who caused them.
 //! - `executables`: detection of Go programs and of uses of the CPU's random number generator.
 //! - `go_runtime`: longer sleeps for the monitor thread of Go programs.
 //! - `inject`: system call injection into waiting threads.
@@ -26,6 +28,7 @@ mod debug;
 mod disk;
 mod dispatch;
 mod executables;
+mod failures;
 mod files;
 mod go_runtime;
 mod inject;
@@ -39,11 +42,12 @@ mod stalls;
 mod startup;
 pub(crate) mod state;
 mod stdio;
+mod stops;
 mod syscalls;
 mod time;
 mod waits;
 
-use std::cell::Cell;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 
@@ -51,6 +55,7 @@ use crate::aliases::PathAliases;
 use crate::arch::InstructionEmulator;
 use crate::capabilities::HostCapabilities;
 use crate::command::{ClockSkew, Command, Error, Event, EventKind, Progress, Settings, TimeNs};
+use crate::failure::Failure;
 use crate::host_time::host_time_ns;
 use crate::model::clock::NodeClock;
 use crate::model::determinism::{Determinism, Diagnostics};
@@ -108,8 +113,8 @@ pub struct World {
     next_id: u32,
     /// Earliest virtual time at which the next node may start, if `Settings::stagger_nodes` is set.
     next_start_ns: TimeNs,
-    /// The `errno` of a system call that failed because the tracer ran out of a resource.
-    resource_errno: Cell<Option<i32>>,
+    failure: OnceCell<Failure>,
+    requested_failures: failures::RequestedFailures,
     /// Set after a long time slice, during which a waiting thread may have become runnable.
     needs_wakeup_check: bool,
     /// Scratch buffer for reading pipes.
@@ -181,7 +186,8 @@ impl World {
             stats: Stats::default(),
             next_id: 0,
             next_start_ns: 0,
-            resource_errno: Cell::new(None),
+            failure: OnceCell::new(),
+            requested_failures: failures::RequestedFailures::default(),
             needs_wakeup_check: false,
             buffer: vec![0; stdio::BUFFER_BYTES].into_boxed_slice(),
             ticks: 0,
@@ -257,9 +263,9 @@ impl World {
     /// the resulting events. Returns [`Progress::Unfinished`] if this takes too long, so that the
     /// caller can check for signals.
     pub fn run(&mut self, events: &mut Vec<Event>) -> Progress {
-        self.ticker.enable();
+        self.ticker.set_enabled(true);
         let progress = self.run_until_quiescent(events);
-        self.ticker.disable();
+        self.ticker.set_enabled(false);
         progress
     }
 
@@ -325,32 +331,6 @@ impl World {
     #[must_use]
     pub fn diagnostics(&self) -> &Diagnostics {
         &self.diagnostics
-    }
-
-    /// Returns the error if the tracer has run out of file descriptors or memory. System calls may
-    /// have returned wrong results to programs since then.
-    #[must_use]
-    pub fn resource_error(&self) -> Option<std::io::Error> {
-        self.resource_errno
-            .get()
-            .map(std::io::Error::from_raw_os_error)
-    }
-
-    /// Converts the result of one of the tracer's own system calls to an `Option`. Records the
-    /// error if it indicates a lack of file descriptors or memory.
-    pub(crate) fn check_resources<T>(&self, result: std::io::Result<T>) -> Option<T> {
-        let errno = result.as_ref().err().and_then(std::io::Error::raw_os_error);
-        if matches!(errno, Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM)) {
-            self.resource_errno.set(errno);
-        }
-        result.ok()
-    }
-
-    /// Records an error after which the tracer cannot simulate the run, and returns its errno.
-    pub(crate) fn fail_run(&self, error: &std::io::Error) -> i32 {
-        let errno = error.raw_os_error().unwrap_or(libc::ENAMETOOLONG);
-        self.resource_errno.set(Some(errno));
-        errno
     }
 
     /// Returns statistics about the tracer's work.

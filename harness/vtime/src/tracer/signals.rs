@@ -202,6 +202,9 @@ impl World {
         if config.signal == 0 {
             return;
         }
+        if config.signal == libc::SIGKILL {
+            return self.signal_process(process, config.signal);
+        }
         let target_tid = config
             .thread
             .and_then(|virtual_id| self.ids.to_real(virtual_id));
@@ -284,10 +287,8 @@ impl World {
     }
 
     fn on_sigkill(&mut self, process: ProcessId) {
-        let Some(id) = self.processes[&process].threads.first().copied() else {
-            return;
-        };
-        self.exit_process(id, -1);
+        self.process_mut(process).expects_sigkill = true;
+        self.reap(process);
     }
 
     /// Applies a signal to a waiting thread, which may interrupt or restart its system call.

@@ -17,7 +17,7 @@ use crate::image::page::LOCAL_TIME;
 use crate::memory::TraceeMemory;
 use crate::sys::fd::pidfd_getfd;
 use crate::sys::trace;
-use crate::sys::trace::{Stop, WaitResult};
+use crate::sys::trace::Stop;
 use crate::sys::watchdog::{TICK_MS, ThreadStat, thread_stat};
 
 /// Interval, in ticks, between checks on a thread that runs without stopping.
@@ -269,20 +269,13 @@ impl World {
     /// Waits for the running thread to stop with `signal`. Handles any other event instead, and
     /// then returns `false`.
     pub(super) fn wait_for_signal(&mut self, id: ThreadId, signal: i32) -> bool {
-        loop {
-            match trace::wait(self.thread(id).tid) {
-                WaitResult::Interrupted => {}
-                WaitResult::Stop(stop) if stop == Stop::Signal(signal) => return true,
-                WaitResult::Stop(stop) => {
-                    self.on_stop(id, stop);
-                    return false;
-                }
-                WaitResult::Gone => {
-                    self.on_thread_gone(id);
-                    return false;
-                }
-            }
+        let thread = self.thread(id);
+        match self.next_stop(thread.process, thread.tid) {
+            Some(stop) if stop == Stop::Signal(signal) => return true,
+            Some(stop) => self.on_stop(id, stop),
+            None => self.on_thread_gone(id),
         }
+        false
     }
 }
 

@@ -173,6 +173,8 @@ impl World {
             timer_fds: BTreeMap::new(),
             posix_timers: BTreeMap::new(),
             next_timer_id: 0,
+            expects_sigkill: false,
+            reaped_status: None,
             cpu_timers: TimerQueue::default(),
             exit_status: None,
         };

@@ -227,6 +227,10 @@ pub(crate) struct Process {
     /// POSIX timers, by timer ID.
     pub(crate) posix_timers: BTreeMap<i32, PosixTimer>,
     pub(crate) next_timer_id: i32,
+    /// Whether the tracer or a program has sent `SIGKILL` to the process.
+    pub(crate) expects_sigkill: bool,
+    /// The status that the kernel has reported for the leader. The exit may not be handled yet.
+    pub(crate) reaped_status: Option<ExitStatus>,
     /// Exit status, kept from the time the process exits until its parent reaps it.
     pub(crate) exit_status: Option<ExitStatus>,
 }

@@ -45,6 +45,8 @@ pub(crate) mod legacy {
     pub(crate) const SYS_mknod: i64 = -37;
     pub(crate) const SYS_utime: i64 = -38;
     pub(crate) const SYS_utimes: i64 = -39;
+    pub(crate) const SYS_fork: i64 = -40;
+    pub(crate) const SYS_vfork: i64 = -41;
 }
 
 /// No-op on AArch64, where switching between threads with different trap settings costs only one

@@ -25,6 +25,7 @@ mod pids;
 mod process_groups;
 mod procfs;
 mod reads;
+mod requests;
 mod signals;
 mod sleeps;
 mod timers;
@@ -52,6 +53,8 @@ pub(crate) enum SyscallAction {
     PassThrough,
     /// Let the kernel execute the call, then fix up its arguments or results on exit.
     PassWithFixups(Fixups),
+    /// Let the kernel create a thread or process, and check the result if that fails.
+    Fork,
     /// Block the thread, with an optional deadline.
     Block(WaitReason, Option<TimeNs>),
     /// Return 0 and yield to other threads.
@@ -191,6 +194,11 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
     let (node, time_ns) = (world.node_index(id), world.now_ns);
     if let Some(count) = super::debug::pdb::handle(world, &call) {
         return SyscallAction::Return(count);
+    }
+    requests::observe(world, &call);
+    if filter::FORKS.contains(&call.number) {
+        // `World::on_clone` counts the call.
+        return SyscallAction::Fork;
     }
     let action = dispatch_call(world, &call);
     tracing::trace!(
@@ -337,7 +345,11 @@ fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
         libc::SYS_getcwd => paths::getcwd(world, call),
         libc::SYS_shmget | libc::SYS_semget | libc::SYS_msgget => ipc::get(world, call),
         libc::SYS_shmctl | libc::SYS_semctl | libc::SYS_msgctl => ipc::control(world, call),
-        libc::SYS_shmat | libc::SYS_mmap => SyscallAction::PassThrough,
+        libc::SYS_shmat
+        | libc::SYS_mmap
+        | libc::SYS_prctl
+        | requests::SYS_SETRLIMIT
+        | libc::SYS_mq_notify => SyscallAction::PassThrough,
         libc::SYS_utimensat => {
             metadata::record_access_time(world, call);
             SyscallAction::PassThrough

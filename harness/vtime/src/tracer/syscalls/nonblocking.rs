@@ -78,7 +78,7 @@ impl NonBlockingCall {
                 args[1] |= libc::LOCK_NB as u64;
                 libc::EWOULDBLOCK
             }
-            libc::SYS_fcntl => {
+            libc::SYS_fcntl if matches!(call.int_arg(1), libc::F_SETLKW | libc::F_OFD_SETLKW) => {
                 let is_ofd_lock = call.int_arg(1) == libc::F_OFD_SETLKW;
                 args[1] = if is_ofd_lock {
                     libc::F_OFD_SETLK

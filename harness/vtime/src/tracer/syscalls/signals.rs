@@ -128,10 +128,15 @@ fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallActi
 fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
     let real = wait::pidfd_to_pid(call, call.int_arg(0));
     let virtual_pid = real.and_then(|real| world.ids.to_virtual(real));
-    let Some(to) = virtual_pid.and_then(|pid| find_live_process(world, call, pid)) else {
-        return SyscallAction::PassThrough;
-    };
     let signal = call.int_arg(1);
+    let to = match virtual_pid.and_then(|pid| process_groups::find_process(world, call, pid)) {
+        Some(to) if world.is_alive(to) => to,
+        Some(_zombie) => return SyscallAction::Return(0),
+        None if signal == 0 => return SyscallAction::PassThrough,
+        // The kernel would also accept any directory in `/proc`, and the pidfd of a socket's peer.
+        None if call.fd_link(call.int_arg(0)).is_symlink() => return fail_with(libc::ESRCH),
+        None => return fail_with(libc::EBADF),
+    };
     if signal == libc::SIGKILL {
         world.signal_process(to, signal);
         return SyscallAction::Return(0);

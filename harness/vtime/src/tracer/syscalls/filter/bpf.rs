@@ -7,6 +7,7 @@ use crate::arch::AUDIT_ARCH;
 use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::image::page::UNTRAPPED_SYSCALL_IP;
 use crate::tracer::syscalls::fsync;
+use crate::tracer::syscalls::requests::F_SETSIG;
 
 // Classic BPF opcodes.
 const BPF_LOAD: u16 = 0x20;
@@ -38,6 +39,16 @@ const FAIL_ENOSYS: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32;
 const SKIP: u32 = libc::SECCOMP_RET_ERRNO;
 const KILL: u32 = libc::SECCOMP_RET_KILL_PROCESS;
 
+/// The actions for commands of `fcntl`.
+const FCNTL_ACTIONS: &[(i32, u32)] = &[
+    (libc::F_SETLKW, TRAP),
+    (libc::F_OFD_SETLKW, TRAP),
+    (F_SETSIG, TRAP),
+];
+
+/// The actions for operations of `prctl`.
+const PRCTL_ACTIONS: &[(i32, u32)] = &[(libc::PR_SET_PDEATHSIG, TRAP)];
+
 /// Builds the BPF program that all nodes use.
 pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
     let mut code = vec![
@@ -66,20 +77,16 @@ pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
             code.push(stmt(BPF_RET, action));
         }
     }
-    // Trap `sendto` with an address, and the `fcntl` commands that block on a file lock.
+    // Trap `sendto` with an address.
     code.extend([
         jump(BPF_JEQ, libc::SYS_sendto as u32, 0, 4),
         stmt(BPF_LOAD, ARG5_OFFSET),
         jump(BPF_JEQ, 0, 1, 0),
         stmt(BPF_RET, TRAP),
         stmt(BPF_LOAD, NR_OFFSET),
-        jump(BPF_JEQ, libc::SYS_fcntl as u32, 0, 4),
-        stmt(BPF_LOAD, ARG1_OFFSET),
-        jump(BPF_JEQ, libc::F_SETLKW as u32, 1, 0),
-        jump(BPF_JEQ, libc::F_OFD_SETLKW as u32, 0, 1),
-        stmt(BPF_RET, TRAP),
-        stmt(BPF_LOAD, NR_OFFSET),
     ]);
+    code.extend(match_argument(libc::SYS_fcntl, ARG1_OFFSET, FCNTL_ACTIONS));
+    code.extend(match_argument(libc::SYS_prctl, ARG0_OFFSET, PRCTL_ACTIONS));
     // Trap the `ioctl` requests that would describe the interfaces of the real machine.
     code.extend([
         jump(BPF_JEQ, libc::SYS_ioctl as u32, 0, 5),
@@ -101,6 +108,21 @@ pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
         stmt(BPF_RET, TRAP),
         stmt(BPF_RET, ALLOW),
     ]);
+    code
+}
+
+/// Returns the BPF instructions that choose the action for `call` by the argument at `offset`.
+/// They allow the values that `actions` does not list.
+fn match_argument(call: i64, offset: u32, actions: &[(i32, u32)]) -> Vec<sock_filter> {
+    let length = 2 * actions.len() as u8 + 2;
+    let mut code = vec![
+        jump(BPF_JEQ, call as u32, 0, length),
+        stmt(BPF_LOAD, offset),
+    ];
+    for &(value, action) in actions {
+        code.extend([jump(BPF_JEQ, value as u32, 0, 1), stmt(BPF_RET, action)]);
+    }
+    code.push(stmt(BPF_RET, ALLOW));
     code
 }
 

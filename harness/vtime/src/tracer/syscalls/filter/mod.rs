@@ -4,7 +4,7 @@ mod bpf;
 
 pub(crate) use bpf::build_program;
 
-use super::{PathArg, fsync, users};
+use super::{PathArg, fsync, requests, users};
 use crate::arch::legacy;
 
 /// Writes of at least this many bytes are trapped, because they may block on a pipe. Smaller writes
@@ -133,7 +133,12 @@ const TRAPPED: &[i64] = &[
     libc::SYS_getdents64,
     libc::SYS_getcwd,
     libc::SYS_uname,
+    requests::SYS_SETRLIMIT,
+    libc::SYS_mq_notify,
 ];
+
+/// System calls that create a thread or process. They are trapped so that a failure is noticed.
+pub(crate) const FORKS: &[i64] = &[libc::SYS_clone, legacy::SYS_fork, legacy::SYS_vfork];
 
 /// System calls that are trapped only on a network of hosts, to spare other runs their cost.
 const TRAPPED_ON_NETWORK: &[i64] = &[
@@ -204,6 +209,7 @@ pub(crate) fn is_trapped(call: i64, features: Features) -> bool {
     TRAPPED.contains(&call)
         || !PathArg::of_syscall(call).is_empty()
         || users::SYSCALLS.contains(&call)
+        || FORKS.contains(&call)
         || features.has_hosts && TRAPPED_ON_NETWORK.contains(&call)
         || features.has_disks && TRAPPED_ON_DISKS.contains(&call)
         || features.explores && (SWITCH_POINTS.contains(&call) || fsync::SYSCALLS.contains(&call))

@@ -1,0 +1,36 @@
+//! The reasons why a world cannot simulate the rest of a run.
+
+use std::io;
+
+/// A condition after which the events of a world are no longer reliable. The caller must stop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Failure {
+    /// The machine failed, so the run says nothing about the programs.
+    #[error(transparent)]
+    Host(#[from] HostFault),
+    /// A program is responsible, so a retry would end in the same way.
+    #[error(transparent)]
+    Program(#[from] ProgramFault),
+}
+
+/// A failure of the machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum HostFault {
+    /// A process died of a `SIGKILL` that neither the tracer nor a program caused.
+    #[error("a process was killed from outside the run, possibly by the OOM killer")]
+    OutsideKill,
+    /// A `fork` or `clone` failed although the programs were far below their own limit.
+    #[error("the machine could not create another process or thread")]
+    OutOfProcesses,
+    /// One of the tracer's own system calls failed with this `errno`.
+    #[error("{}", io::Error::from_raw_os_error(*.0))]
+    Tracer(i32),
+}
+
+/// A behavior of a program that the tracer refuses to simulate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ProgramFault {
+    /// A process did not stop when it had to, or hid its memory from the tracer.
+    #[error("a process escaped the control of the tracer and was killed")]
+    Uncontrollable,
+}
