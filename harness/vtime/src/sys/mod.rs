@@ -5,5 +5,6 @@ pub(crate) mod affinity;
 pub(crate) mod fd;
 pub(crate) mod ipc;
 pub(crate) mod launch;
+pub(crate) mod procfs;
 pub(crate) mod trace;
 pub(crate) mod watchdog;

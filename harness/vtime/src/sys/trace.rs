@@ -10,6 +10,7 @@ use libc::{c_int, c_void, pid_t};
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 
+use super::procfs;
 use crate::command::ExitStatus;
 
 /// A real (not virtual) thread ID.
@@ -95,13 +96,28 @@ pub(crate) fn signal_mask(tid: Tid) -> u64 {
 
 /// Returns the mask of signals that are pending for a thread or its process.
 pub(crate) fn pending_signals(tid: Tid) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{tid}/status")).unwrap_or_default();
+    status_masks(tid, &["SigPnd:", "ShdPnd:"])
+}
+
+/// Returns the mask of signals that a thread's process has a handler for.
+pub(crate) fn caught_signals(tid: Tid) -> u64 {
+    status_masks(tid, &["SigCgt:"])
+}
+
+/// Returns the mask of signals that have their default action in a thread's process.
+pub(crate) fn default_signals(tid: Tid) -> u64 {
+    !status_masks(tid, &["SigCgt:", "SigIgn:"])
+}
+
+/// Returns the union of signal masks in `/proc/TID/status`.
+fn status_masks(tid: Tid, names: &[&str]) -> u64 {
+    let status = procfs::read_text(tid, "status").unwrap_or_default();
     let field = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
         line.and_then(|value| u64::from_str_radix(value.trim(), 16).ok())
             .unwrap_or(0)
     };
-    field("SigPnd:") | field("ShdPnd:")
+    names.iter().fold(0, |mask, name| mask | field(name))
 }
 
 /// Returns whether a stopped thread or its process has a queued signal, or that is unknown. This is
@@ -270,8 +286,7 @@ pub(crate) unsafe fn ptrace(
 
 /// Returns the ID of a thread in its own PID namespace.
 pub(crate) fn namespace_tid(tid: Tid) -> Option<Tid> {
-    let status = std::fs::read(format!("/proc/{tid}/status")).ok()?;
-    let status = String::from_utf8_lossy(&status);
+    let status = procfs::read_text(tid, "status").ok()?;
     let ids = status
         .lines()
         .find_map(|line| line.strip_prefix("NSpid:"))?;

@@ -1,14 +1,16 @@
 //! A periodic timer that interrupts waits for a tracee, and CPU time readings from `/proc`.
 #![expect(unsafe_code, reason = "nix does not support real-time signals")]
 
+use std::io;
 use std::time::Duration;
-use std::{fs, io};
 
 use nix::errno::Errno;
 use nix::sys::signal::{SigEvent, SigSet, SigevNotify};
 use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
 use nix::time::{ClockId, clock_gettime};
 use nix::unistd::gettid;
+
+use super::procfs;
 
 /// Interval between ticks, in milliseconds.
 pub(crate) const TICK_MS: u64 = 10;
@@ -102,7 +104,7 @@ pub(crate) fn process_cpu_ticks(tid: i32) -> u64 {
 /// Returns the state and the sum of the first `field_count` CPU time fields, which are `utime`,
 /// `stime`, `cutime` and `cstime`.
 fn read_stat(tid: i32, field_count: usize) -> Option<ThreadStat> {
-    let stat = fs::read_to_string(format!("/proc/{tid}/stat")).ok()?;
+    let stat = procfs::read_text(tid, "stat").ok()?;
     let mut fields = stat.rsplit(')').next()?.split_ascii_whitespace();
     let state = fields.next()?.chars().next()?;
     let times = fields.skip(10).take(field_count);

@@ -191,6 +191,7 @@ impl World {
         let has_fixups = thread.fixups != Fixups::default();
         if !thread.at_syscall_entry {
             thread.pass_next_syscall = true;
+            self.verify_call_site(id);
             self.resume_thread(id);
         } else if has_fixups || thread.must_yield || self.is_ahead(id) {
             self.resume_until_syscall_exit(id);

@@ -6,11 +6,16 @@
 //! rewinds it to just before the original call.
 
 use super::World;
-use super::state::ThreadId;
+use super::state::{Fixups, ThreadId};
 use super::syscalls::filter;
-use crate::arch;
+use crate::arch::{self, SYSCALL_INSTRUCTION};
+use crate::memory::TraceeMemory;
+use crate::model::signals::signal_bit;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid};
+
+/// Limit on the signals that may arrive during one injection. A fault would repeat forever.
+const MAX_SIGNALS: usize = 1 << 16;
 
 impl World {
     /// Runs a non-blocking system call in a thread that is stopped in another one, and returns the
@@ -31,6 +36,7 @@ impl World {
         }
         arch::set_registers(tid, &registers);
         if !at_syscall_entry {
+            self.verify_call_site(id);
             self.run_to_syscall_entry(id, number)?;
         }
         trace::cont_to_syscall(tid, 0);
@@ -41,6 +47,29 @@ impl World {
         arch::set_registers(tid, &restored);
         self.thread_mut(id).at_syscall_entry = false;
         Some(result)
+    }
+
+    /// Checks that the next instruction of a rewound thread is still its system call, and abandons
+    /// the process otherwise. Other code could make a call that the tracer takes for its own.
+    pub(super) fn verify_call_site(&mut self, id: ThreadId) {
+        let thread = self.thread(id);
+        let address = thread.registers.instruction_pointer() - SYSCALL_INSTRUCTION.len() as u64;
+        if TraceeMemory(thread.tid).read_array(address) != Some(SYSCALL_INSTRUCTION) {
+            self.abandon(thread.process);
+        }
+    }
+
+    /// Withdraws the permission for a rewound thread to repeat its call unchecked, if a handler for
+    /// `signal` is about to run first. The call is handled again when the handler returns.
+    pub(super) fn revoke_pass(&mut self, id: ThreadId, signal: i32) {
+        let thread = self.thread_mut(id);
+        if thread.pass_next_syscall && trace::caught_signals(thread.tid) & signal_bit(signal) != 0 {
+            thread.pass_next_syscall = false;
+            let mut registers = thread.registers;
+            registers.restart_syscall(registers.syscall_number());
+            arch::set_registers(thread.tid, &registers);
+            thread.fixups = Fixups::default();
+        }
     }
 
     /// Runs a rewound thread from the system call instruction to the call's entry or seccomp stop.
@@ -60,15 +89,19 @@ impl World {
     /// Waits for the `wanted` stop. A signal that arrives first is saved for later delivery.
     fn wait_for_stop(&mut self, id: ThreadId, wanted: Stop, resume: fn(Tid, i32)) -> Option<()> {
         let tid = self.thread(id).tid;
-        loop {
-            match self.next_stop(self.thread(id).process, tid)? {
+        let process = self.thread(id).process;
+        for _ in 0..MAX_SIGNALS {
+            match self.next_stop(process, tid)? {
                 stop if stop == wanted => return Some(()),
                 Stop::Signal(signal) => {
                     self.thread_mut(id).pending_signal = signal;
                     resume(tid, 0);
                 }
-                _ => return None,
+                Stop::Exited(_) => return None,
+                _ => break,
             }
         }
+        self.abandon(process);
+        None
     }
 }

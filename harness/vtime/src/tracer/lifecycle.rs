@@ -18,6 +18,7 @@ use crate::sys::{ipc, trace};
 const CLONE_PARENT_SETTID: u64 = libc::CLONE_PARENT_SETTID as u64;
 const CLONE_CHILD_SETTID: u64 = libc::CLONE_CHILD_SETTID as u64;
 const CLONE_CHILD_CLEARTID: u64 = libc::CLONE_CHILD_CLEARTID as u64;
+const CLONE_FILES: u64 = libc::CLONE_FILES as u64;
 const CLONE_THREAD: u64 = libc::CLONE_THREAD as u64;
 
 impl World {
@@ -29,6 +30,8 @@ impl World {
         let flags = if is_clone { registers.arg(0) } else { 0 };
         let parent_process = self.thread(parent).process;
         let process = if flags & CLONE_THREAD != 0 {
+            // A pidfd leads only to the descriptors of the leader.
+            self.process_mut(parent_process).needs_injected_polls |= flags & CLONE_FILES == 0;
             parent_process
         } else {
             let node = self.node_index(parent);

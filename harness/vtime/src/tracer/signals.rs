@@ -77,6 +77,7 @@ impl World {
         if self.is_fatal_signal(id, signal) {
             self.on_fatal_signal(id, signal);
         } else {
+            self.revoke_pass(id, signal);
             self.thread_mut(id).pending_signal = signal;
             self.resume_thread(id);
         }
@@ -161,6 +162,8 @@ impl World {
         signal == libc::SIGKILL
             || self.thread_process(id).signal_actions.get(signal) == SignalAction::Default
                 && !ignored.contains(&signal)
+// The recorded action is wrong if `sigaction` failed, or if processes share their handlers.
+&& trace::default_signals(self.thread(id).tid) & signal_bit(signal) != 0
     }
 
     /// Sends a signal to a process, as the kernel would.
@@ -208,7 +211,8 @@ impl World {
         let target_tid = config
             .thread
             .and_then(|virtual_id| self.ids.to_real(virtual_id));
-        let receiver = match target_tid.and_then(|real| self.find_thread_by_tid(real)) {
+        let target = target_tid.and_then(|real| self.find_thread_by_tid(real));
+        let receiver = match target.filter(|id| self.thread(*id).process == process) {
             Some(target) => Some(target),
             None => self.choose_signal_receiver(process, config.signal),
         };

@@ -248,7 +248,12 @@ impl World {
         };
         let memory = TraceeMemory(tid);
         let at = registers.stack_pointer();
-        let Some(mut stack) = InitialStack::parse(at, &memory.read_to_unmapped(at)) else {
+        let bytes = memory.read_to_unmapped(at);
+        if bytes.is_empty() && arch::get_registers(tid).is_some() {
+            // The executable is not readable, so the kernel hides the process from the tracer.
+            return self.abandon(self.thread(id).process);
+        }
+        let Some(mut stack) = InitialStack::parse(at, &bytes) else {
             self.diagnostics.record_nondeterminism(
                 Some(self.node_index(id)),
                 "the initial stack of the process could not be read",

@@ -196,7 +196,7 @@ pub(crate) struct Process {
     /// A pidfd for duplicating the process's file descriptors, or `None` if unavailable.
     pub(crate) pidfd: Option<OwnedFd>,
     /// Whether descriptors must be polled through system calls injected into the tracee, because
-    /// this process or an ancestor created a signalfd.
+    /// this process or an ancestor created a signalfd, or a thread with its own descriptor table.
     pub(crate) needs_injected_polls: bool,
     /// Local virtual time, which runs ahead of the global clock as the process does work.
     pub(crate) local_ns: TimeNs,

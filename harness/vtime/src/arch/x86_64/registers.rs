@@ -64,7 +64,8 @@ impl Registers {
 
     /// Returns the number of the system call that the tracee is entering.
     pub(crate) fn syscall_number(&self) -> i64 {
-        self.0.orig_rax.cast_signed()
+        // The kernel ignores the upper half of the register.
+        i64::from(self.0.orig_rax as i32)
     }
 
     /// Returns the system call argument at `index`, which must be below 6.

@@ -105,8 +105,12 @@ pub(super) fn is_nonblocking(world: &mut World, call: &Syscall, fd: i32) -> bool
 /// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
 pub(super) fn socket_type(world: &mut World, call: &Syscall, fd: i32) -> i32 {
     const LENGTH: u64 = POLLFD + 8;
-    call.memory
-        .write(POLLFD, &[0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0]);
+    if !call
+        .memory
+        .write(POLLFD, &[0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0])
+    {
+        return 0;
+    }
     let (level, option) = (libc::SOL_SOCKET as u64, libc::SO_TYPE as u64);
     let args = [
         u64::from(fd.cast_unsigned()),
@@ -157,10 +161,10 @@ pub(super) fn send_parts(
     let words = header
         .into_iter()
         .chain(parts.iter().flat_map(|(at, length)| [*at, *length]));
-    call.memory.write(
-        MESSAGE,
-        &words.flat_map(u64::to_le_bytes).collect::<Vec<u8>>(),
-    );
+    let message: Vec<u8> = words.flat_map(u64::to_le_bytes).collect();
+    if !call.memory.write(MESSAGE, &message) {
+        return -i64::from(libc::EFAULT);
+    }
     let args = [
         fd as u64,
         MESSAGE,

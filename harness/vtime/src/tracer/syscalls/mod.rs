@@ -84,6 +84,8 @@ pub(crate) struct Syscall {
     pub(crate) path: Option<Vec<u8>>,
     /// That argument as the program gave it.
     given_path: Vec<u8>,
+    /// The errno for a path argument that the tracer could not read.
+    path_errno: Option<i32>,
 }
 
 impl Syscall {
@@ -99,6 +101,7 @@ impl Syscall {
             is_retry,
             path: None,
             given_path: Vec::new(),
+            path_errno: None,
         };
         paths::translate(world, &mut call);
         ipc::translate_id(world, &mut call);
@@ -224,6 +227,10 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
 }
 
 fn dispatch_call(world: &mut World, call: &Syscall) -> SyscallAction {
+    // The kernel can read write-only memory, so it might accept a path that was not checked.
+    if let Some(errno) = call.path_errno {
+        return fail_with(errno);
+    }
     fd_probe::charge_repeated_lookup(world, call);
     if call.number == libc::SYS_mmap {
         metadata::record_mapping(world, call);
@@ -350,6 +357,11 @@ fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
         | libc::SYS_prctl
         | requests::SYS_SETRLIMIT
         | libc::SYS_mq_notify => SyscallAction::PassThrough,
+        libc::SYS_close_range => {
+            // The filter traps the call only if it gives the thread its own descriptor table.
+            world.thread_process_mut(call.thread).needs_injected_polls = true;
+            SyscallAction::PassThrough
+        }
         libc::SYS_utimensat => {
             metadata::record_access_time(world, call);
             SyscallAction::PassThrough

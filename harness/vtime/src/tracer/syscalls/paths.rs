@@ -118,7 +118,13 @@ impl PathArg {
 /// Reads the paths of a call, and points its arguments to the real ones.
 pub(super) fn translate(world: &World, call: &mut Syscall) {
     for (arg, address) in PathArg::of_syscall(call.number).iter().zip(PATH_ADDRESSES) {
-        let Some(given) = call.memory.read_c_string(call.args[arg.index()]) else {
+        let pointer = call.args[arg.index()];
+        let Some(given) = call.memory.read_c_string(pointer) else {
+            if call.memory.read_vec(pointer, MAX_PATH_BYTES).is_some() {
+                call.path_errno = Some(libc::ENAMETOOLONG);
+            } else if pointer != 0 {
+                call.path_errno = Some(libc::EFAULT);
+            }
             continue;
         };
         let real = real_path(world, call, *arg, &given).filter(|it| write_path(call, address, it));

@@ -96,6 +96,8 @@ pub(super) fn read(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec
         )
     };
     let text = match name {
+        // The ID of a process that has exited may already belong to one of the host.
+        "cmdline" | "environ" | "maps" if process.exit_status.is_some() => String::new(),
         "cmdline" | "environ" => return read(name),
         "maps" => contents::anonymize_maps(&String::from_utf8_lossy(&read(name)?)),
         _ => contents::process_stub(

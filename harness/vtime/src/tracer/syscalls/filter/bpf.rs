@@ -35,6 +35,7 @@ const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRAP: u32 = libc::SECCOMP_RET_TRACE;
 const FAIL_ENOSYS: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32;
+const FAIL_EINVAL: u32 = libc::SECCOMP_RET_ERRNO | libc::EINVAL as u32;
 /// Skips the system call and returns 0.
 const SKIP: u32 = libc::SECCOMP_RET_ERRNO;
 const KILL: u32 = libc::SECCOMP_RET_KILL_PROCESS;
@@ -44,10 +45,29 @@ const FCNTL_ACTIONS: &[(i32, u32)] = &[
     (libc::F_SETLKW, TRAP),
     (libc::F_OFD_SETLKW, TRAP),
     (F_SETSIG, TRAP),
+    // A lease would block the tracer when it opens the file.
+    (libc::F_SETLEASE, FAIL_EINVAL),
 ];
 
 /// The actions for operations of `prctl`.
-const PRCTL_ACTIONS: &[(i32, u32)] = &[(libc::PR_SET_PDEATHSIG, TRAP)];
+const PRCTL_ACTIONS: &[(i32, u32)] = &[
+    (libc::PR_SET_PDEATHSIG, TRAP),
+    // These two intercept system calls before the tracer sees them.
+    (libc::PR_SET_SECCOMP, FAIL_EINVAL),
+    (PR_SET_SYSCALL_USER_DISPATCH, FAIL_EINVAL),
+    // An unprivileged tracer cannot inspect a process that is not dumpable.
+    (libc::PR_SET_DUMPABLE, SKIP),
+];
+const PR_SET_SYSCALL_USER_DISPATCH: i32 = 59;
+
+/// The actions for flags of `close_range`.
+const CLOSE_RANGE_ACTIONS: &[(i32, u32)] = &[
+    (libc::CLOSE_RANGE_UNSHARE as i32, TRAP),
+    (
+        (libc::CLOSE_RANGE_UNSHARE | libc::CLOSE_RANGE_CLOEXEC) as i32,
+        TRAP,
+    ),
+];
 
 /// Builds the BPF program that all nodes use.
 pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
@@ -87,6 +107,11 @@ pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
     ]);
     code.extend(match_argument(libc::SYS_fcntl, ARG1_OFFSET, FCNTL_ACTIONS));
     code.extend(match_argument(libc::SYS_prctl, ARG0_OFFSET, PRCTL_ACTIONS));
+    code.extend(match_argument(
+        libc::SYS_close_range,
+        ARG2_OFFSET,
+        CLOSE_RANGE_ACTIONS,
+    ));
     // Trap the `ioctl` requests that would describe the interfaces of the real machine.
     code.extend([
         jump(BPF_JEQ, libc::SYS_ioctl as u32, 0, 5),

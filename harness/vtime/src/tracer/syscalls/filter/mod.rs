@@ -25,6 +25,9 @@ const UNSUPPORTED: &[i64] = &[
     libc::SYS_futex_waitv,
     libc::SYS_perf_event_open,
     libc::SYS_userfaultfd,
+    // A program's own filter would outrank the tracer's, and could forge the results of injected
+    // calls.
+    libc::SYS_seccomp,
 ];
 
 /// System calls that stop the tracee on entry, most frequent first. So do those with a path or a

@@ -177,12 +177,22 @@ pub(super) fn check_destination(
         _ if world.network.hosts.is_empty() => return None,
         libc::SYS_sendto => ("sendto", call.args[4], call.args[5] as u32),
         libc::SYS_sendmsg => {
-            let address = call.memory.read_u64(call.args[1])?;
-            ("sendmsg", address, call.memory.read_u32(call.args[1] + 8)?)
+            // A `struct msghdr` starts with a pointer and a length, like an `iovec`.
+            let (address, length) = match call.read_iovecs(call.args[1], 1) {
+                Ok(pairs) => pairs[0],
+                Err(errno) => return Some(fail_with(errno)),
+            };
+            ("sendmsg", address, length as u32)
         }
         _ => return None,
     };
-    if address == 0 || length == 0 || probe.socket_type(world, call) != libc::SOCK_DGRAM {
+    if address == 0
+        || length == 0
+        || matches!(
+            probe.socket_type(world, call),
+            libc::SOCK_STREAM | libc::SOCK_SEQPACKET
+        )
+    {
         return None;
     }
     unix::check_access(world, call, name, (address, length))
@@ -345,7 +355,7 @@ fn pair_with_tracer(
     } else {
         let family = (libc::AF_UNIX as u16).to_le_bytes();
         let address = [&family, hub.as_os_str().as_bytes(), &[0]].concat();
-        call.memory.write(ARGUMENT, &address);
+        write_memory(call, ARGUMENT, &address)?;
         let args = [fd as u64, ARGUMENT, address.len() as u64];
         inject(world, call, libc::SYS_connect, &args)
             .map(drop)
