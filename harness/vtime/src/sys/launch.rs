@@ -22,7 +22,7 @@ const TSC_SIGSEGV: c_ulong = 2;
 /// Fixed stack size limit, because the address space layout depends on `RLIMIT_STACK`.
 const STACK_BYTES: u64 = 8 << 20;
 /// Fixed limit on open files, by which servers size their tables.
-const OPEN_FILES: u64 = 4096;
+pub(crate) const OPEN_FILES: u64 = 4096;
 
 /// Parameters of the child process, all allocated before the fork.
 pub(crate) struct LaunchConfig<'a> {

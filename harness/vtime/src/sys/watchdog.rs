@@ -82,6 +82,11 @@ pub(crate) fn coarse_time_ms() -> u64 {
         .map_or(0, |time| Duration::from(time).as_millis() as u64)
 }
 
+/// Returns the real time in ticks.
+pub(crate) fn current_tick() -> u64 {
+    coarse_time_ms() / TICK_MS
+}
+
 /// A thread's state and CPU time, as reported by `/proc`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ThreadStat {

@@ -11,6 +11,7 @@ use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
+use crate::sys::watchdog::current_tick;
 
 impl World {
     /// Runs a thread until it blocks, yields or exits.
@@ -46,15 +47,16 @@ impl World {
                     self.on_stop(id, stop);
                     samples = StallSamples::default();
                 }
-                WaitResult::Interrupted => {
-                    self.on_tick(id, &mut samples);
-                    if self.ticks >= self.return_at_tick && self.is_running(id) {
-                        self.interrupted = Some(id);
-                        self.stall_samples = samples;
-                        return;
-                    }
-                }
+                WaitResult::Interrupted => self.on_tick(id, &mut samples),
                 WaitResult::Gone => self.on_thread_gone(id),
+            }
+
+            // A thread whose calls keep the tracer busy may never let a tick interrupt the wait.
+            let is_due = current_tick() >= self.return_at_tick;
+            if is_due && self.is_running(id) && self.debug.crash.is_none() {
+                self.interrupted = Some(id);
+                self.stall_samples = samples;
+                return;
             }
         }
     }

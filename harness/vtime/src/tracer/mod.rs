@@ -67,7 +67,7 @@ use crate::model::stagger::clock_offset_ns;
 use crate::model::timers::TimerQueue;
 use crate::stubs::StubDir;
 use crate::sys::affinity::{AffinityGuard, pin_to_one_cpu};
-use crate::sys::watchdog::{TICK_MS, Ticker};
+use crate::sys::watchdog::{TICK_MS, Ticker, current_tick};
 use state::{Node, Process, ProcessId, Thread, ThreadId, ThreadState, TimerKey};
 
 /// Real time in milliseconds after which [`World::run`] returns, even if threads are runnable.
@@ -119,9 +119,7 @@ pub struct World {
     needs_wakeup_check: bool,
     /// Scratch buffer for reading pipes.
     buffer: Box<[u8]>,
-    /// Number of `ticker` ticks since the world was created. `run` returns when this reaches
-    /// `return_at_tick`.
-    ticks: u64,
+    /// The value of [`current_tick`] at which `run` returns.
     return_at_tick: u64,
     /// The thread that was running when `run` last returned, and is still running.
     interrupted: Option<ThreadId>,
@@ -190,7 +188,6 @@ impl World {
             requested_failures: failures::RequestedFailures::default(),
             needs_wakeup_check: false,
             buffer: vec![0; stdio::BUFFER_BYTES].into_boxed_slice(),
-            ticks: 0,
             return_at_tick: 0,
             interrupted: None,
             stall_samples: stalls::StallSamples::default(),
@@ -270,13 +267,13 @@ impl World {
     }
 
     fn run_until_quiescent(&mut self, events: &mut Vec<Event>) -> Progress {
-        self.return_at_tick = self.ticks + MAX_RUN_MS / TICK_MS;
+        self.return_at_tick = current_tick() + MAX_RUN_MS / TICK_MS;
         self.resume_after_inspection();
         if let Some(id) = self.interrupted.take() {
             self.handle_stops(id);
         }
         loop {
-            if self.ticks >= self.return_at_tick {
+            if current_tick() >= self.return_at_tick {
                 self.emit_excess_output(events);
                 return Progress::Unfinished;
             }

@@ -5,7 +5,7 @@
 //! on the loop, so the run stays deterministic. A loop that also counts in memory, as MongoDB's
 //! lock statistics do, is treated alike. Its run replays unless the count matters, and says so.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::os::unix::fs::FileExt;
 
 use super::World;
@@ -14,6 +14,7 @@ use crate::arch;
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::entropy::stable_hash;
+use crate::sys::procfs;
 use crate::sys::trace::{self, Tid};
 
 /// The number of instructions in which a loop must repeat twice to count as spinning.
@@ -24,7 +25,7 @@ const INITIAL_DELAY_NS: TimeNs = 1_000_000;
 const MAX_COUNTING_DELAY_NS: TimeNs = 16_000_000;
 /// The total suspension after which a loop may be endless, and is preempted instead.
 const MAX_TOTAL_DELAY_NS: TimeNs = 1_000_000_000;
-/// Limit on one writable mapping that is compared. Sanitizers reserve terabytes.
+/// Limit on the writable mappings that are compared. Sanitizers reserve terabytes.
 const MAX_MAPPING_BYTES: u64 = 64 << 30;
 
 impl World {
@@ -103,9 +104,10 @@ impl World {
 fn hash_memory(tid: Tid) -> Option<blake3::Hash> {
     let page_bytes = trace::page_bytes();
     let (maps, pagemap) = (
-        fs::read_to_string(format!("/proc/{tid}/maps")).ok()?,
+        procfs::read_text(tid, "maps").ok()?,
         File::open(format!("/proc/{tid}/pagemap")).ok()?,
     );
+    let mut remaining_bytes = MAX_MAPPING_BYTES;
     let mut hasher = blake3::Hasher::new();
     for (range, _) in maps
         .lines()
@@ -114,7 +116,8 @@ fn hash_memory(tid: Tid) -> Option<blake3::Hash> {
     {
         let [start, end] = <[_; 2]>::from(range.split_once('-')?)
             .map(|it| u64::from_str_radix(it, 16).unwrap_or(0));
-        let bytes = Some(end - start).filter(|it| *it <= MAX_MAPPING_BYTES)?;
+        let bytes = end - start;
+        remaining_bytes = remaining_bytes.checked_sub(bytes)?;
         let mut entries = vec![[0; 8]; (bytes / page_bytes) as usize];
         pagemap
             .read_exact_at(entries.as_flattened_mut(), start / page_bytes * 8)

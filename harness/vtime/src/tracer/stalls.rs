@@ -48,7 +48,6 @@ pub(super) struct StallSamples {
 impl World {
     /// Handles a watchdog tick that arrived while waiting for the running thread to stop.
     pub(super) fn on_tick(&mut self, id: ThreadId, samples: &mut StallSamples) {
-        self.ticks += 1;
         samples.ticks += 1;
         // The thread may be blocked on a full stdout or stderr pipe.
         let node = self.node_index(id);

@@ -258,7 +258,7 @@ pub(crate) struct TimerFd {
     /// The tracer's duplicate of the file descriptor, or `None` if it cannot be duplicated.
     pub(crate) descriptor: Option<Rc<OwnedFd>>,
     /// The `eventfd-id` of the underlying file, used to detect reuse of the descriptor number.
-    pub(crate) eventfd_id: Option<String>,
+    pub(crate) eventfd_id: u64,
 }
 
 /// A timer created by `timer_create`.

@@ -6,8 +6,8 @@ use std::os::unix::fs::MetadataExt;
 
 use bytes::BytesMut;
 
-use super::World;
 use super::state::ThreadId;
+use super::{MAX_BUFFERED_OUTPUT_BYTES, World};
 
 impl World {
     /// Writes `bytes` to a node's stdin, buffering any that do not fit in the pipe. Returns `false`
@@ -108,7 +108,8 @@ fn read_available(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8
         return false;
     };
     let before = into.len();
-    loop {
+    // A running thread can refill the pipe as fast as it is read.
+    while into.len() - before < MAX_BUFFERED_OUTPUT_BYTES {
         match file.read(buffer) {
             Ok(0) => {
                 *pipe = None;

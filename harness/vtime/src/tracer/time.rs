@@ -10,6 +10,10 @@ use crate::model::clock::{ClockKind, NodeClock, busy_read_jitter_ns, read_cost_n
 use crate::model::timers::ExpiredTimer;
 use crate::sys::fd::eventfd_add;
 
+/// Limit on the time in a clock page, which its process can overwrite. It is about two years, so
+/// that sums of times cannot overflow.
+const MAX_PAGE_TIME_NS: TimeNs = 1 << 56;
+
 impl World {
     /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
     /// Timers due before `time_ns` fire late, so do not advance past [`World::next_deadline_ns`].
@@ -50,12 +54,15 @@ impl World {
         let Some(timer) = process.timer_fds.get(&fd) else {
             return;
         };
-        if fd_probe::eventfd_id(process.tid, fd) != timer.eventfd_id {
+        let info = fd_probe::eventfd_info(process.tid, fd);
+        let Some(info) = info.filter(|info| info.id == timer.eventfd_id) else {
             // The timerfd was closed. Its number is now unused or refers to another file.
             self.timers.clear(TimerKey::TimerFd(id, fd));
             self.process_mut(id).timer_fds.remove(&fd);
             return;
-        }
+        };
+
+        let expirations = expirations.min(info.room);
         if let Some(descriptor) = &timer.descriptor {
             eventfd_add(descriptor, expirations, false);
         } else if let Some(thread) = self.find_injectable_thread(id) {
@@ -180,7 +187,8 @@ impl World {
         {
             let was_open = page.wake_slot == WAKE_SLOT_OPEN;
             page.update(bytes);
-            let (ns, wake_slot) = (page.local_ns, page.wake_slot);
+            let ns = page.local_ns.min(MAX_PAGE_TIME_NS);
+            let wake_slot = page.wake_slot;
             let calls = page
                 .calls
                 .wrapping_sub(std::mem::replace(&mut process.page_calls, page.calls));

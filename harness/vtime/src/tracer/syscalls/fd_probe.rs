@@ -9,7 +9,7 @@ use nix::unistd::{Whence, lseek};
 
 use super::{Syscall, SyscallAction, injected_io};
 use crate::arch::legacy;
-use crate::sys::fd;
+use crate::sys::{fd, procfs};
 use crate::tracer::World;
 use crate::tracer::state::{WaitReason, WatchedFd};
 
@@ -210,11 +210,21 @@ pub(super) fn is_fifo(call: &Syscall, fd: i32) -> bool {
     metadata.is_ok_and(|file| file.file_type().is_fifo())
 }
 
-/// Returns the `eventfd-id` of a descriptor, or `None` if it is not an eventfd.
-pub(crate) fn eventfd_id(process: i32, fd: i32) -> Option<String> {
-    let info = std::fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}")).ok()?;
-    let id = info
-        .lines()
-        .find_map(|line| line.strip_prefix("eventfd-id:"))?;
-    Some(id.trim().to_owned())
+/// The state of an eventfd.
+pub(crate) struct EventFdInfo {
+    /// A number that no other open eventfd has.
+    pub(crate) id: u64,
+    /// The largest value that can be added to the counter without blocking.
+    pub(crate) room: u64,
+}
+
+/// Returns the state of a descriptor, or `None` if it is not an eventfd.
+pub(crate) fn eventfd_info(process: i32, fd: i32) -> Option<EventFdInfo> {
+    let info = procfs::read_text(process, &format!("fdinfo/{fd}")).ok()?;
+    let field = |name| info.lines().find_map(|line| line.strip_prefix(name));
+    let count = u64::from_str_radix(field("eventfd-count:")?.trim(), 16).ok()?;
+    Some(EventFdInfo {
+        id: field("eventfd-id:")?.trim().parse().ok()?,
+        room: (u64::MAX - 1).saturating_sub(count),
+    })
 }

@@ -2,6 +2,7 @@
 
 use super::{Syscall, SyscallAction, fail_with};
 use crate::model::futex::{FutexKey, WakeOp};
+use crate::sys::procfs;
 use crate::tracer::World;
 use crate::tracer::state::WaitReason;
 
@@ -150,7 +151,7 @@ fn key(world: &World, call: &Syscall, address: u64) -> FutexKey {
     let process = world.thread(call.thread).process;
     let is_private = call.int_arg(1) & libc::FUTEX_PRIVATE_FLAG != 0;
     if !is_private && node_has_other_processes(world, call) {
-        shared_key(call, address).unwrap_or(FutexKey::Private { process, address })
+        shared_key(world, call, address).unwrap_or(FutexKey::Private { process, address })
     } else {
         FutexKey::Private { process, address }
     }
@@ -167,8 +168,8 @@ fn node_has_other_processes(world: &World, call: &Syscall) -> bool {
 }
 
 /// Returns the device, inode and offset that back `address`, if it is in a shared mapping.
-fn shared_key(call: &Syscall, address: u64) -> Option<FutexKey> {
-    let maps = std::fs::read_to_string(format!("/proc/{}/maps", call.memory.0)).ok()?;
+fn shared_key(world: &World, call: &Syscall, address: u64) -> Option<FutexKey> {
+    let maps = world.check_resources(procfs::read_text(call.memory.0, "maps"))?;
     maps.lines().find_map(|line| {
         let mut fields = line.split_ascii_whitespace();
         let (from, to) = fields.next()?.split_once('-')?;

@@ -6,6 +6,7 @@ use super::Syscall;
 use crate::arch::legacy;
 use crate::image::page;
 use crate::memory::TraceeMemory;
+use crate::sys::launch::OPEN_FILES;
 use crate::tracer::World;
 use crate::tracer::state::ThreadId;
 
@@ -13,8 +14,8 @@ use crate::tracer::state::ThreadId;
 const POLLFD: u64 = page::SCRATCH;
 const ZERO_TIMEOUT: u64 = page::SCRATCH + 64;
 
-/// The maximum number of descriptors that one call polls.
-pub(super) const MAX_POLL_FDS: usize = 65_536;
+/// The maximum number of descriptors that one call polls, which is `RLIMIT_NOFILE`.
+pub(super) const MAX_POLL_FDS: usize = OPEN_FILES as usize;
 
 /// Injects the tracee's `poll`, `select` or `epoll_wait` call with a zero timeout. Returns the
 /// number of ready descriptors, or an errno.

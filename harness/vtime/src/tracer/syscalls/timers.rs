@@ -13,12 +13,21 @@ use crate::tracer::state::{PosixTimer, TimerFd, TimerKey};
 const NOTIFY_NONE: i32 = 1;
 const NOTIFY_THREAD_ID: i32 = 4;
 
+/// The shortest period of a timer. With shorter ones, virtual time would hardly advance.
+const MIN_INTERVAL_NS: u64 = 50_000;
+
+/// Limit on the POSIX timers of a node, like `RLIMIT_SIGPENDING`.
+const MAX_POSIX_TIMERS: usize = 4096;
+
 /// Emulates timerfds, POSIX timers, `setitimer`, `getitimer` and `alarm`.
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
         libc::SYS_timerfd_create => timerfd_create(world, call),
         libc::SYS_timerfd_settime => timerfd_settime(world, call),
         libc::SYS_timerfd_gettime => {
+            if fd_probe::eventfd_info(call.memory.0, call.int_arg(0)).is_none() {
+                return refuse_descriptor(call);
+            }
             let key = TimerKey::TimerFd(world.thread(call.thread).process, call.int_arg(0));
             write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
         }
@@ -46,21 +55,30 @@ fn timerfd_create(world: &World, call: &Syscall) -> SyscallAction {
     SyscallAction::PassWithFixups(fixups)
 }
 
+/// Fails a call whose first argument is not a timerfd.
+fn refuse_descriptor(call: &Syscall) -> SyscallAction {
+    let is_open = call.fd_link(call.int_arg(0)).is_symlink();
+    fail_with(if is_open { libc::EINVAL } else { libc::EBADF })
+}
+
 fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
     const TFD_TIMER_ABSTIME: i32 = 1;
     let (fd, id) = (call.int_arg(0), call.thread);
     let process = world.thread(id).process;
+    let Some(info) = fd_probe::eventfd_info(call.memory.0, fd) else {
+        return refuse_descriptor(call);
+    };
     let key = TimerKey::TimerFd(process, fd);
     if call.args[3] != 0 {
         write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
     }
     let (Some(interval_ns), Some(value_ns)) = (
         call.memory.read_timespec_ns(call.args[2]),
-        call.memory.read_timespec_ns(call.args[2] + 16),
+        call.memory.read_timespec_ns(call.args[2].wrapping_add(16)),
     ) else {
         return fail_with(libc::EINVAL);
     };
-    let identity = fd_probe::eventfd_id(call.memory.0, fd);
+
     let descriptor = if world.can_poll_directly(call.thread) {
         let Some(descriptor) = FdProbe::new(world, call, fd).into_descriptor() else {
             return fail_with(libc::EBADF);
@@ -73,7 +91,7 @@ fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
     };
     let timer = TimerFd {
         descriptor,
-        eventfd_id: identity,
+        eventfd_id: info.id,
     };
     world.process_mut(process).timer_fds.insert(fd, timer);
     // `timerfd_create` does not record the clock ID, so infer it from the value: wall-clock
@@ -118,7 +136,13 @@ fn set_timer(world: &mut World, call: &Syscall, key: TimerKey, spec: TimerSpec) 
         Some(clock) => world.absolute_deadline_ns(id, clock, spec.value_ns),
         None => world.relative_deadline_ns(id, spec.value_ns),
     };
-    let interval_ns = world.node_clock(id).to_world_duration_ns(spec.interval_ns);
+    let mut interval_ns = world.node_clock(id).to_world_duration_ns(spec.interval_ns);
+    if (1..MIN_INTERVAL_NS).contains(&interval_ns) {
+        interval_ns = MIN_INTERVAL_NS;
+        let node = world.node_index(id);
+        let note = "set a timer with a period below 50 µs, which was rounded up";
+        world.diagnostics.record_note(Some(node), note);
+    }
     world.timers.set(
         key,
         Timer {
@@ -176,7 +200,7 @@ fn handle_itimer(world: &mut World, call: &Syscall) -> SyscallAction {
     }
     let (Some(interval_ns), Some(value_ns)) = (
         call.memory.read_timeval_ns(call.args[1]),
-        call.memory.read_timeval_ns(call.args[1] + 16),
+        call.memory.read_timeval_ns(call.args[1].wrapping_add(16)),
     ) else {
         return fail_with(libc::EINVAL);
     };
@@ -206,7 +230,10 @@ fn handle_cpu_timer(world: &mut World, call: &Syscall, signal: i32) -> SyscallAc
             it.next_ns.saturating_sub(process.cpu_ns).max(1_000),
         ]
     });
-    match [0, 16].map(|offset| call.memory.read_timeval_ns(call.args[1] + offset)) {
+    match [0, 16].map(|offset| {
+        call.memory
+            .read_timeval_ns(call.args[1].wrapping_add(offset))
+    }) {
         _ if !is_set => {}
         [Some(_), Some(0)] => drop(process.cpu_timers.clear(signal)),
         [Some(interval_ns), Some(ns)] => {
@@ -251,6 +278,16 @@ fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
 }
 
 fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
+    let node = world.node_index(call.thread);
+    let processes = world
+        .processes
+        .values()
+        .filter(|process| process.node == node);
+    let count: usize = processes.map(|process| process.posix_timers.len()).sum();
+    if count >= MAX_POSIX_TIMERS {
+        return fail_with(libc::EAGAIN);
+    }
+
     let [_, event, id_address, ..] = call.args;
     let process = world.thread_process_mut(call.thread);
     let timer = process.next_timer_id;
@@ -304,7 +341,7 @@ fn handle_posix_timer(world: &mut World, call: &Syscall) -> SyscallAction {
             }
             let (Some(interval_ns), Some(value_ns)) = (
                 call.memory.read_timespec_ns(call.args[2]),
-                call.memory.read_timespec_ns(call.args[2] + 16),
+                call.memory.read_timespec_ns(call.args[2].wrapping_add(16)),
             ) else {
                 return fail_with(libc::EINVAL);
             };

@@ -127,7 +127,7 @@ fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
         fixups.args[0] = Some(call.args[0]);
         registers.set_arg(0, u64::from(libc::P_PID));
         let info = call.args[2];
-        fixups.memory = (info != 0).then_some((info + SI_PID_OFFSET, virtual_pid));
+        fixups.memory = (info != 0).then_some((info.wrapping_add(SI_PID_OFFSET), virtual_pid));
     } else {
         fixups.result = Some(i64::from(virtual_pid));
     }

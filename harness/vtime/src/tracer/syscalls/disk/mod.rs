@@ -15,9 +15,13 @@ use crate::aliases::HIDDEN_PREFIX;
 use crate::command::DiskMode;
 use crate::model::disk::SyncScope;
 use crate::model::files::NODE_SHM_DIR;
+use crate::sys::procfs;
 use crate::tracer::World;
 use crate::tracer::disk::{BlindSpot, WHOLE_FILE};
 use crate::tracer::state::WaitReason;
+
+/// An `msync` of more mappings than this syncs the whole disk, which reads each file only once.
+const MAX_MSYNC_TARGETS: usize = 16;
 
 /// Records the call's effect on the node's disk. Returns `None` if another handler must decide on
 /// the action.
@@ -35,11 +39,7 @@ pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction
             world.disk(node).blind_spots.insert(BlindSpot::AsyncIo);
             return Some(SyscallAction::PassThrough);
         }
-        libc::SYS_sync | libc::SYS_syncfs => vec![SyncTarget {
-            scope: SyncScope::AllFiles,
-            range: WHOLE_FILE,
-            path: ".".into(),
-        }],
+        libc::SYS_sync | libc::SYS_syncfs => vec![SyncTarget::whole_disk()],
         _ => {
             names::observe(world, call);
             return contents::observe(world, call);
@@ -61,12 +61,22 @@ struct SyncTarget {
     path: PathBuf,
 }
 
+impl SyncTarget {
+    fn whole_disk() -> Self {
+        Self {
+            scope: SyncScope::AllFiles,
+            range: WHOLE_FILE,
+            path: ".".into(),
+        }
+    }
+}
+
 /// Returns the parts of files on the node's disk that an `msync` makes durable, if it waits.
 fn msync_targets(world: &World, call: &Syscall) -> Option<Vec<SyncTarget>> {
     if call.int_arg(2) & libc::MS_SYNC == 0 {
         return None;
     }
-    let maps = world.check_resources(fs::read(format!("/proc/{}/maps", call.memory.0)))?;
+    let maps = world.check_resources(procfs::read_text(call.memory.0, "maps"))?;
     let (from, to) = (call.args[0], call.args[0].saturating_add(call.args[1]));
     let to_target = |line: &str| {
         let fields = Vec::from_iter(line.splitn(4, ' '));
@@ -86,12 +96,11 @@ fn msync_targets(world: &World, call: &Syscall) -> Option<Vec<SyncTarget>> {
             range: part.start - start + offset..part.end - start + offset,
         })
     };
-    Some(
-        String::from_utf8_lossy(&maps)
-            .lines()
-            .filter_map(to_target)
-            .collect(),
-    )
+    let targets = Vec::from_iter(maps.lines().filter_map(to_target));
+    if targets.len() > MAX_MSYNC_TARGETS {
+        return Some(vec![SyncTarget::whole_disk()]);
+    }
+    Some(targets)
 }
 
 /// Starts a sync, and blocks the thread until it completes. Signals do not interrupt the wait.
