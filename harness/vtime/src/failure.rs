@@ -33,4 +33,13 @@ pub enum ProgramFault {
     /// A process did not stop when it had to, or hid its memory from the tracer.
     #[error("a process escaped the control of the tracer and was killed")]
     Uncontrollable,
+    /// The tracer holds more than this many bytes for the programs.
+    #[error("the simulated files, sockets and timers of the nodes need more than {} MiB of memory", .0 >> 20)]
+    TooMuchMemory(u64),
+    /// The tracer has run out of file descriptors, although its limit is generous.
+    #[error("the nodes use too many processes, sockets and open files")]
+    TooManyDescriptors,
+    /// A file that the tracer must read, such as the memory map of a process, is too large.
+    #[error("a file of a node is too large to simulate")]
+    FileTooLarge,
 }

@@ -2,16 +2,27 @@
 //! `/proc/cpuinfo`.
 
 use std::collections::BTreeMap;
+use std::io::Write;
+use std::ops::Range;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::{fs, io};
 
+/// The total size at which the existing stubs are deleted. A stub is opened by the very call that
+/// asks for it, so its name is not needed afterward.
+const MAX_BYTES: usize = 4 << 20;
+
+/// The space that a file is assumed to take in addition to its content.
+const OVERHEAD_BYTES: usize = 4096;
+
 /// A temporary directory of stub files, created on first use and removed on drop.
 #[derive(Debug, Default)]
 pub(crate) struct StubDir {
     directory: Option<PathBuf>,
-    file_count: u32,
+    /// The numbers of the stubs that exist.
+    numbers: Range<u64>,
+    total_bytes: usize,
     /// The paths that [`Self::shared_file`] has returned, by the hash of the content.
     shared_files: BTreeMap<[u8; 32], Vec<u8>>,
 }
@@ -31,22 +42,33 @@ impl StubDir {
             .is_some_and(|it| std::path::Path::new(path).starts_with(it))
     }
 
-    /// Creates a stub file with this content and returns its path, or `None` on failure.
-    pub(crate) fn create_file(&mut self, content: &[u8]) -> Option<Vec<u8>> {
-        let path = self.ensure_directory()?.join(self.file_count.to_string());
-        self.file_count += 1;
-        fs::write(&path, content).ok()?;
-        Some(path.into_os_string().into_vec())
+    /// Creates a stub file with this content and returns its path, which is valid until the next
+    /// stub is created.
+    pub(crate) fn create_file(&mut self, content: &[u8]) -> io::Result<Vec<u8>> {
+        let directory = self.ensure_directory().ok_or(io::ErrorKind::NotFound)?;
+        if self.total_bytes >= MAX_BYTES {
+            self.total_bytes = 0;
+            self.shared_files.clear();
+            for number in self.numbers.by_ref() {
+                fs::remove_file(directory.join(number.to_string()))?;
+            }
+        }
+
+        let path = directory.join(self.numbers.end.to_string());
+        self.numbers.end += 1;
+        self.total_bytes += content.len() + OVERHEAD_BYTES;
+        fs::File::create_new(&path)?.write_all(content)?;
+        Ok(path.into_os_string().into_vec())
     }
 
     /// Like [`Self::create_file`], but creates only one file for each content.
-    pub(crate) fn shared_file(&mut self, content: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn shared_file(&mut self, content: &[u8]) -> io::Result<Vec<u8>> {
         let key: [u8; 32] = blake3::hash(content).into();
         if !self.shared_files.contains_key(&key) {
             let path = self.create_file(content)?;
             self.shared_files.insert(key, path);
         }
-        self.shared_files.get(&key).cloned()
+        Ok(self.shared_files[&key].clone())
     }
 }
 

@@ -95,6 +95,7 @@ impl World {
         fn set_hosts(Vec<Host>);
         fn set_aliases(PathAliases);
         fn set_compute_allowance(Duration);
+        fn limit_memory(u64);
         fn kill(usize);
         fn lose_power(usize) -> Vec<LostChange>;
         fn sync_disks();

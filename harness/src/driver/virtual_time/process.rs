@@ -11,7 +11,7 @@ use nix::unistd::Pid;
 use vtime::{Command, EventKind, Failure, Progress, SocketEvent, TimeSlice, World};
 
 use crate::supervisor::sandbox_policy::{
-    STABLE_CWD_PATH, SandboxFactory, disk_limit_bytes, program_environment,
+    STABLE_CWD_PATH, SandboxFactory, disk_limit_bytes, memory_limit_bytes, program_environment,
 };
 use crate::supervisor::{
     BUILD_DISK_FACTOR, CommandError, ExitStatus, NodeLimits, Program, ResourceLimit, StartError,
@@ -48,6 +48,7 @@ pub(super) fn spawn(
         stderr: None,
         sandbox: sandbox.map_err(|error| program.diagnose(&error))?,
     };
+    world.limit_memory(memory_limit_bytes());
     world.start(node, &command).map_err(|error| match error {
         vtime::Error::Start { errno, .. } => program.diagnose(&io::Error::from_raw_os_error(errno)),
         vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => StartError::HostFailure {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use super::footprint::{Footprint, total_bytes};
 use crate::command::TimeNs;
 
 /// The number of system calls that are free. Starting an interpreter takes a few thousand.
@@ -57,6 +58,12 @@ impl Burst {
             self.repeats = 0;
         }
         self.repeats > FREE_REPEATS
+    }
+}
+
+impl Footprint for Burst {
+    fn footprint_bytes(&self) -> usize {
+        total_bytes(&self.paths)
     }
 }
 

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+/// Limit on the distinct diagnostics. Their messages can quote the arguments of system calls.
+const MAX_DIAGNOSTICS: usize = 1000;
+
 /// The degree of determinism of a run, ordered from least to most deterministic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Determinism {
@@ -106,8 +109,18 @@ impl Diagnostics {
             })
     }
 
-    fn add(&mut self, node: Option<usize>, message: String, impact: Impact) {
+    fn add(&mut self, node: Option<usize>, mut message: String, impact: Impact) {
         tracing::debug!(node, ?impact, "{message}");
+        if self.entries.len() >= MAX_DIAGNOSTICS
+            && !self.entries.contains_key(&(node, message.clone()))
+        {
+            let kind = match impact {
+                Impact::Difference => "differences from Linux",
+                Impact::Nondeterminism => "sources of nondeterminism",
+                Impact::BlindSpot => "changes that a power loss cannot undo",
+            };
+            message = format!("had further {kind}, which are not listed");
+        }
         let entry = self.entries.entry((node, message)).or_insert((0, impact));
         entry.0 += 1;
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::clock::WALL_CLOCK_START_NS;
 use super::entropy::stable_hash;
+use super::footprint::{ENTRY_BYTES, Footprint};
 use crate::aliases::{NODES_ROOT, PROGRAM_ROOT};
 use crate::command::TimeNs;
 
@@ -165,6 +166,17 @@ fn is_mutable(volume: Volume, host: HostMetadata) -> bool {
         Volume::Nodes | Volume::SharedMemory => true,
         Volume::System | Volume::Program => host.kind == libc::S_IFREG,
         Volume::Kernel => false,
+    }
+}
+
+impl Footprint for FileTable {
+    fn footprint_bytes(&self) -> usize {
+        let entries = self.entries.len()
+            + self.mapped.len()
+            + self.accessed_ns.len()
+            + self.anonymous_inodes.len();
+        let path_bytes: usize = self.generations.keys().map(String::len).sum();
+        ENTRY_BYTES * entries + path_bytes
     }
 }
 

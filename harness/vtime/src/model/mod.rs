@@ -7,6 +7,7 @@ pub(crate) mod determinism;
 pub(crate) mod disk;
 pub(crate) mod entropy;
 pub(crate) mod files;
+pub(crate) mod footprint;
 pub(crate) mod futex;
 pub(crate) mod go_monitor;
 pub(crate) mod ids;

@@ -11,6 +11,7 @@ use object::{LittleEndian, ReadCache, StringTable};
 
 use crate::arch::page::RANDOM_U32_CODE;
 use crate::image::page::RANDOM_U32;
+use crate::model::footprint::{ENTRY_BYTES, Footprint};
 use crate::sys::trace::{Tid, poke};
 
 /// The mangled name of C++'s `std::random_device`, which libstdc++ implements with the CPU's random
@@ -139,6 +140,12 @@ pub(super) fn has_section(tid: Tid, name: &[u8]) -> Option<bool> {
             .iter()
             .any(|it| it.name(LittleEndian, names) == Ok(name)),
     )
+}
+
+impl Footprint for ExecutableCache {
+    fn footprint_bytes(&self) -> usize {
+        ENTRY_BYTES * self.0.len()
+    }
 }
 
 #[cfg(test)]

@@ -2,11 +2,14 @@
 
 use std::io;
 
+use nix::sys::resource::{Resource, getrlimit};
+
 use super::World;
 use super::state::{ProcessId, ThreadState};
 use crate::arch;
 use crate::command::ExitStatus;
 use crate::failure::{Failure, HostFault, ProgramFault};
+use crate::sys::launch::OPEN_FILES;
 use crate::sys::trace;
 
 /// A run that has created fewer threads than this cannot have reached the sandbox's limit.
@@ -35,12 +38,12 @@ impl World {
     }
 
     /// Converts the result of one of the tracer's own system calls to an `Option`. Records the
-    /// error if it indicates a lack of file descriptors, memory or disk space.
+    /// error if it indicates an exhausted resource.
     pub(crate) fn check_resources<T>(&self, result: io::Result<T>) -> Option<T> {
-        use libc::{EDQUOT, EMFILE, ENFILE, ENOMEM, ENOSPC};
+        use libc::{EDQUOT, EFBIG, EMFILE, ENFILE, ENOMEM, ENOSPC};
 
         if let Err(error) = &result
-            && let Some(EMFILE | ENFILE | ENOMEM | ENOSPC | EDQUOT) = error.raw_os_error()
+            && let Some(EMFILE | ENFILE | ENOMEM | ENOSPC | EDQUOT | EFBIG) = error.raw_os_error()
         {
             self.fail_run(error);
         }
@@ -50,7 +53,14 @@ impl World {
     /// Records an error after which the tracer cannot simulate the run, and returns its errno.
     pub(crate) fn fail_run(&self, error: &io::Error) -> i32 {
         let errno = error.raw_os_error().unwrap_or(libc::ENAMETOOLONG);
-        self.record_failure(HostFault::Tracer(errno));
+        let (max_descriptors, _) = getrlimit(Resource::RLIMIT_NOFILE).unwrap_or_default();
+        match errno {
+            libc::EMFILE if max_descriptors >= OPEN_FILES => {
+                self.record_failure(ProgramFault::TooManyDescriptors);
+            }
+            libc::EFBIG => self.record_failure(ProgramFault::FileTooLarge),
+            _ => self.record_failure(HostFault::Tracer(errno)),
+        }
         errno
     }
 

@@ -10,6 +10,7 @@
 //! - `lifecycle`: clone, exec and exit.
 //! - `stops`: bounded waits for a stop that is due at once.
 //! - `failures`: the conditions that end a run, and who caused them.
+//! - `memory_limit`: the limit on what the tracer holds for programs.
 //! - `executables`: detection of Go programs and of uses of the CPU's random number generator.
 //! - `go_runtime`: longer sleeps for the monitor thread of Go programs.
 //! - `inject`: system call injection into waiting threads.
@@ -33,6 +34,7 @@ mod files;
 mod go_runtime;
 mod inject;
 mod lifecycle;
+mod memory_limit;
 pub(crate) mod network;
 mod shutdown;
 mod signals;
@@ -114,6 +116,7 @@ pub struct World {
     /// Earliest virtual time at which the next node may start, if `Settings::stagger_nodes` is set.
     next_start_ns: TimeNs,
     failure: OnceCell<Failure>,
+    memory_limit: memory_limit::MemoryLimit,
     requested_failures: failures::RequestedFailures,
     /// Set after a long time slice, during which a waiting thread may have become runnable.
     needs_wakeup_check: bool,
@@ -185,6 +188,7 @@ impl World {
             next_id: 0,
             next_start_ns: 0,
             failure: OnceCell::new(),
+            memory_limit: memory_limit::MemoryLimit::default(),
             requested_failures: failures::RequestedFailures::default(),
             needs_wakeup_check: false,
             buffer: vec![0; stdio::BUFFER_BYTES].into_boxed_slice(),
@@ -263,6 +267,7 @@ impl World {
         self.ticker.set_enabled(true);
         let progress = self.run_until_quiescent(events);
         self.ticker.set_enabled(false);
+        self.check_memory();
         progress
     }
 

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use super::entropy::Entropy;
+use super::footprint::{ENTRY_BYTES, Footprint};
 use crate::command::TimeNs;
 pub(crate) use file::{BLOCK_BYTES, Rollback, Survivors, UndoLog, ZERO_BLOCK};
 
@@ -275,4 +276,12 @@ impl<C> PowerLoss<C> {
 pub(crate) fn sample_sync_ns(random: &mut Entropy) -> TimeNs {
     let min_ns = [MIN_SYNC_NS, 10 * MIN_SYNC_NS][random.below(2) as usize];
     min_ns + random.below(9 * min_ns)
+}
+
+impl<C> Footprint for Disk<C> {
+    fn footprint_bytes(&self) -> usize {
+        // The undo logs have their own limit.
+        let sync_bytes = |sync: &PendingSync| ENTRY_BYTES + size_of_val(&sync.files[..]);
+        self.pending_syncs.iter().map(sync_bytes).sum()
+    }
 }

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 
 use nix::unistd::{Whence, lseek};
 
@@ -54,4 +54,13 @@ pub(super) fn read_block(file: &File, offset: u64, block: &mut [u8]) -> io::Resu
         }
     }
     Ok(())
+}
+
+/// Returns the size on disk of a file that has no name left, or 0 for any other file. The tracer's
+/// descriptor keeps that space in use, where the disk limit of a node does not see it.
+pub(super) fn deleted_bytes(file: &File) -> usize {
+    match file.metadata() {
+        Ok(metadata) if metadata.nlink() == 0 => metadata.blocks() as usize * 512,
+        _ => 0,
+    }
 }

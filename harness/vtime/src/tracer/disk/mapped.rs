@@ -9,9 +9,10 @@ use std::convert::Infallible;
 use std::fs::File;
 use std::ops::Range;
 
-use super::blocks::for_each_block;
+use super::blocks::{deleted_bytes, for_each_block};
 use super::entries::EntryChange;
 use crate::model::disk::{BLOCK_BYTES, Disk, FileId, ZERO_BLOCK};
+use crate::model::footprint::Footprint;
 
 /// A mapped file, with the contents that its undo log accounts for.
 pub(super) struct MappedFile {
@@ -69,5 +70,11 @@ impl MappedFile {
         for (at, zeroed) in before {
             save(at, &zeroed);
         }
+    }
+}
+
+impl Footprint for MappedFile {
+    fn footprint_bytes(&self) -> usize {
+        self.copy.len() * BLOCK_BYTES as usize + deleted_bytes(&self.file)
     }
 }

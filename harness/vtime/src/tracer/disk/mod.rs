@@ -23,11 +23,12 @@ use crate::command::{LostChange, TimeNs};
 use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use crate::model::entropy::Entropy;
 use crate::model::files::NODE_SHM_DIR;
+use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
 use entries::EntryChange;
 
 pub(crate) use blind_spot::BlindSpot;
 use blind_spot::MAX_MAPPED_FILES;
-use blocks::read_block;
+use blocks::{deleted_bytes, read_block};
 use mapped::MappedFile;
 
 /// The range of bytes that covers any file.
@@ -119,6 +120,11 @@ impl World {
         disk.mapped.retain(|_, it| is_running(it.node));
         let loss = disk.model.lose_power(is_running, &mut disk.random);
         let result = rollback::apply(&root, &loss, &mut disk.random, &mut lost);
+        for change in &loss.undone {
+            if let EntryChange::Rename { from, to, .. } = change {
+                disk.rename_written(to, from);
+            }
+        }
         for blind_spot in blind_spots {
             self.diagnostics
                 .record_blind_spot(node, blind_spot.to_string());
@@ -260,19 +266,26 @@ impl TrackedDisk {
             self.forget_file(metadata.ino());
         }
         if let EntryChange::Rename { from, to, .. } = &change {
-            let below = self
-                .written
-                .range((from.clone(), 0)..)
-                .map_while(|(path, node)| {
-                    Some((
-                        to.iter().chain(path.strip_prefix(from).ok()?).collect(),
-                        *node,
-                    ))
-                });
-            self.written.extend(Vec::from_iter(below));
+            self.rename_written(from, to);
         }
         let committed = self.model.push_directory_change(node, change);
         self.forget_deleted_files(committed);
+    }
+
+    /// Moves the written files at or below `from` to `to`. The name `from` itself stays, because a
+    /// power loss can restore a file that it has replaced.
+    fn rename_written(&mut self, from: &Path, to: &Path) {
+        let following = self.written.range((from.to_owned(), 0)..);
+        let moved = following.take_while(|(path, _)| path.starts_with(from));
+        let depth = from.iter().count();
+
+        for (path, node) in Vec::from_iter(moved.cloned()) {
+            let renamed = to.iter().chain(path.iter().skip(depth)).collect();
+            if path != from {
+                self.written.remove(&(path, node));
+            }
+            self.written.insert((renamed, node));
+        }
     }
 
     /// Frees the state of the files whose last name the `committed` changes removed.
@@ -290,5 +303,21 @@ impl TrackedDisk {
         self.model.take_file(file);
         self.write_through.remove(&file);
         self.mapped.remove(&file);
+    }
+}
+
+impl Footprint for TrackedDisk {
+    fn footprint_bytes(&self) -> usize {
+        let removed = self
+            .model
+            .directory_changes()
+            .filter_map(EntryChange::removed_file);
+        let removed_bytes: usize = removed.map(|(_, file)| deleted_bytes(file)).sum();
+
+        self.model.footprint_bytes()
+            + removed_bytes
+            + total_bytes(self.mapped.values())
+            + total_bytes(self.written.iter().map(|(path, _)| path))
+            + ENTRY_BYTES * (self.write_through.len() + self.blind_spots.len())
     }
 }

@@ -13,6 +13,7 @@ use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::Protocol;
+use crate::model::footprint::Footprint;
 use crate::model::{addresses, interfaces};
 use crate::socket::{Datagram, SocketEvent};
 use crate::sys::fd::{poll, poll_all, send_nonblocking};
@@ -189,5 +190,11 @@ impl World {
         }
         self.nodes[mailbox.node].may_wake = true;
         self.network.has_pending_work = true;
+    }
+}
+
+impl Footprint for Mailbox {
+    fn footprint_bytes(&self) -> usize {
+        self.queued_bytes
     }
 }

@@ -36,6 +36,7 @@ use super::World;
 use super::state::ThreadId;
 use crate::command::{Event, EventKind};
 use crate::model::addresses::{Binding, loopback_like, unspecified};
+use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
 use crate::socket::{ConnectionId, End, Host, Side, SocketEvent, Timeouts};
 pub(crate) use datagrams::Mailbox;
 pub(crate) use socket::{Protocol, Socket, SocketState};
@@ -365,5 +366,26 @@ impl World {
             kind: EventKind::Socket(event),
         };
         self.network.events.push(event);
+    }
+}
+
+impl Footprint for Network {
+    fn footprint_bytes(&self) -> usize {
+        let payload_bytes = |event: &Event| match &event.kind {
+            EventKind::Socket(SocketEvent::Datagram(datagram)) => datagram.bytes.len(),
+            _ => 0,
+        };
+        let sent_bytes: usize = self.events.iter().map(payload_bytes).sum();
+        let outbox_bytes: usize = self.ends.values().map(|end| end.outbox.len()).sum();
+        let entries = self.ends.len()
+            + self.events.len()
+            + self.unix_names.len()
+            + self.blocked_writers.len();
+
+        total_bytes(self.sockets.values())
+            + total_bytes(&self.mailboxes)
+            + sent_bytes
+            + outbox_bytes
+            + ENTRY_BYTES * entries
     }
 }

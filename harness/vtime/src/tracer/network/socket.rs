@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
 use crate::model::addresses::Binding;
+use crate::model::footprint::{ENTRY_BYTES, Footprint};
 use crate::socket::{End, Timeouts};
 
 /// The protocol of a simulated socket.
@@ -119,5 +120,12 @@ impl Socket {
             probe_count: option(libc::TCP_KEEPCNT),
             user_timeout_ns,
         }
+    }
+}
+
+impl Footprint for Socket {
+    fn footprint_bytes(&self) -> usize {
+        const OPTION_BYTES: usize = 32;
+        ENTRY_BYTES + OPTION_BYTES * self.options.len()
     }
 }

@@ -74,10 +74,12 @@ fn find_stub(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> 
         .into(),
     };
     // A program that could write to a shared file would reach the other nodes through it.
-    match world.nodes[world.node_index(call.thread)].is_confined {
-        true => world.stubs.shared_file(&content),
-        false => world.stubs.create_file(&content),
-    }
+    let stub = if world.nodes[world.node_index(call.thread)].is_confined {
+        world.stubs.shared_file(&content)
+    } else {
+        world.stubs.create_file(&content)
+    };
+    world.check_resources(stub)
 }
 
 /// Returns the virtualized target of a symlink that contains a process or thread ID.

@@ -12,6 +12,7 @@ use crate::model::paths::contents::{self, USER_ID};
 use crate::model::paths::{ProcessView, split};
 use crate::model::signals::{SignalAction, signal_bit};
 use crate::model::{addresses, interfaces};
+use crate::sys::procfs;
 use crate::sys::trace::Tid;
 use crate::tracer::World;
 use crate::tracer::network::Protocol;
@@ -89,11 +90,8 @@ pub(super) fn read(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec
     };
     let (process, tid) = find_task(world, call, task)?;
     let read = |name| {
-        Some(
-            world
-                .aliases
-                .visible_text(&fs::read(format!("/proc/{tid}/{name}")).ok()?),
-        )
+        let bytes = world.check_resources(procfs::read(tid, name))?;
+        Some(world.aliases.visible_text(&bytes))
     };
     let text = match name {
         // The ID of a process that has exited may already belong to one of the host.
