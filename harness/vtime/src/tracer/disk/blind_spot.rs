@@ -17,6 +17,7 @@ pub(crate) enum BlindSpot {
     MixedWrites(PathBuf),
     AsyncIo,
     UndoLogFull,
+    Unreadable,
 }
 
 impl fmt::Display for BlindSpot {
@@ -25,6 +26,7 @@ impl fmt::Display for BlindSpot {
             Self::TooManyMappings => format!("stores to more than {MAX_MAPPED_FILES} mapped files"),
 
             Self::MixedWrites(path) => format!("writes to {path:?}, because others used O_SYNC"),
+            Self::Unreadable => "changes to files without read permission".to_owned(),
             Self::AsyncIo => "writes through Linux AIO (io_submit)".to_owned(),
             Self::UndoLogFull => format!("more than {} MiB of overwrites", MAX_UNDO_BYTES >> 20),
         };

@@ -1,14 +1,22 @@
 //! Changes to directory entries, and their reversal.
 //!
-//! All paths are relative to the disk's root, and have no symlink before their last component.
+//! All paths are relative to the disk's root, and are opened beneath a handle for it. The tracer has
+//! more rights than a node, so a symlink must never lead it out of the disk.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{File, Permissions};
 use std::io;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, symlink};
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use cap_std::fs::{Dir, OpenOptions, OpenOptionsExt};
+
+use super::WHOLE_FILE;
+use super::blocks::for_each_block;
 use crate::command::LostChange;
 use crate::model::disk::FileId;
+
+/// Limit on the depth of a tree that is removed. Each level takes stack space and descriptors.
+const MAX_DEPTH: usize = 128;
 
 /// A change to the entries of a directory.
 #[derive(Debug)]
@@ -27,35 +35,39 @@ pub(crate) enum EntryChange {
 pub(crate) enum RemovedEntry {
     /// The descriptor keeps the data alive, and prevents the reuse of the inode number.
     File(FileId, File),
-    Directory(Permissions),
+    Directory(cap_std::fs::Permissions),
     Symlink(PathBuf),
 }
 
 impl RemovedEntry {
     /// Captures the entry at `path`. Returns `None` if there is none, or if it is a socket or FIFO.
-    pub(crate) fn capture(path: &Path) -> io::Result<Option<Self>> {
-        Ok(match fs::symlink_metadata(path) {
-            Ok(it) if it.is_file() => Some(Self::File(it.ino(), open_file(path, false)?)),
-            Ok(it) if it.is_dir() => Some(Self::Directory(it.permissions())),
-            Ok(it) if it.is_symlink() => Some(Self::Symlink(fs::read_link(path)?)),
+    pub(crate) fn capture(root: &Dir, path: &Path) -> io::Result<Option<Self>> {
+        Ok(match root.symlink_metadata(path) {
+            Ok(entry) if entry.is_file() => {
+                let file = open_file(root, path, false)?;
+                Some(Self::File(file.metadata()?.ino(), file))
+            }
+            Ok(entry) if entry.is_dir() => Some(Self::Directory(entry.permissions())),
+            Ok(entry) if entry.is_symlink() => Some(Self::Symlink(root.read_link_contents(path)?)),
             _ => None,
         })
     }
 
     /// Recreates the entry. For a file, returns the identities of the copy and of the original.
-    fn restore(&self, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
+    fn restore(&self, root: &Dir, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
         match self {
             Self::File(id, original) => {
-                let mut copy = File::create_new(path)?;
-                io::copy(&mut &*original, &mut copy)?;
+                let copy = root.open_with(path, OpenOptions::new().write(true).create_new(true))?;
+                let copy = copy.into_std();
+                copy_sparse(original, &copy)?;
                 copy.set_permissions(original.metadata()?.permissions())?;
                 return Ok(Some((copy.metadata()?.ino(), *id)));
             }
             Self::Directory(permissions) => {
-                fs::create_dir(path)?;
-                fs::set_permissions(path, permissions.clone())?;
+                root.create_dir(path)?;
+                root.set_permissions(path, permissions.clone())?;
             }
-            Self::Symlink(target) => symlink(target, path)?,
+            Self::Symlink(target) => root.symlink_contents(target, path)?,
         }
         Ok(None)
     }
@@ -63,10 +75,10 @@ impl RemovedEntry {
 
 impl EntryChange {
     /// Returns whether the system call that requested this change has succeeded.
-    pub(super) fn has_happened(&self, root: &Path) -> bool {
+    pub(super) fn has_happened(&self, root: &Dir) -> bool {
         match self {
-            Self::Create(path) => exists(&root.join(path)),
-            Self::Remove(path, _) | Self::Rename { from: path, .. } => !exists(&root.join(path)),
+            Self::Create(path) => exists(root, path),
+            Self::Remove(path, _) | Self::Rename { from: path, .. } => !exists(root, path),
         }
     }
 
@@ -84,14 +96,15 @@ impl EntryChange {
 
     /// Reverses the change, which must be the newest one. If that restores a file, returns the
     /// identities of the copy and of the original.
-    pub(super) fn undo(&self, root: &Path) -> io::Result<Option<(FileId, FileId)>> {
+    pub(super) fn undo(&self, root: &Dir) -> io::Result<Option<(FileId, FileId)>> {
         match self {
-            Self::Create(path) => remove(&confine(root, path)?).map(|()| None),
-            Self::Remove(path, entry) => entry.restore(&confine(root, path)?),
+            Self::Create(path) => remove(root, path).map(|()| None),
+            Self::Remove(path, entry) => entry.restore(root, path),
             Self::Rename { from, to, replaced } => {
-                let to = confine(root, to)?;
-                fs::rename(&to, confine(root, from)?)?;
-                replaced.as_ref().map_or(Ok(None), |it| it.restore(&to))
+                root.rename(to, root, from)?;
+                replaced
+                    .as_ref()
+                    .map_or(Ok(None), |entry| entry.restore(root, to))
             }
         }
     }
@@ -105,50 +118,78 @@ impl EntryChange {
     }
 }
 
-/// Returns whether there is an entry at `path`, which may be a dangling symlink.
-pub(crate) fn exists(path: &Path) -> bool {
-    fs::symlink_metadata(path).is_ok()
+/// Opens the root of a disk. A sandboxed node cannot replace it or its ancestors.
+pub(crate) fn open_root(path: &Path) -> io::Result<Dir> {
+    Dir::open_ambient_dir(path, cap_std::ambient_authority())
 }
 
-/// Opens a file, but neither follows a symlink at `path` nor waits for a FIFO.
-pub(crate) fn open_file(path: &Path, is_writable: bool) -> io::Result<File> {
-    let mut options = File::options();
+/// Returns whether there is an entry at `path`, which may be a dangling symlink.
+pub(crate) fn exists(root: &Dir, path: &Path) -> bool {
+    root.symlink_metadata(path).is_ok()
+}
+
+/// Opens a regular file. Neither follows a symlink at `path` nor waits for a FIFO.
+pub(crate) fn open_file(root: &Dir, path: &Path, is_writable: bool) -> io::Result<File> {
+    if !root.symlink_metadata(path)?.is_file() {
+        return Err(io::Error::other("not a regular file"));
+    }
+
+    let mut options = OpenOptions::new();
     options.custom_flags(libc::O_NOFOLLOW | libc::O_NONBLOCK);
-    options.read(true).write(is_writable).open(path)
+    options.read(true).write(is_writable);
+    Ok(root.open_with(path, &options)?.into_std())
 }
 
 /// Opens a file for writing even if it is read-only. A program can write to such a file through the
 /// descriptor that created it.
-pub(super) fn open_for_edit(path: &Path) -> io::Result<File> {
-    open_file(path, true).or_else(|_| {
-        let read_only = open_file(path, false)?;
+pub(super) fn open_for_edit(root: &Dir, path: &Path) -> io::Result<File> {
+    open_file(root, path, true).or_else(|_| {
+        let read_only = open_file(root, path, false)?;
         let permissions = read_only.metadata()?.permissions();
         read_only.set_permissions(Permissions::from_mode(0o600))?;
-        let file = open_file(path, true);
+        let file = open_file(root, path, true);
         read_only.set_permissions(permissions)?;
         file
     })
 }
 
 /// Removes an entry and everything below it, without following symlinks.
-pub(super) fn remove(path: &Path) -> io::Result<()> {
-    match fs::symlink_metadata(path)?.is_dir() {
-        true => fs::remove_dir_all(path),
-        false => fs::remove_file(path),
-    }
+pub(super) fn remove(root: &Dir, path: &Path) -> io::Result<()> {
+    remove_tree(root, path, 0)
 }
 
-/// Joins `path` to the canonical path `root`. Fails if a symlink leads to its directory.
-pub(super) fn confine(root: &Path, path: &Path) -> io::Result<PathBuf> {
-    let joined = root.join(path);
-    match joined.parent() {
-        Some(parent) if parent.canonicalize()? == parent => Ok(joined),
-        _ => Err(io::Error::other("a symlink has replaced a directory")),
+fn remove_tree(parent: &Dir, path: &Path, depth: usize) -> io::Result<()> {
+    if !parent.symlink_metadata(path)?.is_dir() {
+        return parent.remove_file(path);
     }
+    if depth == MAX_DEPTH {
+        return Err(io::Error::other("directories are nested too deeply"));
+    }
+
+    let dir = parent.open_dir(path)?;
+    for entry in dir.entries()? {
+        remove_tree(&dir, entry?.file_name().as_ref(), depth + 1)?;
+    }
+    parent.remove_dir(path)
+}
+
+/// Copies the contents of a file without filling its holes.
+fn copy_sparse(from: &File, to: &File) -> io::Result<()> {
+    let mut result = Ok(());
+    for_each_block(from, WHOLE_FILE, |offset, block| {
+        if result.is_ok() {
+            result = to.write_all_at(block, offset);
+        }
+    });
+    result?;
+    to.set_len(from.metadata()?.len())
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
     use super::*;
 
     #[test]
@@ -161,7 +202,12 @@ mod tests {
         fs::write(outside.join("file"), "text").unwrap();
         symlink(&outside, root.join("dir")).unwrap();
         symlink(outside.join("new"), root.join("dangling")).unwrap();
-        let removed = RemovedEntry::capture(&outside.join("file")).unwrap();
+        let root = open_root(&root).unwrap();
+        let through_link = RemovedEntry::capture(&root, "dir/file".as_ref());
+        assert!(through_link.unwrap().is_none());
+
+        let removed =
+            RemovedEntry::capture(&open_root(&outside).unwrap(), "file".as_ref()).unwrap();
         let removal = EntryChange::Remove("dangling".into(), removed.unwrap());
         assert!(removal.undo(&root).is_err());
         assert!(EntryChange::Create("dir/file".into()).undo(&root).is_err());

@@ -6,7 +6,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use super::blocks::for_each_block;
-use super::entries::{confine, open_for_edit};
+use super::entries::{open_for_edit, open_root};
 use super::{TrackedDisk, WHOLE_FILE};
 use crate::command::{DiskFault, DiskHit, DiskMode};
 use crate::model::entropy::Entropy;
@@ -76,10 +76,10 @@ impl TrackedDisk {
     /// with `NotFound` if no such file has data.
     fn corrupt(&mut self, node: usize, fault: &DiskFault) -> io::Result<(PathBuf, u64)> {
         let random = &mut Entropy::new(fault.seed, node, 0, 0);
+        let root = open_root(&self.root)?;
         let is_file = |path| {
-            confine(&self.root, path)
-                .and_then(|it| it.symlink_metadata())
-                .is_ok_and(|it| it.is_file())
+            root.symlink_metadata(path)
+                .is_ok_and(|entry| entry.is_file())
         };
         let own = self
             .written
@@ -88,7 +88,7 @@ impl TrackedDisk {
         let mut paths = Vec::from_iter(own.map(|it| it.0.clone()));
         while !paths.is_empty() {
             let path = paths.swap_remove(random.below(paths.len() as u64) as usize);
-            let file = open_for_edit(&confine(&self.root, &path)?)?;
+            let file = open_for_edit(&root, &path)?;
             if let Some((offset, byte)) = choose_byte(&file, random) {
                 // A power loss must not repair the damage.
                 self.forget_file(file.metadata()?.ino());

@@ -12,11 +12,13 @@ mod mapped;
 mod rollback;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, Metadata};
+use std::fs::{File, Metadata};
 
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+
+use cap_std::fs::MetadataExt as _;
 
 use super::World;
 use crate::command::{LostChange, TimeNs};
@@ -131,8 +133,8 @@ impl World {
         }
         if running.is_empty() {
             // `/dev/shm` is in memory. The directory is missing unless the node has used it.
-            let shm = entries::confine(&root, Path::new(NODE_SHM_DIR));
-            let _missing = shm.and_then(|path| entries::remove(&path));
+            let _missing = entries::open_root(&root)
+                .and_then(|root| entries::remove(&root, NODE_SHM_DIR.as_ref()));
         } else {
             let note = "lost power, but kept the changes of other processes in its directory";
             self.diagnostics.record_note(Some(node), note);
@@ -155,7 +157,8 @@ impl TrackedDisk {
         self.forget_deleted_files(committed);
     }
 
-    /// Records that `node` is about to change `range` of the regular file that `path` leads to.
+    /// Records that `node` is about to change `range` of a regular file. `path` is the link in
+    /// `/proc` to a descriptor of that file.
     pub(crate) fn before_write(
         &mut self,
         node: usize,
@@ -180,7 +183,9 @@ impl TrackedDisk {
         let read = |offset, block: &mut [u8]| {
             let file = match &opened {
                 Some(file) => file,
-                None => opened.insert(File::open(path)?),
+                None => opened.insert(File::open(path).inspect_err(|_| {
+                    self.blind_spots.insert(BlindSpot::Unreadable);
+                })?),
             };
             read_block(file, offset, block)
         };
@@ -254,13 +259,20 @@ impl TrackedDisk {
     }
 
     fn confirm_entry_change(&mut self) {
-        let has_happened = |(_, change): &(usize, EntryChange)| change.has_happened(&self.root);
-        let Some((node, change)) = self.unconfirmed.take().filter(has_happened) else {
+        let Some((node, change)) = self.unconfirmed.take() else {
             return;
         };
+        let Ok(root) = entries::open_root(&self.root) else {
+            self.blind_spots.insert(BlindSpot::Unreadable);
+            return;
+        };
+        if !change.has_happened(&root) {
+            return;
+        }
+
         // A new file may reuse the inode number of one that left the disk unnoticed.
         if let EntryChange::Create(path) = &change
-            && let Ok(metadata) = fs::symlink_metadata(self.root.join(path))
+            && let Ok(metadata) = root.symlink_metadata(path)
             && metadata.nlink() == 1
         {
             self.forget_file(metadata.ino());

@@ -1,14 +1,14 @@
 //! Applies a sampled power loss to the files of a disk.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::Metadata;
+use std::fs::{File, Metadata};
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use walkdir::WalkDir;
 
-use super::entries::{EntryChange, confine, open_for_edit};
+use super::entries::{EntryChange, open_for_edit, open_root};
 use crate::command::LostChange;
 use crate::model::disk::{PowerLoss, Rollback};
 use crate::model::entropy::Entropy;
@@ -23,10 +23,12 @@ pub(super) fn apply(
     random: &mut Entropy,
     lost: &mut Vec<LostChange>,
 ) -> io::Result<()> {
+    let handle = open_root(root)?;
+
     // Maps the copy of a restored file to the original, whose undo log applies to it.
     let mut originals = BTreeMap::new();
     for change in &loss.undone {
-        originals.extend(change.undo(root)?);
+        originals.extend(change.undo(&handle)?);
         lost.insert(0, change.to_lost_change());
     }
     if loss.files.is_empty() {
@@ -40,7 +42,7 @@ pub(super) fn apply(
             && let Some(rollback) =
                 loss.roll_back(id.unwrap_or(metadata.ino()), metadata.len(), random)
         {
-            match rewrite(&confine(root, &path)?, &metadata, &rollback)? {
+            match rewrite(&open_for_edit(&handle, &path)?, &metadata, &rollback)? {
                 _ if rollback.undoes_truncation => lost.push(LostChange::Truncation(path)),
                 0 => {}
                 count => lost.push(LostChange::Bytes(path, count)),
@@ -62,8 +64,7 @@ fn list_files(root: &Path) -> BTreeMap<PathBuf, Metadata> {
 }
 
 /// Edits a file, and returns the number of bytes that were changed or cut off.
-fn rewrite(path: &Path, metadata: &Metadata, rollback: &Rollback<'_>) -> io::Result<u64> {
-    let file = open_for_edit(path)?;
+fn rewrite(file: &File, metadata: &Metadata, rollback: &Rollback<'_>) -> io::Result<u64> {
     if rollback.len != metadata.len() {
         file.set_len(rollback.len)?;
     }

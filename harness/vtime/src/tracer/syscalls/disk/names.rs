@@ -6,11 +6,13 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use cap_std::fs::Dir;
+
 use super::path_on_disk;
 use crate::arch::legacy;
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
-use crate::tracer::disk::entries::{EntryChange, RemovedEntry, exists};
+use crate::tracer::disk::entries::{EntryChange, RemovedEntry, exists, open_file, open_root};
 use crate::tracer::syscalls::{PathArg, Syscall};
 
 /// Records the change that the call requests, if it affects the node's disk.
@@ -55,31 +57,39 @@ impl Request<'_> {
 
     fn truncate(&mut self, path: PathArg, len: u64) -> Option<()> {
         let path = self.canonicalize(&self.read_path(path)?)?;
-        let path = self.host_path(&path_on_disk(self.world, self.call, &path)?);
-        let metadata = fs::symlink_metadata(&path).ok().filter(|it| it.is_file())?;
+        let path = path_on_disk(self.world, self.call, &path)?;
+        let file = self
+            .world
+            .check_resources(open_file(&self.root()?, &path, false))?;
+        let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
+        let metadata = file.metadata().ok()?;
+
         let node = self.node();
         let disk = self.world.disk(node);
-        disk.before_write(node, (&path, &metadata), len..u64::MAX);
+        disk.before_write(node, (&link, &metadata), len..u64::MAX);
         Some(())
     }
 
     fn create(&mut self, path: PathArg) -> Option<()> {
-        let path = self.entry(path).filter(|it| !exists(&self.host_path(it)))?;
+        let path = self.entry(path)?;
+        if exists(&self.root()?, &path) {
+            return None;
+        }
         self.record(Ok(EntryChange::Create(path)))
     }
 
     fn remove(&mut self, path: PathArg) -> Option<()> {
         let path = self.entry(path)?;
-        let removed = RemovedEntry::capture(&self.host_path(&path)).transpose()?;
+        let removed = RemovedEntry::capture(&self.root()?, &path).transpose()?;
         self.record(removed.map(|entry| EntryChange::Remove(path, entry)))
     }
 
     fn rename(&mut self, from: PathArg, to: PathArg, flags: u32) -> Option<()> {
         let change = match (self.entry(from), self.entry(to)) {
             (None, None) => return None,
-            (Some(from), _) if !exists(&self.host_path(&from)) => return None,
+            (Some(from), _) if !exists(&self.root()?, &from) => return None,
             (Some(from), Some(to)) if flags & !libc::RENAME_NOREPLACE == 0 => {
-                let replaced = RemovedEntry::capture(&self.host_path(&to));
+                let replaced = RemovedEntry::capture(&self.root()?, &to);
                 replaced.map(|replaced| EntryChange::Rename { from, to, replaced })
             }
             // An exchange, or a rename into or out of the disk.
@@ -102,8 +112,9 @@ impl Request<'_> {
         self.world.node_index(self.call.thread)
     }
 
-    fn host_path(&self, path: &Path) -> PathBuf {
-        self.world.nodes[self.node()].directory.join(path)
+    fn root(&self) -> Option<Dir> {
+        let root = open_root(&self.world.nodes[self.node()].directory);
+        self.world.check_resources(root)
     }
 
     /// Returns the directory entry that an argument names, relative to the disk.
