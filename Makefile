@@ -148,13 +148,14 @@ exact: setup ## Check determinism in seven languages (1,000 runs) and update the
 
 # No parser has unsafe code, so sanitizers are off and stable Rust is enough. Parsed workloads are
 # never freed, hence -fork.
-fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute each
+fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute each, then the tracer
 	@.ci/setup fuzz
 	@cd checker && for target in json_lines edn diagram check; do \
 		../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
 	@harness/fuzz/seed $(SPLITBRAIN)
 	@cd harness && ../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none readers -- -max_total_time=$(FUZZ_SECONDS) \
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
+	@SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --workspace --test slow hostile::fuzz -- --nocapture
 
 # The matrix in .github/workflows/nightly.yml lists the same targets.
 nightly: help rustdoc deny dist slurm docs pictures zoo matrix servers shop linux restricted exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)

@@ -2,6 +2,8 @@
 //! mistakes, signals and fault injection.
 
 mod faults;
+#[cfg(target_os = "linux")]
+mod hostile;
 mod json_schema;
 mod limits;
 mod logging;

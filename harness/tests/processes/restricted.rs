@@ -9,7 +9,7 @@ use super::run::{RunBuilder, RunOutput};
 use crate::support::{BINARY, CommandExt, host, skip, splitbrain_via};
 
 /// A command prefix that runs a program as the user `nobody`, without capabilities.
-const AS_NOBODY: &[&str] = &[
+pub(super) const AS_NOBODY: &[&str] = &[
     "setpriv",
     "--reuid=65534",
     "--regid=65534",
@@ -51,7 +51,7 @@ fn journal_hash(outcome: &RunOutput) -> &str {
         .expect("the verdict has a journal hash")
 }
 
-fn is_root() -> bool {
+pub(super) fn is_root() -> bool {
     nix::unistd::geteuid().is_root()
 }
 
