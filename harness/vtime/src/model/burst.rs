@@ -31,6 +31,8 @@ pub(crate) struct Burst {
     pub(crate) compute_ticks: u64,
     /// The time for which the thread was suspended in spin loops.
     pub(crate) suspended_ns: TimeNs,
+    /// The number of times that the current call was woken and blocked again.
+    pub(crate) futile_retries: u32,
     charged_calls: u64,
     paths: BTreeSet<Vec<u8>>,
     repeats: u32,

@@ -5,13 +5,19 @@ use super::state::{Fixups, MAX_WAKE_YIELDS, ResumeAction, ThreadId, ThreadState,
 use super::syscalls::SyscallAction;
 use super::{World, syscalls};
 use crate::arch::{self, tracer_traps};
-use crate::command::SchedulingPolicy;
+use crate::command::{SchedulingPolicy, TimeNs};
 use crate::memory::TraceeMemory;
 use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
 use crate::sys::watchdog::current_tick;
+
+/// The number of futile retries of a call at one instant after which its thread is suspended.
+const MAX_FUTILE_RETRIES: u32 = 1000;
+
+/// The duration of that suspension.
+const RETRY_PAUSE_NS: TimeNs = 10_000_000;
 
 impl World {
     /// Runs a thread until it blocks, yields or exits.
@@ -94,6 +100,7 @@ impl World {
         thread.registers = registers;
         thread.at_syscall_entry = true;
         thread.bytes_written = 0;
+        thread.burst.futile_retries = 0;
         if std::mem::take(&mut thread.pass_next_syscall) {
             self.pass_to_kernel(id);
         } else {
@@ -137,7 +144,14 @@ impl World {
                 self.thread_mut(id).fixups = fixups;
                 self.pass_to_kernel(id);
             }
+            SyscallAction::Block(..)
+                if self.thread(id).burst.futile_retries >= MAX_FUTILE_RETRIES
+                    && self.thread(id).bytes_written == 0 =>
+            {
+                self.postpone_syscall(id)
+            }
             SyscallAction::Block(wait, deadline_ns) => {
+                self.thread_mut(id).burst.futile_retries += u32::from(is_retry);
                 if wait != WaitReason::Futex {
                     self.thread_mut(id).wake_yields = 0;
                 }
@@ -163,6 +177,14 @@ impl World {
             SyscallAction::ExitThread => self.exit_thread(id),
             SyscallAction::ExitProcess => self.exit_process(id, 0),
         }
+    }
+
+    /// Makes the thread repeat its call later. A call that always looks ready but never completes,
+    /// such as `connect` after `shutdown`, would otherwise keep virtual time from advancing.
+    fn postpone_syscall(&mut self, id: ThreadId) {
+        self.rewind(id);
+        let deadline_ns = self.thread_process(id).local_ns + RETRY_PAUSE_NS;
+        self.park(id, WaitReason::GlobalClock, Some(deadline_ns));
     }
 
     /// Returns whether the current call is a futex call by a busy thread (see

@@ -80,8 +80,13 @@ impl World {
     }
 
     /// Kills a process that the tracer can no longer control, and ends the run.
-    pub(super) fn abandon(&mut self, id: ProcessId) {
+    pub(super) fn abandon(&mut self, id: ProcessId, reason: &str) {
         if !self.is_dying(id) {
+            tracing::debug!(
+                pid = self.processes[&id].tid,
+                reason,
+                "abandoning a process"
+            );
             self.record_failure(ProgramFault::Uncontrollable);
         }
         self.send_sigkill(id);

@@ -55,7 +55,7 @@ impl World {
         let thread = self.thread(id);
         let address = thread.registers.instruction_pointer() - SYSCALL_INSTRUCTION.len() as u64;
         if TraceeMemory(thread.tid).read_array(address) != Some(SYSCALL_INSTRUCTION) {
-            self.abandon(thread.process);
+            self.abandon(thread.process, "its call site has changed");
         }
     }
 
@@ -65,10 +65,8 @@ impl World {
         let thread = self.thread_mut(id);
         if thread.pass_next_syscall && trace::caught_signals(thread.tid) & signal_bit(signal) != 0 {
             thread.pass_next_syscall = false;
-            let mut registers = thread.registers;
-            registers.restart_syscall(registers.syscall_number());
-            arch::set_registers(thread.tid, &registers);
             thread.fixups = Fixups::default();
+            self.rewind(id);
         }
     }
 
@@ -101,7 +99,7 @@ impl World {
                 _ => break,
             }
         }
-        self.abandon(process);
+        self.abandon(process, "an injected call did not run");
         None
     }
 }

@@ -397,7 +397,8 @@ impl World {
             libc::SYS_rt_sigsuspend => registers.arg(0),
             _ => 0,
         };
-        (at != 0).then(|| memory.read_u64(at)).flatten()
+        let mask = (at != 0).then(|| memory.read_u64(at)).flatten()?;
+        Some(mask & !signal_bit(libc::SIGKILL) & !signal_bit(libc::SIGSTOP))
     }
 
     /// Returns the signals that end the thread's wait without running a handler, or `None` if its

@@ -251,7 +251,7 @@ impl World {
         let bytes = memory.read_to_unmapped(at);
         if bytes.is_empty() && arch::get_registers(tid).is_some() {
             // The executable is not readable, so the kernel hides the process from the tracer.
-            return self.abandon(self.thread(id).process);
+            return self.abandon(self.thread(id).process, "its memory is unreadable");
         }
         let Some(mut stack) = InitialStack::parse(at, &bytes) else {
             self.diagnostics.record_nondeterminism(

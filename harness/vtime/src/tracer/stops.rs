@@ -5,6 +5,7 @@
 
 use super::World;
 use super::state::ProcessId;
+use crate::sys::procfs;
 use crate::sys::trace::{self, Stop, Tid, WaitResult};
 use crate::sys::watchdog::{TICK_MS, thread_stat};
 
@@ -48,7 +49,8 @@ impl World {
                 _ => idle_ticks += 1,
             }
             if idle_ticks + cpu_ticks > MAX_TICKS {
-                self.abandon(process);
+                let call = procfs::read_text(tid, "syscall").unwrap_or_default();
+                self.abandon(process, &format!("thread {tid} did not stop: {call}"));
             }
         }
     }

@@ -78,12 +78,17 @@ impl World {
 
     /// Rewinds a parked thread so that it restarts its system call, and makes it runnable.
     pub(super) fn restart_syscall(&mut self, id: ThreadId) {
-        let thread = self.thread_mut(id);
+        self.rewind(id);
+        self.make_ready(id, ResumeAction::Continue);
+    }
+
+    /// Restores the registers that a thread had just before its latest system call.
+    pub(super) fn rewind(&self, id: ThreadId) {
+        let thread = self.thread(id);
         let call = thread.registers.syscall_number();
         let mut registers = thread.registers;
         registers.restart_syscall(call);
         arch::set_registers(thread.tid, &registers);
-        self.make_ready(id, ResumeAction::Continue);
     }
 
     /// Returns the reason that a thread is parked, or `None` if it is not parked.

@@ -10,7 +10,7 @@ use std::path::Path;
 use libc::{O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, POLLHUP, POLLIN};
 
 use super::multiplex::WaitProgress;
-use super::{Syscall, SyscallAction, injected_io};
+use super::{Syscall, SyscallAction, fd_probe, injected_io};
 use crate::image::page;
 use crate::tracer::World;
 use crate::tracer::state::{ThreadId, WaitReason};
@@ -53,7 +53,11 @@ pub(super) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
 
 /// Tries to open the FIFO. Returns the result of the call, or `None` until the other end is open.
 fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
-    let fd = match world.thread_mut(call.thread).pending_fifo_fd.take() {
+    // The program may have replaced the descriptor with one whose `read` blocks.
+    let pending = world.thread_mut(call.thread).pending_fifo_fd.take();
+    let is_intact =
+        |fd: &i32| fd_probe::is_fifo(call, *fd) && injected_io::is_nonblocking(world, call, *fd);
+    let fd = match pending.filter(is_intact) {
         Some(fd) => fd,
         None => {
             let index = flags_index(call);
