@@ -9,6 +9,7 @@ use super::World;
 use super::state::{Fixups, ThreadId};
 use super::syscalls::filter;
 use crate::arch::{self, SYSCALL_INSTRUCTION};
+use crate::image::page::UNTRAPPED_SYSCALL_IP;
 use crate::memory::TraceeMemory;
 use crate::model::signals::signal_bit;
 use crate::sys::trace;
@@ -74,8 +75,9 @@ impl World {
     fn run_to_syscall_entry(&mut self, id: ThreadId, number: i64) -> Option<()> {
         let tid = self.thread(id).tid;
         let features = self.filter_features();
-        // Exploration traps any `write` that is not to a log, which includes the injected ones.
-        if filter::is_trapped(number, features) || features.explores && number == libc::SYS_write {
+        // Without a seccomp stop, the thread would run on, and its next call would go unchecked.
+        let is_exempt = self.thread(id).registers.instruction_pointer() == UNTRAPPED_SYSCALL_IP;
+        if filter::is_trapped(number, features) && !is_exempt {
             trace::cont(tid, 0);
             self.wait_for_stop(id, Stop::Seccomp, trace::cont)
         } else {
@@ -95,6 +97,8 @@ impl World {
                     self.thread_mut(id).pending_signal = signal;
                     resume(tid, 0);
                 }
+                // The filter has trapped the injected call because of its arguments.
+                Stop::Seccomp => resume(tid, 0),
                 Stop::Exited(_) => return None,
                 _ => break,
             }

@@ -118,14 +118,12 @@ fn matching_children(
 fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
     let real_pid = world.processes[&child].tid;
     let virtual_pid = world.ids.to_virtual(real_pid).unwrap_or(real_pid);
-    let mut registers = world.thread(call.thread).registers;
+    let mut args = call.args;
     let mut fixups = Fixups::default();
     let pid_index = usize::from(call.number == libc::SYS_waitid);
-    fixups.args[pid_index] = Some(call.args[pid_index]);
-    registers.set_arg(pid_index, world.ids.to_namespace_id(real_pid) as u64);
+    args[pid_index] = world.ids.to_namespace_id(real_pid) as u64;
     if call.number == libc::SYS_waitid {
-        fixups.args[0] = Some(call.args[0]);
-        registers.set_arg(0, u64::from(libc::P_PID));
+        args[0] = u64::from(libc::P_PID);
         let info = call.args[2];
         fixups.memory = (info != 0).then_some((info.wrapping_add(SI_PID_OFFSET), virtual_pid));
     } else {
@@ -133,16 +131,15 @@ fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
     }
     // Real resource usage is nondeterministic, so report virtual CPU time instead.
     let rusage_index = if pid_index == 0 { 3 } else { 4 };
-    fixups.args[rusage_index] = Some(call.args[rusage_index]);
-    registers.set_arg(rusage_index, 0);
+    args[rusage_index] = 0;
     let cpu_ns = world.processes[&child].cpu_ns;
     if call.args[rusage_index] != 0 {
         clocks::write_rusage(call, call.args[rusage_index], cpu_ns);
     }
-    crate::arch::set_registers(call.memory.0, &registers);
+
     let is_nowait = call.number == libc::SYS_waitid && call.int_arg(3) & libc::WNOWAIT != 0;
     if !is_nowait {
         world.remove_process(child);
     }
-    SyscallAction::PassWithFixups(fixups)
+    call.pass_with_args(world, args, fixups)
 }

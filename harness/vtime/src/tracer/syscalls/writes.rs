@@ -74,7 +74,7 @@ fn write_in_chunks(
                 if !call.memory.write(IOVEC_ADDRESS, &iovec.concat()) {
                     return SyscallAction::PassThrough;
                 }
-                // The filter traps `write` depending on its size, which injection cannot handle.
+                // The filter traps `write` depending on its size, which would cost another stop.
                 let args = [call.args[0], IOVEC_ADDRESS, 1, 0, 0, 0];
                 match world.inject(call.thread, libc::SYS_writev, args) {
                     Some(result) => result,
