@@ -55,7 +55,10 @@ impl World {
     pub(super) fn verify_call_site(&mut self, id: ThreadId) {
         let thread = self.thread(id);
         let address = thread.registers.instruction_pointer() - SYSCALL_INSTRUCTION.len() as u64;
-        if TraceeMemory(thread.tid).read_array(address) != Some(SYSCALL_INSTRUCTION) {
+        let instruction = TraceeMemory(thread.tid).read_array(address);
+
+        // A thread without registers has been killed, which the next wait reports.
+        if instruction != Some(SYSCALL_INSTRUCTION) && arch::get_registers(thread.tid).is_some() {
             self.abandon(thread.process, "its call site has changed");
         }
     }
