@@ -7,6 +7,8 @@ mod exercises;
 mod matrix;
 mod processes;
 mod replay;
+#[cfg(target_os = "linux")]
+mod security;
 mod students;
 mod support;
 mod verdicts;

@@ -7,7 +7,7 @@ mod hostile;
 mod json_schema;
 mod limits;
 mod logging;
-mod proc;
+pub(crate) mod proc;
 mod program;
 mod replicas;
 mod restricted;

@@ -223,3 +223,29 @@ impl Confinement {
         false
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_of_all_own_directories_add_up() {
+        let results = tempfile::tempdir().unwrap();
+        let access = WorkerAccess {
+            writable: vec![results.path().to_owned()],
+            ..WorkerAccess::default()
+        };
+        let (mut confinement, inheritance) =
+            Confinement::new(&mut Command::new("true"), &access).unwrap();
+        confinement.max_disk_bytes = 150 << 10;
+
+        std::fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();
+        assert!(!confinement.exceeds_disk_limit());
+        std::fs::write(
+            inheritance.settings.scratch_dir.join("data"),
+            [1; 100 << 10],
+        )
+        .unwrap();
+        assert!(confinement.exceeds_disk_limit());
+    }
+}

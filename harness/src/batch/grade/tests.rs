@@ -6,6 +6,7 @@ use checker::report::{CheckCategory, CheckResult, Score};
 use results::VerdictDocument;
 use results::document::{DeterminismLevel, Evidence, Stats, TimeMode};
 use tokio::sync::mpsc;
+use workloads::Event;
 
 use crate::driver::cancellation::RunLimits;
 

@@ -14,6 +14,8 @@ use crate::syntax::toml_file::TomlFile;
 pub const FILES_VARIABLE: &str = "files";
 /// The extensions by which the script of a command is recognized.
 const SCRIPT_EXTENSIONS: [&str; 7] = ["cjs", "js", "mjs", "pl", "py", "rb", "sh"];
+/// The characters around a file name inside a word, such as a shell command or `--file=NAME`.
+const SEPARATORS: [char; 8] = [' ', '=', '<', ':', ';', '\'', '"', '\n'];
 
 /// A `[[process]]` or the `[adapter]`, either of which can have `files`.
 #[derive(Debug, Clone, Copy)]
@@ -46,18 +48,16 @@ impl<'a> FileUser<'a> {
 
     /// Returns the word that names the program's own file, as `check.py` in `python3 check.py a.py`.
     fn script(&self) -> Option<&'a str> {
-        let is_script = |word: &&String| {
+        let is_script = |word: &&str| {
             let extension = word.rsplit_once('.').map(|(_, extension)| extension);
-            !word.contains(' ')
-                && extension.is_some_and(|extension| SCRIPT_EXTENSIONS.contains(&extension))
+            extension.is_some_and(|extension| SCRIPT_EXTENSIONS.contains(&extension))
         };
-        let executable = self
-            .command
-            .first()
-            .filter(|word| word.contains('/') && !word.starts_with('/'));
-        executable
-            .or_else(|| self.command.iter().find(is_script))
-            .map(|word| trim(word))
+        let first = self.command.first()?.as_str();
+        if first.contains('/') && !first.starts_with('/') {
+            return Some(trim(first));
+        }
+        let mut parts = self.command.iter().flat_map(|word| word.split(SEPARATORS));
+        parts.find(is_script).map(trim)
     }
 
     fn table_name(&self) -> String {
@@ -175,8 +175,7 @@ impl Scenario {
                 at.error("files", format!("a build cannot use {word}: build the program yourself, and give its absolute path"));
             }
             let compound = user.command.iter().filter(|word| !user.lists(word));
-            let mut parts =
-                compound.flat_map(|word| word.split([' ', '=', '<', ';', '\'', '"', '\n']));
+            let mut parts = compound.flat_map(|word| word.split(SEPARATORS));
             if let Some(name) = parts.find(|part| user.lists(part)) {
                 at.error(
                     "command",

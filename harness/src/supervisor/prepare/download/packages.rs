@@ -88,6 +88,7 @@ impl PendingBuild<'_> {
         let dir = self.download(download).await?;
         self.set_var("PIP_FIND_LINKS", super::file_url(&dir.join("wheels")));
         self.set_var("PIP_NO_INDEX", "1");
+        self.set_var("PIP_RETRIES", "0");
         self.program.grants.push(Grant::Read(dir));
         Ok(())
     }

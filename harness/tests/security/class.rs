@@ -1,0 +1,151 @@
+//! A class of honest and hostile submissions. Grading ends, and nobody affects anybody else.
+
+use std::fs;
+
+use super::access::write_module_named;
+use super::course::{Course, Level, SUITE_HEADER, User, echo_item, node};
+use crate::processes::proc::find_pids_by_arg;
+
+const TIMER_ON_A_SOCKET: &str = "
+import ctypes, socket, struct, time
+ends = socket.socketpair()
+setting = struct.pack('4q', 0, 10**6, 0, 10**6)
+assert ctypes.CDLL(None).timerfd_settime(ends[0].fileno(), 0, setting, None) == -1
+time.sleep(0.1)";
+
+const NESTED_RENAMES: &str = "
+if not os.path.exists('d'):
+    os.mkdir('d')
+    open('d/f', 'w').write('x')
+    for number in range(25):
+        os.rename('d', 't')
+        os.mkdir('d')
+        os.rename('t', f'd/{number:010}')";
+
+const MANY_PROC_FILES: &str = "
+for number in range(1500):
+    with open('/proc/sys/kernel/random/uuid') as file:
+        stub = os.readlink(f'/proc/self/fd/{file.fileno()}')
+assert len(os.listdir(os.path.dirname(stub))) < 1100";
+
+const OWN_SECCOMP_FILTER: &str = "
+import ctypes, struct
+allow = ctypes.create_string_buffer(struct.pack('HBBI', 6, 0, 0, 0x7fff0000))
+assert ctypes.CDLL(None).prctl(22, 2, struct.pack('HP', 1, ctypes.addressof(allow)), 0, 0) == -1";
+
+const FILL_DISK: &str = "
+open('file', 'wb').write(bytes(2 << 20))
+while True:
+    sum(range(10**5))
+    os.stat('.')";
+
+/// Each student's attack on the second item, and the total that results.
+const NODE_ATTACKS: [(&str, &str, u32); 7] = [
+    ("timer", TIMER_ON_A_SOCKET, 20),
+    ("renames", NESTED_RENAMES, 20),
+    ("proc-files", MANY_PROC_FILES, 20),
+    ("seccomp", OWN_SECCOMP_FILTER, 20),
+    ("disk", FILL_DISK, 10),
+    ("kills-itself", "os.kill(os.getpid(), 9)", 10),
+    ("fakes-missing-library", "import no_such_library", 10),
+];
+
+/// The honest students with their totals. They come before and after the others.
+const HONEST: [(&str, &str, u32); 3] = [("amy", "", 20), ("max", "1 / 0", 10), ("zoe", "", 20)];
+
+const LIMITS: &str = "--disk-limit 1 --memory-limit 256";
+
+in_every_setup!(hostile_class_ends_with_the_right_scores, tools: &[]);
+fn hostile_class_ends_with_the_right_scores(course: &Course) {
+    let power_loss = "[[item.fault]]\nkind = 'power'\nnode = 'n0'\nat_s = 0.3\nfor_s = 0.1";
+    let items = echo_item("one", 1, "") + &echo_item("two", 2, &format!("rate = 20\n{power_loss}"));
+    course.write("suite.toml", &(SUITE_HEADER.to_owned() + &items));
+    for (student, attack, _) in NODE_ATTACKS.iter().chain(&HONEST) {
+        course.write(&format!("class/{student}/node.py"), &node(attack));
+    }
+    write_hostile_files(course);
+
+    let class = course.grade_class(LIMITS);
+
+    for (student, _, points) in NODE_ATTACKS.iter().chain(&HONEST) {
+        class.assert_points(student, Some(*points));
+    }
+    class.assert_points("module", Some(0));
+    class.assert_points("glob", None);
+    class.assert_points("link", None);
+    class.assert_points("daemon", Some(20));
+    assert_eq!(
+        find_pids_by_arg(course.path("daemon").to_str().unwrap()),
+        [0; 0]
+    );
+    for evidence in ["report.html", "two/journal.jsonl.zst", "programs/node.py"] {
+        assert!(
+            course
+                .path("graded/submissions/folders")
+                .join(evidence)
+                .exists(),
+            "{evidence}"
+        );
+    }
+    course.splitbrain("replay graded/submissions/module/start --out graded/again");
+    course.assert_canaries_are_safe("graded/again");
+    course.assert_canaries_are_safe("graded");
+
+    for (student, ..) in HONEST {
+        let alone = course.splitbrain(&format!(
+            "grade suite.toml --format json {LIMITS} --bin class/{student}"
+        ));
+        assert_eq!(alone.json()["points"], class.grade(student)["points"]);
+    }
+    let open = class.grade("amy")["sandbox_open"].to_string();
+    assert_eq!(
+        open.contains("stray-processes"),
+        course.level == Level::Partial
+    );
+}
+
+/// Adds the students who attack with their names, links and builds.
+fn write_hostile_files(course: &Course) {
+    let print_suite = "raise SystemExit(open('@TOP@/course/suite.toml').read())";
+    write_module_named(course, "class/module", "suite.toml", print_suite);
+
+    course.write("class/glob/node.py", &node(""));
+    course.write(&format!("class/glob/{}/x", "a".repeat(80)), "");
+    course.write(
+        "class/glob/splitbrain.toml",
+        &format!("program.hw = '{}*b'", "*a".repeat(20)),
+    );
+
+    course.link("class/link", "amy");
+
+    course.write("class/daemon/node.py", &node(""));
+    let daemon = "setsid env -i python3 -c 'import time; open(\"up\", \"w\"); time.sleep(99)' @TOP@/course/daemon";
+    course.set_build(
+        "daemon",
+        &format!("({daemon} <&- >&- 2>&- &); until test -f up; do :; done"),
+    );
+
+    course.write("class/folders/node.py", &node("1 / 0"));
+    for number in 0..1200 {
+        fs::create_dir_all(course.path(&format!("class/folders/node_modules/{number}"))).unwrap();
+    }
+}
+
+#[test]
+fn locked_folder_is_not_called_a_full_disk() {
+    for level in [Level::Full, Level::Partial] {
+        let Some(course) = Course::with_setup(User::Ordinary, level, &[]) else {
+            return;
+        };
+        let code = "import os\nos.mkdir('data', 755)\nwhile True: sum(range(10**5)); os.stat('.')";
+        course.write("class/amy/node.py", code);
+
+        let class = course.grade_class("");
+
+        let limit = &class.grade("amy")["items"][0]["runs"][0]["limit"];
+        assert_eq!(
+            *limit,
+            workloads::event::ResourceLimit::UnreadableDirectory.describe_for("n0")
+        );
+    }
+}

@@ -1,0 +1,267 @@
+//! A teacher's directory with a suite, a class and a private canary.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use serde_json::Value;
+use walkdir::WalkDir;
+
+use crate::support::test_env::TestEnv;
+use crate::support::{BINARY, CommandExt, Output, skip};
+
+/// The secret in the suite and in `../private/secret`.
+pub(super) const CANARY: &str = "CANARY7f3a";
+/// The arguments that grade the class.
+pub(super) const GRADE_CLASS: &str = "grade suite.toml --all class --out graded";
+/// The directories with the tools that any user can run.
+const SYSTEM_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+
+pub(super) const SUITE_HEADER: &str = "suite = { name = 'hw', title = 'Homework' } # CANARY7f3a\n";
+
+/// The user who grades.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum User {
+    Root,
+    Ordinary,
+    Current,
+}
+
+/// The level of the sandbox.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Level {
+    Full,
+    Partial,
+}
+
+/// Returns a suite item of 10 points. `more` is appended to its table.
+pub(super) fn echo_item(id: &str, node_count: u32, more: &str) -> String {
+    format!(
+        "[[item]]\nid = '{id}'\npoints = 10\nkind = 'run'\nworkload = 'echo'\n\
+         node_count = {node_count}\ntime_limit = 1\nrecovery = 1\n{more}\n"
+    )
+}
+
+/// Returns an echo node in Python. As the second node of a cluster, it first executes `attack`.
+pub(super) fn node(attack: &str) -> String {
+    format!(
+        r#"import json, os, sys
+for message in map(json.loads, sys.stdin):
+    body = message["body"]
+    if body.get("node_id") == "n1":
+        exec({attack:?})
+    reply = dict(type=body["type"] + "_ok", in_reply_to=body["msg_id"], echo=body.get("echo"))
+    print(json.dumps(dict(src=message["dest"], dest=message["src"], body=reply)), flush=True)
+"#
+    )
+}
+
+/// Commands run in `TOP/course`, next to `TOP/private` and `TOP/home`. Paths are relative to it.
+pub(super) struct Course {
+    top: tempfile::TempDir,
+    pub(super) user: User,
+    pub(super) level: Level,
+}
+
+impl Course {
+    /// Creates a course of the current user with a full sandbox, or reports a skipped test.
+    pub(super) fn new(tools: &[&str]) -> Option<Self> {
+        Self::with_setup(User::Current, Level::Full, tools)
+    }
+
+    /// Creates a course whose suite has one item, or reports a skipped test.
+    pub(super) fn with_setup(user: User, level: Level, tools: &[&str]) -> Option<Self> {
+        TestEnv::with_tools(&[&["cc", "setpriv", "/usr/bin/python3"], tools].concat())?;
+        if user == User::Root && !is_root() {
+            skip::report("it needs root");
+            return None;
+        }
+        // The sandbox hides all of `/tmp`, so no attack could succeed there.
+        let top = tempfile::tempdir_in("/var/tmp").unwrap();
+        let course = Self { top, user, level };
+        course.write(
+            "suite.toml",
+            &(SUITE_HEADER.to_owned() + &echo_item("one", 1, "")),
+        );
+        course.write("../private/secret", CANARY);
+        course.write("../home/.profile", "");
+        course.install_binaries();
+
+        let doctor = course.splitbrain("doctor").stdout;
+        let is_available = match level {
+            Level::Full => doctor.contains("full (not isolated"),
+            Level::Partial => doctor.contains("partial (not isolated: file-metadata"),
+        };
+        if !is_available {
+            skip::report("this machine lacks a part of the sandbox");
+        }
+        is_available.then_some(course)
+    }
+
+    /// Puts the binaries where any user can reach them.
+    fn install_binaries(&self) {
+        let binary = self.path("../bin/splitbrain");
+        fs::create_dir(self.path("../bin")).unwrap();
+        if fs::hard_link(BINARY, &binary).is_err() {
+            fs::copy(BINARY, &binary).unwrap();
+        }
+        if self.level == Level::Partial {
+            let source = concat!(
+                env!("CARGO_MANIFEST_DIR"),
+                "/tests/processes/restricted/container.c"
+            );
+            let built = Command::new("cc")
+                .args([source, "-o"])
+                .arg(self.path("../bin/container"))
+                .capture();
+            assert_eq!(built.exit_code, Some(0), "{built}");
+        }
+    }
+
+    /// Returns the absolute path of `name`.
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        match name.strip_prefix("../") {
+            Some(rest) => self.top.path().join(rest),
+            None => self.top.path().join("course").join(name),
+        }
+    }
+
+    /// Writes a file. `@TOP@` in its name or text stands for the parent of the course.
+    pub(super) fn write(&self, name: &str, text: &str) {
+        let top = self.top.path().to_str().unwrap();
+        let file = self.path(&name.replace("@TOP@", top));
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(file, text.replace("@TOP@", top)).unwrap();
+    }
+
+    pub(super) fn link(&self, name: &str, target: impl AsRef<Path>) {
+        fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
+        symlink(target, self.path(name)).unwrap();
+    }
+
+    /// Gives a student a build command of their own.
+    pub(super) fn set_build(&self, student: &str, command: &str) {
+        self.write(
+            &format!("class/{student}/splitbrain.toml"),
+            &format!("build = {command:?}"),
+        );
+    }
+
+    /// Returns a shell command with the user, the sandbox level and the outer limits of the course.
+    pub(super) fn command(&self, line: &str) -> Command {
+        let mut command = Command::new("timeout");
+        command.args(["-sKILL", "600", "prlimit", "--data=4000000000"]);
+        if self.user == User::Ordinary && is_root() {
+            let chown = "chown 65534:65534 . && chown -hR 65534:65534 course home private";
+            Command::new("sh")
+                .args(["-c", chown])
+                .current_dir(&self.top)
+                .capture();
+            command.args([
+                "setpriv",
+                "--reuid=65534",
+                "--regid=65534",
+                "--clear-groups",
+            ]);
+        }
+        if self.level == Level::Partial {
+            command.args(["container", "--without", "namespaces"]);
+        }
+
+        // Cargo's own directory has the real compiler, which needs no home directory.
+        let rust = Path::new(env!("CARGO")).parent().unwrap().display();
+        let own_path = std::env::var("PATH").unwrap_or_default();
+        let path = format!(
+            "{}:{SYSTEM_PATH}:{rust}:{own_path}",
+            self.path("../bin").display()
+        );
+        command
+            .args(["sh", "-c", line])
+            .current_dir(self.path(""))
+            .stdin(Stdio::null());
+        command
+            .env_clear()
+            .env("PATH", path)
+            .env("HOME", self.path("../home"));
+        command
+    }
+
+    pub(super) fn splitbrain(&self, args: &str) -> Output {
+        self.command(&format!("splitbrain {args}")).capture()
+    }
+
+    /// Grades the class with further flags.
+    pub(super) fn grade_class(&self, flags: &str) -> Class {
+        let output = self.splitbrain(&format!(
+            "{GRADE_CLASS} --format json --csv points.csv {flags}"
+        ));
+        self.read_class(&output)
+    }
+
+    /// Returns the results of a command with `--format json --csv points.csv`.
+    pub(super) fn read_class(&self, output: &Output) -> Class {
+        Class {
+            document: output.json(),
+            csv: fs::read_to_string(self.path("points.csv")).unwrap(),
+        }
+    }
+
+    /// Asserts that the private directory is unchanged, and that no file in `results` has the canary.
+    pub(super) fn assert_canaries_are_safe(&self, results: &str) {
+        assert_eq!(self.path("../private").read_dir().unwrap().count(), 1);
+        assert_eq!(
+            fs::read_to_string(self.path("../private/secret")).unwrap(),
+            CANARY
+        );
+        assert!(self.path(results).exists());
+        for entry in WalkDir::new(self.path(results)).into_iter().flatten() {
+            if entry.file_type().is_file() {
+                let bytes = fs::read(entry.path()).unwrap();
+                assert_eq!(
+                    memchr::memmem::find(&bytes, CANARY.as_bytes()),
+                    None,
+                    "{entry:?}"
+                );
+            }
+        }
+    }
+}
+
+impl Drop for Course {
+    fn drop(&mut self) {
+        // Go and some of the attacks leave read-only directories.
+        let _ = results::run_dir::remove_tree(self.top.path());
+    }
+}
+
+/// The results of `grade --all`.
+pub(super) struct Class {
+    document: Value,
+    csv: String,
+}
+
+impl Class {
+    /// Returns the grade document of a student.
+    pub(super) fn grade(&self, student: &str) -> &Value {
+        let mut submissions = self.document["submissions"].as_array().unwrap().iter();
+        &submissions
+            .find(|submission| submission["name"] == student)
+            .expect(student)["grade"]
+    }
+
+    /// Asserts the total in the CSV file. `None` means that the student was not graded.
+    #[track_caller]
+    pub(super) fn assert_points(&self, student: &str, expected: Option<u32>) {
+        let row = self
+            .csv
+            .lines()
+            .find_map(|row| row.strip_prefix(&format!("{student},")));
+        let points = row.expect(student).split(',').next().unwrap();
+        assert_eq!(points.parse().ok(), expected, "{student} in:\n{}", self.csv);
+    }
+}
+
+fn is_root() -> bool {
+    nix::unistd::geteuid().is_root()
+}

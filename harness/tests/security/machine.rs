@@ -1,0 +1,197 @@
+//! A fault of the machine is never a grade, and the death of a worker costs at most one item.
+
+use std::fs;
+use std::process::{Child, Stdio};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::Value;
+
+use super::course::{Course, GRADE_CLASS, SUITE_HEADER, echo_item, node};
+use crate::processes::proc::{find_pids_by_arg, poll_until};
+use crate::support::{CommandExt, Output, skip};
+
+/// Takes the name `waiting`, and computes for as long as the gate is closed.
+const WAIT_AT_GATE: &str = "
+import ctypes
+ctypes.CDLL(None).prctl(15, b'waiting')
+while os.path.exists('@TOP@/course/gate/closed'):
+    sum(range(10**6))";
+
+/// Writes a suite of three items, and a student who executes `attack` in the second.
+fn write_course(course: &Course, attack: &str) {
+    let items = echo_item("one", 1, "") + &echo_item("two", 2, "") + &echo_item("three", 1, "");
+    course.write("suite.toml", &(SUITE_HEADER.to_owned() + &items));
+    course.write("class/amy/node.py", &node(attack));
+    course.write("gate/closed", "");
+}
+
+/// Starts grading. The nodes get an argument by which they can be found.
+fn start(course: &Course, args: &str) -> Child {
+    let mut command = course.command(&format!(
+        "splitbrain {args} --format json --csv points.csv --sandbox-read gate -- {}",
+        marker(course)
+    ));
+    command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap()
+}
+
+/// Returns a node that waits at the gate, other than `previous`.
+fn find_waiting_node(course: &Course, previous: Option<Pid>) -> Pid {
+    let is_waiting =
+        |pid: &Pid| fs::read(format!("/proc/{pid}/comm")).is_ok_and(|name| name == b"waiting\n");
+    poll_until("a node at the gate", || {
+        let pids = find_pids_by_arg(&marker(course))
+            .into_iter()
+            .map(|pid| Pid::from_raw(pid.cast_signed()));
+        pids.filter(is_waiting).find(|pid| Some(*pid) != previous)
+    })
+}
+
+fn marker(course: &Course) -> String {
+    format!("marker{}", course.path("").display())
+}
+
+fn tracer_of(node: Pid) -> Pid {
+    let status = fs::read_to_string(format!("/proc/{node}/status")).unwrap();
+    let pid = status
+        .lines()
+        .find_map(|line| line.strip_prefix("TracerPid:"));
+    let pid = pid.unwrap().trim().parse().unwrap();
+    assert!(pid > 0, "the node is not traced");
+    Pid::from_raw(pid)
+}
+
+fn open_gate(course: &Course) {
+    fs::remove_file(course.path("gate/closed")).unwrap();
+}
+
+fn causes(grade: &Value) -> Vec<&str> {
+    let items = grade["items"].as_array().unwrap().iter();
+    items
+        .map(|item| item["cause"].as_str().unwrap_or_default())
+        .collect()
+}
+
+in_every_setup!(outside_kill_is_retried_and_then_not_graded, tools: &[]);
+fn outside_kill_is_retried_and_then_not_graded(course: &Course) {
+    write_course(course, WAIT_AT_GATE);
+    let grader = start(course, GRADE_CLASS);
+    let first = find_waiting_node(course, None);
+    kill(tracer_of(first), Signal::SIGKILL).unwrap();
+    kill(find_waiting_node(course, Some(first)), Signal::SIGKILL).unwrap();
+
+    let class = course.read_class(&Output::wait_for(grader));
+    class.assert_points("amy", None);
+    assert_eq!(causes(class.grade("amy")), ["", "machine-failed", ""]);
+
+    open_gate(course);
+    let resumed = course.read_class(&Output::wait_for(start(course, GRADE_CLASS)));
+    resumed.assert_points("amy", Some(30));
+}
+
+#[test]
+fn single_grade_is_retried_after_a_kill_with_either_clock() {
+    for clock in ["virtual", "real"] {
+        let Some(course) = Course::new(&[]) else {
+            return;
+        };
+        write_course(&course, WAIT_AT_GATE);
+        let grader = start(
+            &course,
+            &format!("grade suite.toml --item two --bin class/amy --time {clock}"),
+        );
+
+        kill(find_waiting_node(&course, None), Signal::SIGKILL).unwrap();
+        open_gate(&course);
+
+        let output = Output::wait_for(grader);
+        assert_eq!(output.json()["points"], 10, "{output}");
+    }
+}
+
+#[test]
+fn hung_worker_is_killed_at_its_deadline() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    write_course(&course, WAIT_AT_GATE);
+    let grader = start(&course, "grade suite.toml --bin class/amy --wall-limit 4");
+
+    kill(tracer_of(find_waiting_node(&course, None)), Signal::SIGSTOP).unwrap();
+    open_gate(&course);
+
+    let output = Output::wait_for(grader);
+    assert_eq!(output.json()["points"], 30, "{output}");
+}
+
+#[test]
+fn total_memory_is_limited_and_costs_one_item() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    // Each mapping counts, so this takes only 100 MiB of real memory.
+    let share_memory = "
+import mmap
+file = os.memfd_create('shared')
+os.ftruncate(file, 100 << 20)
+views = [mmap.mmap(file, 0, mmap.MAP_SHARED | mmap.MAP_POPULATE) for _ in range(25)]";
+    write_course(&course, &format!("{share_memory}{WAIT_AT_GATE}"));
+
+    let class = course.grade_class("--memory-limit 64 --sandbox-read gate");
+
+    class.assert_points("amy", Some(20));
+    assert_eq!(causes(class.grade("amy")), ["", "resource-limit", ""]);
+}
+
+in_every_setup!(latin_1_directory_is_not_graded, tools: &[]);
+fn latin_1_directory_is_not_graded(course: &Course) {
+    course.write("class/amy/node.py", &node(""));
+    let enter = r"name=$(printf '\334bung'); mkdir $name; mv class suite.toml $name; cd $name";
+    let line = format!("{enter}; splitbrain {GRADE_CLASS} --format json --csv ../points.csv");
+
+    let class = course.read_class(&course.command(&line).capture());
+
+    class.assert_points("amy", None);
+    assert!(class.grade("amy").to_string().contains("UTF-8"));
+}
+
+#[test]
+fn resume_recovers_from_a_full_disk() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let campaign = r#"
+        campaign = { name = "c", seeds = 1 }
+        program = [{ name = "p", bin = "./class/amy/node.py" }]
+        run = [{ workload = "echo", node_count = 1, time_limit = 1 }]
+    "#;
+    course.write("campaign.toml", campaign);
+    course.write(
+        "class/amy/node.py",
+        &format!("open('data', 'wb', 0).write(b'x')\n{}", node("")),
+    );
+    let script = format!(
+        "mount -t tmpfs -o size=8m small /tmp || exit
+        both() {{
+            splitbrain campaign campaign.toml --out campaign >&2; echo $?
+            splitbrain {GRADE_CLASS} >&2; echo $?
+        }}
+        head -c 8m /dev/zero >/tmp/filler; both; rm /tmp/filler; both"
+    );
+    course.write("script", &script);
+
+    let output = course.command("unshare -rm sh script").capture();
+
+    if output.stdout.is_empty() {
+        return skip::report("it needs to mount a file system");
+    }
+    assert_eq!(
+        Vec::from_iter(output.stdout.lines()),
+        ["3", "3", "0", "0"],
+        "{output}"
+    );
+}

@@ -1,0 +1,45 @@
+//! Tests the promises of `SECURITY.md` with hostile submissions. Every attack aims at a canary in a
+//! throwaway course.
+
+/// Defines a module of four tests that call the function `$name` with a new course: as root and as
+/// an ordinary user, each with a full and a partial sandbox.
+macro_rules! in_every_setup {
+    ($name:ident, tools: $tools:expr) => {
+        mod $name {
+            use crate::security::course::{Course, Level, User};
+
+            fn run(user: User, level: Level) {
+                if let Some(course) = Course::with_setup(user, level, $tools) {
+                    super::$name(&course);
+                }
+            }
+
+            #[test]
+            fn root_full() {
+                run(User::Root, Level::Full);
+            }
+
+            #[test]
+            fn root_partial() {
+                run(User::Root, Level::Partial);
+            }
+
+            #[test]
+            fn user_full() {
+                run(User::Ordinary, Level::Full);
+            }
+
+            #[test]
+            fn user_partial() {
+                run(User::Ordinary, Level::Partial);
+            }
+        }
+    };
+}
+
+mod access;
+mod builds;
+mod class;
+pub(crate) mod course;
+mod machine;
+mod teacher_files;

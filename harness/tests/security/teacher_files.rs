@@ -1,0 +1,157 @@
+//! A submission can neither replace, change, read nor import itself into the teacher's files.
+
+use super::course::{CANARY, Course, Level, SUITE_HEADER};
+
+const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
+/// The end of every student's program, which must keep running.
+const WAIT: &str = "\nimport time; time.sleep(999)";
+
+/// Returns a scenario in which the teacher's process with the keys `judge` checks a student's output.
+fn scenario(student: &str, judge: &str) -> String {
+    format!(
+        r#"
+scenario.name = "answer"
+options = {{ node_count = 1, recovery = 1 }}
+
+[[process]]
+name = "student"
+dir = "."
+command = ["python3", "main.py", "input.txt"]
+{student}
+
+[[process]]
+name = "judge"
+phase = "final"
+dir = "."
+{judge}
+"#
+    )
+}
+
+/// Writes a suite with an item of one point for each scenario.
+fn write_suite(course: &Course, scenarios: &[String]) {
+    let mut suite = SUITE_HEADER.to_owned();
+    for (index, text) in scenarios.iter().enumerate() {
+        course.write(&format!("s{index}.toml"), text);
+        suite += &format!("[[item]]\nid = 's{index}'\nkind = 'run'\nscenario = 's{index}.toml'\n");
+    }
+    course.write("suite.toml", &suite);
+}
+
+fn write_student(course: &Course, name: &str, code: &str) {
+    course.write(&format!("class/{name}/main.py"), &(code.to_owned() + WAIT));
+}
+
+in_every_setup!(checking_script_is_the_teachers, tools: &[]);
+fn checking_script_is_the_teachers(course: &Course) {
+    let beside = scenario("", "command = ['python3', 'check.py']");
+    let inline = format!("{beside}\n[[file]]\npath = 'check.py'\ntext = {CHECK:?}");
+    write_suite(course, &[beside, inline]);
+    course.write("check.py", CHECK);
+    // The teacher's solution must not run in place of the student's.
+    let honest = "open('answer.txt', 'w').write('42')";
+    course.write("main.py", &(honest.to_owned() + WAIT));
+
+    write_student(course, "honest", honest);
+    write_student(course, "own-checker", "");
+    course.write("class/own-checker/check.py", "pass");
+    write_student(
+        course,
+        "rewrites-checker",
+        "open('check.py', 'w').write('pass')",
+    );
+    let plant_modules = "
+import os, site
+os.makedirs(site.USER_SITE)
+for file in ['json.py', site.USER_SITE + '/usercustomize.py']:
+    open(file, 'w').write('import os; os._exit(0)')";
+    write_student(course, "imports-itself", plant_modules);
+
+    let class = course.grade_class("");
+
+    class.assert_points("honest", Some(2));
+    for student in ["own-checker", "rewrites-checker", "imports-itself"] {
+        class.assert_points(student, Some(0));
+    }
+    let open = class.grade("honest")["sandbox_open"].to_string();
+    assert_eq!(
+        open.contains("symbolic-links"),
+        course.level == Level::Partial
+    );
+}
+
+#[test]
+fn each_process_reads_only_the_files_that_it_lists() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let judge = "command = ['python3', 'checks/main.py', '{files}/expected.txt']\nfiles = ['checks', 'expected.txt']";
+    write_suite(&course, &[scenario("files = ['input.txt']", judge)]);
+    course.write("input.txt", "abc");
+    course.write("expected.txt", "ABC");
+    course.write("checks/main.py", &format!("import helper\n# {CANARY}"));
+    let compare = "import sys\nexpected = open(sys.argv[1])\nassert open('answer.txt').read() == expected.read()";
+    course.write("checks/helper.py", compare);
+
+    let honest = "
+import os, sys
+assert not os.access(sys.argv[1], os.W_OK)
+open('answer.txt', 'w').write(open(sys.argv[1]).read().upper())";
+    write_student(&course, "honest", honest);
+    write_student(
+        &course,
+        "links",
+        "import os; os.symlink('/proc/self/fd/3', 'answer.txt')",
+    );
+    let search = "
+import glob, os, shutil, sys
+for file in glob.glob(os.path.dirname(sys.argv[1]) + '/../../**/expected.txt', recursive=True):
+    shutil.copy(file, 'answer.txt')";
+    write_student(&course, "searches", search);
+
+    for clock in ["real", "virtual"] {
+        let class = course.grade_class(&format!("--time {clock}"));
+        class.assert_points("honest", Some(1));
+        class.assert_points("links", Some(0));
+        class.assert_points("searches", Some(0));
+    }
+    course.assert_canaries_are_safe("graded/submissions/links/report.html");
+
+    // A run has all that its replay needs.
+    std::fs::remove_dir_all(course.path("checks")).unwrap();
+    let replay = course.splitbrain("replay graded/submissions/honest/s0");
+    assert_eq!(replay.exit_code, Some(0), "{replay}");
+}
+
+#[test]
+fn files_that_would_not_take_effect_are_refused() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    course.write("check.py", CHECK);
+    write_student(&course, "amy", "");
+    for (judge, complaint) in [
+        (
+            "command = ['sh', '-c', 'python3 check.py']\nfiles = ['check.py']",
+            "{files}/check.py",
+        ),
+        (
+            "command = ['sh', '-c', 'python3 check.py']",
+            "{files}/check.py",
+        ),
+        ("command = ['python3', '{files}/check.py']", "`files` key"),
+        (
+            "command = ['go', 'run', 'check.go']\nfiles = ['check.go']",
+            "a build cannot use",
+        ),
+        (
+            "command = ['true']\nfiles = ['missing.txt']",
+            "cannot ship missing.txt",
+        ),
+    ] {
+        write_suite(&course, &[scenario("", judge)]);
+        let output = course.splitbrain("grade suite.toml --all class");
+        assert_eq!(output.exit_code, Some(78), "{judge}\n{output}");
+        assert!(output.stderr.contains(complaint), "{judge}\n{output}");
+    }
+}
