@@ -66,7 +66,8 @@ pub(super) fn render_performance(trace: &Trace) -> Markup {
     let to_point = |sample: &Sample| {
         let (end_ns, outcome) = sample.end?;
         Some(Point {
-            start_s: seconds(sample.start_ns),
+            // In an edited history, a later start could lie far outside the chart.
+            start_s: seconds(sample.start_ns.min(end_ns)),
             end_s: seconds(end_ns),
             latency_ms: latency_ms(sample)?.max(MIN_LATENCY_MS),
             outcome,
