@@ -34,7 +34,7 @@ pub enum ProgramFault {
     #[error("a process escaped the control of the tracer and was killed")]
     Uncontrollable,
     /// The tracer holds more than this many bytes for the programs.
-    #[error("the simulated files, sockets and timers of the nodes need more than {} MiB of memory", .0 >> 20)]
+    #[error("simulating the nodes' files and sockets takes more than {} MiB of memory", .0 >> 20)]
     TooMuchMemory(u64),
     /// The tracer has run out of file descriptors, although its limit is generous.
     #[error("the nodes use too many processes, sockets and open files")]

@@ -1,5 +1,5 @@
-//! Checks that a node cannot make a system call without the tracer's consent. Most tests use
-//! `getpid`, whose result differs if the kernel executes it.
+//! Checks that a node cannot make a system call without the tracer's consent. Process IDs reveal
+//! such a call, because those of the kernel differ from the virtual ones.
 
 use nix::libc;
 
@@ -26,8 +26,8 @@ assert libc.shmat(libc.shmget(5, 4096, 0o1600), None, 0) != -1",
 fn upper_half_of_the_call_number_is_ignored() {
     assert_passes(&format!(
         "
-assert libc.syscall(ctypes.c_long({getpid} | 1 << 32), 0) == os.getpid()",
-        getpid = libc::SYS_getpid
+assert libc.syscall(ctypes.c_long({getppid} | 1 << 32), 0) == os.getppid()",
+        getppid = libc::SYS_getppid
     ));
 }
 

@@ -72,9 +72,9 @@ fn fuzz(args: &str, first_seed: u64) {
         let calls = count_calls(&env.stdout("cat run/nodes/*.stderr.log && rm -rf run"));
         assert!(calls > 0, "{command}\n{output}");
         total_calls += calls;
+        println!("{total_calls} random calls after seed {seed}");
         seed += 1;
     }
-    println!("{total_calls} random calls in {} runs", seed - first_seed);
 }
 
 /// Returns whether a run reached its end, and the supervisor responded correctly. The verdict is

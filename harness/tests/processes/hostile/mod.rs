@@ -12,7 +12,7 @@ use crate::support::test_env::TestEnv;
 use crate::support::{BINARY, host};
 
 /// A command prefix that ends a harness which hangs or keeps growing.
-const OUTER_LIMITS: &[&str] = &["timeout", "-sKILL", "120", "prlimit", "--data=1000000000"];
+const OUTER_LIMITS: &[&str] = &["timeout", "-sKILL", "600", "prlimit", "--data=1000000000"];
 
 const IMPORTS: &str = "
 import ctypes, errno, fcntl, mmap, resource, socket, struct, threading

@@ -18,6 +18,7 @@ use crate::sys::{ipc, trace};
 const CLONE_PARENT_SETTID: u64 = libc::CLONE_PARENT_SETTID as u64;
 const CLONE_CHILD_SETTID: u64 = libc::CLONE_CHILD_SETTID as u64;
 const CLONE_CHILD_CLEARTID: u64 = libc::CLONE_CHILD_CLEARTID as u64;
+const CLONE_VM: u64 = libc::CLONE_VM as u64;
 const CLONE_FILES: u64 = libc::CLONE_FILES as u64;
 const CLONE_THREAD: u64 = libc::CLONE_THREAD as u64;
 
@@ -34,6 +35,7 @@ impl World {
             self.process_mut(parent_process).needs_injected_polls |= flags & CLONE_FILES == 0;
             parent_process
         } else {
+            self.process_mut(parent_process).sites.is_shared |= flags & CLONE_VM != 0 && !is_vfork;
             let node = self.node_index(parent);
             self.add_process(node, child, Some(parent_process))
         };
@@ -184,6 +186,7 @@ impl World {
                 std::thread::yield_now();
             }
             self.thread_mut(id).state = ThreadState::Zombie;
+            self.thread_process_mut(id).needs_injected_polls = true;
             self.wake_joiners(id);
         } else {
             self.wait_for_exit(self.thread(id).process, self.thread(id).tid);

@@ -30,6 +30,7 @@ impl World {
         }
         process.sites.calls += 1;
         if process.sites.calls < MIN_CALLS_BEFORE_PATCH
+            || process.sites.is_shared
             || !process.sites.seen.insert(return_address)
         {
             return;

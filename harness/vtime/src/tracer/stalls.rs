@@ -4,6 +4,7 @@
 //! mistaken for a spinning program.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use syscalls::Sysno;
@@ -36,6 +37,9 @@ const SPIN_COST_NS: TimeNs = REPEAT_SPIN_TICKS * TICK_MS * 1_000_000;
 /// Initial delay before a blocked call is retried. The delay doubles up to [`MAX_RETRY_DELAY_NS`].
 const INITIAL_RETRY_DELAY_NS: TimeNs = 1_000_000;
 const MAX_RETRY_DELAY_NS: TimeNs = 1_000_000_000;
+
+/// The results from `-ERESTART_RESTARTBLOCK` to `-ERESTARTSYS`, which only a tracer sees.
+const RESTART_RESULTS: RangeInclusive<i64> = -516..=-512;
 
 /// Samples of the running thread's state, taken since its last stop.
 #[derive(Debug, Default)]
@@ -265,12 +269,25 @@ impl World {
         is_stopped
     }
 
+    /// Returns whether the kernel will restart the system call that the thread is leaving.
+    fn will_restart(&self, id: ThreadId) -> bool {
+        let registers = arch::get_registers(self.thread(id).tid);
+        registers.is_some_and(|registers| RESTART_RESULTS.contains(&registers.return_value()))
+    }
+
     /// Waits for the running thread to stop with `signal`. Handles any other event instead, and
     /// then returns `false`.
     pub(super) fn wait_for_signal(&mut self, id: ThreadId, signal: i32) -> bool {
         let thread = self.thread(id);
         match self.next_stop(thread.process, thread.tid) {
             Some(stop) if stop == Stop::Signal(signal) => return true,
+            // A blocked call with fixups reports its exit first. If the thread went on from there,
+            // it would block again at once, and virtual time would never advance.
+            Some(Stop::Syscall) if self.will_restart(id) => {
+                self.apply_fixups(id);
+                trace::cont(self.thread(id).tid, 0);
+                return self.wait_for_signal(id, signal);
+            }
             Some(stop) => self.on_stop(id, stop),
             None => self.on_thread_gone(id),
         }

@@ -196,7 +196,8 @@ pub(crate) struct Process {
     /// A pidfd for duplicating the process's file descriptors, or `None` if unavailable.
     pub(crate) pidfd: Option<OwnedFd>,
     /// Whether descriptors must be polled through system calls injected into the tracee, because
-    /// this process or an ancestor created a signalfd, or a thread with its own descriptor table.
+    /// this process or an ancestor created a signalfd, or a thread does not share the
+    /// descriptor table of a live leader.
     pub(crate) needs_injected_polls: bool,
     /// Local virtual time, which runs ahead of the global clock as the process does work.
     pub(crate) local_ns: TimeNs,
@@ -251,6 +252,8 @@ pub(crate) struct PatchState {
     pub(crate) seen: BTreeSet<u64>,
     /// Maps the start address of each trampoline area to the address of its next free slot.
     pub(crate) next_slots: BTreeMap<u64, u64>,
+    /// Whether another process may use the same trampolines and clock page (`CLONE_VM`).
+    pub(crate) is_shared: bool,
 }
 
 /// A timer created by `timerfd_create`.

@@ -214,7 +214,7 @@ impl World {
         };
         let (offsets, state) = (self.page_clock_offsets(id), self.page_state(id));
         let process = self.thread_process_mut(id);
-        if current != state {
+        if current != state || process.sites.is_shared {
             process.page = Some(state);
             TraceeMemory(tid).write(page::LOCAL_TIME, &state.to_bytes());
         }

@@ -1,7 +1,7 @@
 //! Changes to directory entries, and their reversal.
 //!
-//! All paths are relative to the disk's root, and are opened beneath a handle for it. The tracer has
-//! more rights than a node, so a symlink must never lead it out of the disk.
+//! All paths are relative to the disk's root, and are opened beneath a handle for it. The tracer
+//! has more rights than a node, so a symlink must never lead it out of the disk.
 
 use std::fs::{File, Permissions};
 use std::io;
