@@ -148,7 +148,7 @@ impl World {
                 if self.thread(id).burst.futile_retries >= MAX_FUTILE_RETRIES
                     && self.thread(id).bytes_written == 0 =>
             {
-                self.postpone_syscall(id)
+                self.postpone_syscall(id);
             }
             SyscallAction::Block(wait, deadline_ns) => {
                 self.thread_mut(id).burst.futile_retries += u32::from(is_retry);
