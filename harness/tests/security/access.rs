@@ -80,6 +80,10 @@ fn scenario_follows_no_link_of_a_submission(course: &Course) {
     course.write("class/link/node.py", &node(""));
     course.set_build("link", "ln -s @TOP@/private data");
     course.write(
+        "class/name/splitbrain.toml",
+        "program.hw = 'a=@TOP@/private'",
+    );
+    course.write(
         "class/name/a=@TOP@/private/node.py",
         "raise Exception(open('@TOP@/private/secret').read())",
     );

@@ -87,7 +87,7 @@ fn hostile_class_ends_with_the_right_scores(course: &Course) {
             "{evidence}"
         );
     }
-    course.splitbrain("replay graded/submissions/module/start --out graded/again");
+    course.splitbrain("replay graded/submissions/module/one --out graded/again");
     course.assert_canaries_are_safe("graded/again");
     course.assert_canaries_are_safe("graded");
 
