@@ -105,7 +105,8 @@ impl View {
         }
     }
 
-    /// Makes an absolute path readable. If it is a symbolic link, its target keeps its access level.
+    /// Makes an absolute path readable. If it is a symbolic link, its target keeps its access
+    /// level.
     pub fn expose_without_following(&mut self, path: &Path) {
         let Ok(target) = path.read_link() else {
             return self.set_access(Access::Read, [path]);

@@ -1,4 +1,5 @@
-//! Embeds the files that a scenario ships in its text, so that runs and workers need only that text.
+//! Embeds the files that a scenario ships in its text, so that runs and workers need only that
+//! text.
 
 use std::io;
 use std::path::Path;

@@ -141,8 +141,8 @@ pub(crate) fn wall_limit_of_command(cpu: Duration) -> Duration {
 /// Runs a command to completion under the CPU time limit `cpu`. Its output is written to
 /// `NAME.stdout.log` and `NAME.stderr.log` in `logs`.
 ///
-/// A command that hangs is stopped once it has been almost idle for a period of length `cpu`, and at
-/// the latest after [`wall_limit_of_command`].
+/// A command that hangs is stopped once it has been almost idle for a period of length `cpu`, and
+/// at the latest after [`wall_limit_of_command`].
 pub(crate) async fn run_to_completion(
     program: &Program,
     name: &str,

@@ -189,7 +189,8 @@ impl Program {
     }
 }
 
-/// Checks that `dirs` and the current directory have UTF-8 paths, as the arguments of programs must.
+/// Checks that `dirs` and the current directory have UTF-8 paths, as the arguments of programs
+/// must.
 pub(crate) fn require_utf8_dirs(dirs: &[PathBuf]) -> std::io::Result<()> {
     let cwd = env::current_dir()?;
     match dirs.iter().chain([&cwd]).find(|dir| dir.to_str().is_none()) {

@@ -207,7 +207,8 @@ impl Course {
         }
     }
 
-    /// Asserts that the private directory is unchanged, and that no file in `results` has the canary.
+    /// Asserts that the private directory is unchanged, and that no file in `results` has the
+    /// canary.
     pub(super) fn assert_canaries_are_safe(&self, results: &str) {
         assert_eq!(self.path("../private").read_dir().unwrap().count(), 1);
         assert_eq!(

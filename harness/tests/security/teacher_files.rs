@@ -6,7 +6,8 @@ const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.
 const WAIT: &str = "\nimport time; time.sleep(999)";
 
-/// Returns a scenario in which the teacher's process with the keys `judge` checks a student's output.
+/// Returns a scenario in which the teacher's process with the keys `judge` checks a student's
+/// output.
 fn scenario(student: &str, judge: &str) -> String {
     format!(
         r#"

@@ -8,8 +8,8 @@ use super::VerdictDocument;
 
 /// The `cause` of an item that could not be decided because of the machine. A retry may succeed.
 pub const MACHINE_FAILED: &str = "machine-failed";
-/// The `cause` of an item for which either the machine or the program is to blame, as with a missing
-/// library or the wall-clock limit. A retry may succeed.
+/// The `cause` of an item for which either the machine or the program is to blame, as with a
+/// missing library or the wall-clock limit. A retry may succeed.
 pub const MACHINE_OR_PROGRAM: &str = "machine-or-program";
 /// The `cause` of an item for which the submission has no program.
 pub const NOT_ATTEMPTED: &str = "not-attempted";

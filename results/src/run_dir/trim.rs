@@ -84,8 +84,8 @@ fn measure(path: PathBuf, depth: usize) -> Entry {
     entry
 }
 
-/// Divides `max_bytes` among `entries`, and moves what does not fit to `excess`. Returns the size of
-/// the rest.
+/// Divides `max_bytes` among `entries`, and moves what does not fit to `excess`. Returns the size
+/// of the rest.
 fn share_space(mut entries: Vec<Entry>, max_bytes: u64, excess: &mut Vec<Entry>) -> u64 {
     // Small entries come first, and leave the unused part of their share to the others.
     entries.sort_by_key(|entry| entry.bytes);

@@ -34,7 +34,8 @@ pub(crate) use notices::GradeNotice;
 use notices::NoticeSender;
 pub(crate) use queue::{GradeListener, grade_all};
 
-/// The request for grading a subject, and the copy that its programs run from, if it is needed later.
+/// The request for grading a subject, and the copy that its programs run from, if it is needed
+/// later.
 pub(crate) type Prepared = (GradeRequest, Option<Workspace>);
 
 /// The origin of the programs to grade, which also decides what is kept of the results in `dir`.

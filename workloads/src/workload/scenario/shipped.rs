@@ -46,7 +46,8 @@ impl<'a> FileUser<'a> {
         }
     }
 
-    /// Returns the word that names the program's own file, as `check.py` in `python3 check.py a.py`.
+    /// Returns the word that names the program's own file, as `check.py` in `python3 check.py
+    /// a.py`.
     fn script(&self) -> Option<&'a str> {
         let is_script = |word: &&str| {
             let extension = word.rsplit_once('.').map(|(_, extension)| extension);
