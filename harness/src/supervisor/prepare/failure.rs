@@ -128,8 +128,11 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
             ));
         }
     }
-    if matches!(error.failure, CommandFailure::Failed(BuildFailure::Exited(status)) if is_kill(status))
-    {
+    let was_killed = matches!(
+        error.failure,
+        CommandFailure::Failed(BuildFailure::Exited(status)) if is_kill(status)
+    );
+    if was_killed {
         return Some("the build was killed, possibly for lack of memory".to_owned());
     }
 
