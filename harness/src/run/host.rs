@@ -97,7 +97,7 @@ impl Host {
         nodes: &[NodeReport],
     ) -> Option<StopReason> {
         let full_disk = StopReason::detect_full_disk(self.work_dir(0).unwrap_or(spec.nodes_dir));
-        // The tracer knows why a process has ended, and reports the faults of the host by itself.
+        // The tracer knows why a process has ended, and has reported any fault of the host.
         if full_disk.is_some() || matches!(self, Self::Virtual(..)) {
             return full_disk;
         }

@@ -230,8 +230,12 @@ fn c_project_uses_its_own_build() {
         ];
         write_repository(&env, &format!("class/{number}"), &files);
     }
-    let expected =
-        ["", "", " machine-or-program", " build-failed"].map(|it| format!("src/echo.c{it}"));
+    let expected = [
+        "src/echo.c",
+        "src/echo.c",
+        "src/echo.c machine-or-program",
+        "src/echo.c build-failed",
+    ];
     assert_eq!(grade_class(&env, ""), expected);
     env.write("class/3/lib/script.h", &(header + "#define FLAG 0"));
     assert_eq!(

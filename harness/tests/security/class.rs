@@ -1,4 +1,4 @@
-//! A class of honest and hostile submissions. Grading ends, and nobody affects anybody else.
+//! A class of honest and hostile submissions. Grading ends, and no submission affects another.
 
 use std::fs;
 

@@ -131,7 +131,7 @@ impl GradeListener for LiveGrade<'_> {
             }
             (GradeNotice::Status(status), Some(line)) => line.set_status(&status),
             (GradeNotice::Problem(text), Some(line)) if self.progress.output.verbose => {
-                line.println(&text)
+                line.println(&text);
             }
             (GradeNotice::Calibration(timing), _) => self.progress.on_calibration(timing),
             (GradeNotice::ItemFinish(result), _) => self.record_item(&result),

@@ -66,7 +66,7 @@ pub(crate) fn get_matches(root: fn() -> Command) -> ArgMatches {
     })
 }
 
-/// Repeats a usage error with escaped arguments. `clap` prints them by itself, and a wildcard may
+/// Repeats a usage error with escaped arguments. `clap` prints them directly, and a wildcard may
 /// have expanded to the name of someone else's file.
 fn escaped_usage_error(root: Command, kind: ErrorKind) -> clap::Error {
     let args = std::env::args_os().map(|arg| escape_for_terminal(&arg.to_string_lossy()));

@@ -63,7 +63,7 @@ impl Progress {
     }
 }
 
-/// Sets the text of a bar. `indicatif` moves the cursor, so it writes to the terminal by itself.
+/// Sets the text of a bar. `indicatif` moves the cursor, so it writes to the terminal directly.
 fn set_message(bar: &ProgressBar, text: &str) {
     bar.set_message(escape_for_terminal(text));
 }

@@ -30,7 +30,7 @@ const SETTINGS: [&str; 8] = [
 
 impl VirtualBackend<'_> {
     /// Returns a command that runs gdb in its own session, and the stub's end of its connection.
-    /// The socket has no name, so nobody else can connect. `prefix` is shell code that runs first.
+    /// No other process can connect to the unnamed socket. `prefix` is shell code that runs first.
     pub(super) fn gdb_command(
         &self,
         node: usize,

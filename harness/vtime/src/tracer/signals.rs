@@ -159,11 +159,15 @@ impl World {
 
     fn is_fatal_signal(&self, id: ThreadId, signal: i32) -> bool {
         let ignored = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
-        signal == libc::SIGKILL
-            || self.thread_process(id).signal_actions.get(signal) == SignalAction::Default
-                && !ignored.contains(&signal)
-// The recorded action is wrong if `sigaction` failed, or if processes share their handlers.
-&& trace::default_signals(self.thread(id).tid) & signal_bit(signal) != 0
+        if signal == libc::SIGKILL {
+            return true;
+        }
+        let action = self.thread_process(id).signal_actions.get(signal);
+        if action != SignalAction::Default || ignored.contains(&signal) {
+            return false;
+        }
+        // The recorded action is wrong if `sigaction` failed, or if processes share their handlers.
+        trace::default_signals(self.thread(id).tid) & signal_bit(signal) != 0
     }
 
     /// Sends a signal to a process, as the kernel would.
