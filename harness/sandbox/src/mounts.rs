@@ -1,6 +1,6 @@
 //! Enforces a view with a mount namespace: an empty tmpfs root with the visible paths bind-mounted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{CStr, CString};
 use std::io;
 use std::path::Path;
@@ -22,6 +22,8 @@ enum MountStep {
     CreateFile,
     Symlink(CString),
     Bind(CString),
+    /// Makes a directory a mount point, so that it cannot be renamed.
+    Pin,
     /// Mounts a file system with the given type and options.
     Mount(&'static CStr, &'static CStr),
     SetReadOnly {
@@ -73,6 +75,21 @@ fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
         }
     }
     steps
+}
+
+/// Returns the directories in a private tmpfs that lead to a writable path. By renaming one, a
+/// program could give its files other paths than the harness expects.
+fn movable_ancestors(view: &View) -> BTreeSet<&Path> {
+    let is_private = |dir: &Path| view.access(dir) == Access::Private;
+    let is_movable = |dir: &&Path| is_private(dir) && dir.parent().is_some_and(is_private);
+
+    let mut dirs = BTreeSet::new();
+    for (path, access) in view.mount_points() {
+        if access == Access::Write {
+            dirs.extend(path.ancestors().filter(is_movable));
+        }
+    }
+    dirs
 }
 
 impl MountPlan {
@@ -127,6 +144,9 @@ impl MountPlan {
                 steps.entry(path).or_default().push(MountStep::DisableLinks);
             }
         }
+        for dir in movable_ancestors(view) {
+            steps.entry(dir).or_default().push(MountStep::Pin);
+        }
         let all = steps
             .into_iter()
             .flat_map(|(path, steps)| steps.into_iter().map(move |step| (path, step)));
@@ -157,6 +177,7 @@ impl MountStep {
             Self::CreateFile => sys::mknod(path, libc::S_IFREG),
             Self::Symlink(target) => sys::symlink(target, path),
             Self::Bind(source) => sys::mount(Some(source), path, None, MS_BIND | MS_REC, None),
+            Self::Pin => sys::mount(Some(path), path, None, MS_BIND, None),
             Self::Mount(kind, options) => sys::mount(
                 Some(kind),
                 path,
