@@ -24,6 +24,8 @@ const HEADER_BYTES: u64 = 1 << 20;
 /// The part of an installed file that is hashed, besides its length. A JVM opens 200 MB.
 const MAX_LIBRARY_BYTES: u64 = 16 << 10;
 const MAX_SOURCE_BYTES: u64 = 64 << 20;
+/// Once this much has been hashed, further sources are hashed only as far as libraries.
+const MAX_TOTAL_BYTES: u64 = 1 << 30;
 /// The directories of a project whose files are installed or generated.
 const PACKAGE_DIRS: [&str; 4] = ["site-packages", "node_modules", "__pycache__", OUTPUT_DIR];
 
@@ -73,6 +75,7 @@ pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
         .filter(|it| is_build_output(it))
         .find_map(submission_root);
     let mut all = BTreeMap::new();
+    let mut budget = SourceBudget::default();
     for dir in built.into_iter().chain(program.cluster_dir.as_deref()) {
         for path in compiled_sources(dir).filter(|it| !is_build_output(it)) {
             let name = path
@@ -80,7 +83,7 @@ pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
                 .unwrap_or(&path)
                 .display()
                 .to_string();
-            all.extend(fingerprint(&path, MAX_SOURCE_BYTES).map(|it| (name, it)));
+            all.extend(budget.fingerprint(&path).map(|hash| (name, hash)));
         }
     }
     all
@@ -102,6 +105,7 @@ pub(in crate::run) fn add_opened_files(
         Path::new(NODES_ROOT).join(PROGRAMS_DIR),
         project.and_then(|it| it.canonicalize().ok()),
     );
+    let mut budget = SourceBudget::default();
     for path in world.opened_files() {
         let visible = world.aliases().visible_path(path.as_os_str().as_bytes());
         let visible = visible
@@ -135,13 +139,32 @@ pub(in crate::run) fn add_opened_files(
             .any(|it| PACKAGE_DIRS.iter().any(|dir| it == *dir))
             || name.ends_with("pyvenv.cfg")
             || visible == path && (path.iter().any(|it| it == "lib") || is_installed(path));
-        let (files, max_bytes) = match is_library {
-            true => (&mut document.libraries, MAX_LIBRARY_BYTES),
-            false => (&mut document.sources, MAX_SOURCE_BYTES),
+        let Some(file) = file else { continue };
+        let (files, hash) = if is_library {
+            (
+                &mut document.libraries,
+                fingerprint(&file, MAX_LIBRARY_BYTES),
+            )
+        } else {
+            (&mut document.sources, budget.fingerprint(&file))
         };
-        files.extend(
-            file.and_then(|it| Some((name.display().to_string(), fingerprint(&it, max_bytes)?))),
-        );
+        files.extend(hash.map(|hash| (name.display().to_string(), hash)));
+    }
+}
+
+/// Bounds the time for hashing sources. A build can create huge sparse files at no cost.
+#[derive(Default)]
+struct SourceBudget {
+    spent_bytes: u64,
+}
+
+impl SourceBudget {
+    fn fingerprint(&mut self, path: &Path) -> Option<String> {
+        if self.spent_bytes >= MAX_TOTAL_BYTES {
+            return fingerprint(path, MAX_LIBRARY_BYTES);
+        }
+        self.spent_bytes += path.metadata().ok()?.len().min(MAX_SOURCE_BYTES);
+        fingerprint(path, MAX_SOURCE_BYTES)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Makes a language runtime print the stacks of its threads.
 
-use std::fs::{self, File};
+use std::fs::File;
+use std::os::fd::AsRawFd;
 use std::path::Path;
 
 use object::read::elf::ElfFile64;
@@ -11,6 +12,8 @@ use crate::command::{EventKind, Progress, TimeNs};
 use crate::debuggee::Runtime;
 use crate::image::page::SCRATCH;
 use crate::memory::TraceeMemory;
+use crate::sys::fd::open_in_root;
+use crate::sys::procfs;
 use crate::sys::trace::{self, Tid};
 use crate::sys::watchdog::coarse_time_ms;
 use crate::tracer::World;
@@ -122,31 +125,34 @@ impl World {
 
 /// Returns the address of a function in the interpreter or in `libpython`.
 fn find_python_symbol(tid: Tid, name: &str) -> Option<u64> {
-    fs::read_to_string(format!("/proc/{tid}/maps"))
-        .ok()?
-        .lines()
-        .find_map(|line| {
-            let path = format!("/proc/{tid}/root/{}", line.split_once(" /")?.1);
-            Path::new(&path)
-                .file_name()?
-                .to_str()?
-                .trim_start_matches("lib")
-                .strip_prefix("python")?;
-            fs::metadata(&path)
-                .ok()
-                .filter(|it| it.is_file() && it.len() < MAX_LIBRARY_BYTES)?;
-            let data = ReadCache::new(File::open(path).ok()?);
-            let file = ElfFile64::<LittleEndian, _>::parse(&data).ok()?;
-            let symbol = file
-                .dynamic_symbols()
-                .find(|it| it.is_definition() && it.name() == Ok(name))?;
-            let start = u64::from_str_radix(line.split('-').next()?, 16).ok()?;
-            symbol
-                .address()
-                .checked_add(if file.kind() == ObjectKind::Dynamic {
-                    start
-                } else {
-                    0
-                })
-        })
+    let maps = procfs::read_text(tid, "maps").ok()?;
+    maps.lines().find_map(|line| {
+        let path = Path::new(line.split_once(" /")?.1);
+        let data = ReadCache::new(open_python_binary(tid, path)?);
+        let file = ElfFile64::<LittleEndian, _>::parse(&data).ok()?;
+        let symbol = file
+            .dynamic_symbols()
+            .find(|symbol| symbol.is_definition() && symbol.name() == Ok(name))?;
+        if file.kind() != ObjectKind::Dynamic {
+            return Some(symbol.address());
+        }
+        let start = u64::from_str_radix(line.split('-').next()?, 16).ok()?;
+        symbol.address().checked_add(start)
+    })
+}
+
+/// Opens a file that a tracee has mapped, if it is named like the interpreter or `libpython`.
+fn open_python_binary(tid: Tid, path: &Path) -> Option<File> {
+    let name = path.file_name()?.to_str()?;
+    if !name.trim_start_matches("lib").starts_with("python") {
+        return None;
+    }
+
+    // The tracee may have put a link or a FIFO in its place.
+    let handle = open_in_root(format!("/proc/{tid}/root").as_ref(), path, false).ok()?;
+    let metadata = handle.metadata().ok()?;
+    if !metadata.is_file() || metadata.len() >= MAX_LIBRARY_BYTES {
+        return None;
+    }
+    File::open(format!("/proc/self/fd/{}", handle.as_raw_fd())).ok()
 }
