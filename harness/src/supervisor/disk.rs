@@ -10,35 +10,56 @@ use nix::unistd::Pid;
 use results::run_dir::{SizeError, check_size, remove_tree};
 
 use super::ResourceLimit;
-use super::sandbox_policy::is_grading_submissions;
+use super::sandbox_policy::{is_grading_submissions, memory_limit_bytes};
 
 /// Maximum size of a node's working directory that is kept with the results of a submission.
 const MAX_KEPT_BYTES: u64 = 1 << 20;
 
 /// Returns a limit if the files in `dir` may take more than `max_bytes`, including deleted files on
-/// the same file system that the processes `pids` still hold open.
+/// the same file system that the processes `pids` still hold open. Their other unnamed files, as
+/// from `memfd_create`, count towards `--memory-limit`.
 pub(crate) fn exceeded_disk_limit(
     dir: &Path,
     pids: &[Pid],
     max_bytes: u64,
 ) -> Option<ResourceLimit> {
     let device = dir.metadata().map(|dir| dir.dev()).ok();
-    let descriptors = pids
-        .iter()
-        .flat_map(|pid| fs::read_dir(format!("/proc/{pid}/fd")));
-    let open_files = descriptors
-        .flatten()
-        .flatten()
-        .flat_map(|fd| fd.path().metadata());
-    let deleted = open_files.filter(|file| file.nlink() == 0 && Some(file.dev()) == device);
-    let by_inode: BTreeMap<_, _> = deleted
-        .map(|file| (file.ino(), file.blocks() * 512))
-        .collect();
-    let remaining = max_bytes.saturating_sub(by_inode.values().sum());
+    let mut remaining = max_bytes;
+    let mut memory_bytes = 0;
+    for file in unnamed_files(pids) {
+        let bytes = file.blocks() * 512;
+        if Some(file.dev()) == device {
+            remaining = remaining.saturating_sub(bytes);
+        } else {
+            memory_bytes += bytes;
+        }
+    }
+
+    if memory_bytes > memory_limit_bytes() {
+        return Some(ResourceLimit::Memory(memory_limit_bytes()));
+    }
     check_size(dir, remaining).err().map(|error| match error {
         SizeError::TooLarge => ResourceLimit::Disk(max_bytes),
         SizeError::UnreadableDirectory => ResourceLimit::UnreadableDirectory,
     })
+}
+
+/// Returns the distinct files without a name that the processes `pids` hold open.
+fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
+    let mut by_identity = BTreeMap::new();
+    for pid in pids {
+        let descriptors = fs::read_dir(format!("/proc/{pid}/fd"))
+            .into_iter()
+            .flatten();
+        for descriptor in descriptors.flatten() {
+            if let Ok(file) = descriptor.path().metadata()
+                && file.nlink() == 0
+            {
+                by_identity.insert((file.dev(), file.ino()), file);
+            }
+        }
+    }
+    by_identity.into_values()
 }
 
 /// Deletes a node's working directory after its run if it is large and belongs to a submission.

@@ -133,18 +133,33 @@ fn total_memory_is_limited_and_costs_one_item() {
     let Some(course) = Course::new(&[]) else {
         return;
     };
-    // Each mapping counts, so this takes only 100 MiB of real memory.
+    // Each mapping counts, so this takes only 50 MiB of real memory.
     let share_memory = "
 import mmap
 file = os.memfd_create('shared')
-os.ftruncate(file, 100 << 20)
-views = [mmap.mmap(file, 0, mmap.MAP_SHARED | mmap.MAP_POPULATE) for _ in range(25)]";
+os.ftruncate(file, 50 << 20)
+views = [mmap.mmap(file, 0, mmap.MAP_SHARED | mmap.MAP_POPULATE) for _ in range(50)]";
     write_course(&course, &format!("{share_memory}{WAIT_AT_GATE}"));
 
     let class = course.grade_class("--memory-limit 64 --sandbox-read gate");
 
     class.assert_points("amy", Some(20));
     assert_eq!(causes(class.grade("amy")), ["", "resource-limit", ""]);
+}
+
+#[test]
+fn files_in_memory_count_towards_the_memory_limit() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let allocate = "os.posix_fallocate(os.memfd_create('unmapped'), 0, 100 << 20)";
+    write_course(&course, &format!("{allocate}{WAIT_AT_GATE}"));
+
+    let class = course.grade_class("--memory-limit 64 --sandbox-read gate");
+
+    class.assert_points("amy", Some(20));
+    let note = class.grade("amy")["items"][1]["note"].to_string();
+    assert!(note.contains("--memory-limit"), "{note}");
 }
 
 in_every_setup!(latin_1_directory_is_not_graded, tools: &[]);
