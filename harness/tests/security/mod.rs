@@ -1,6 +1,11 @@
 //! Tests the promises of `SECURITY.md` with hostile submissions. Every attack aims at a canary in a
 //! throwaway course.
 
+#![expect(
+    clippy::unwrap_used,
+    reason = "Clippy does not recognize the bodies of `in_every_setup!` as tests"
+)]
+
 /// Defines a module of four tests that call the function `$name` with a new course: as root and as
 /// an ordinary user, each with a full and a partial sandbox.
 macro_rules! in_every_setup {

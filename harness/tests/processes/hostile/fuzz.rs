@@ -44,6 +44,7 @@ fn cluster_with_power_loss() {
 }
 
 /// Runs the fuzzer once, or at night until it has made a quarter of two million calls.
+#[expect(clippy::print_stdout, reason = "the nightly job shows the count")]
 fn fuzz(args: &str, first_seed: u64) {
     let Some(env) = TestEnv::with_tools(&["cc", "setpriv", "prlimit"]) else {
         return;
