@@ -17,6 +17,8 @@ pub const CLASS_FILE: &str = "class.json";
 pub const STAFF_REPORT_FILE: &str = "staff.html";
 /// The name of the subdirectory of a class result that contains one directory per submission.
 pub const SUBMISSIONS_DIR: &str = "submissions";
+/// The directory in the results into which an archive of the whole class is unpacked.
+pub const EXPORT_DIR: &str = ".export";
 
 /// A command's result document and the directory in which it is stored.
 #[derive(Debug, Clone)]

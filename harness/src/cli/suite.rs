@@ -239,7 +239,8 @@ impl GradeTarget {
             let wants_dir = inner.items.iter().all(|item| {
                 item.network_scenario().is_some_and(|it| !it.needs_bin()) || item.program.is_some()
             });
-            // Treat a symlink that leaves the directory as a missing program.
+            // Treat a symlink that leaves the directory as a missing program, with a path that
+            // the submission cannot create.
             let is_inside = self
                 .dir
                 .iter()
@@ -247,7 +248,7 @@ impl GradeTarget {
             let path = if is_inside {
                 path
             } else {
-                path.with_added_extension("(symlink outside the directory)")
+                Path::new("/(symlink outside the directory)").join(program)
             };
             match wants_dir && !path.is_file() {
                 true => (target.program, target.dir) = (None, Some(path)),

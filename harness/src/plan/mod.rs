@@ -63,6 +63,9 @@ pub struct Plan {
     pub fork: Option<Fork>,
     /// The number of a nearby schedule, which has the same faults and clients, or 0.
     pub variation: u32,
+    /// Whether `grade` made the run. A replay then distrusts the program as `grade` did.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_graded: bool,
     /// A keyed hash of all other fields, by which `replay` recognizes the user's own plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth_tag: Option<String>,
@@ -160,6 +163,7 @@ impl Plan {
             omitted_ops: OmittedOps::default(),
             fork: None,
             variation: 0,
+            is_graded: false,
             auth_tag: None,
         };
         plan.faults = plan.scheduled_faults(scenario)?;
@@ -199,6 +203,8 @@ impl Plan {
             omitted_ops: _,
             fork: _,
             variation: _,
+            // This only restricts.
+            is_graded: _,
             // These are only compared.
             schema: _,
             version: _,

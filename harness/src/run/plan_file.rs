@@ -3,12 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use results::Exit;
-use results::run_dir::{ENVIRONMENT_FILE, FORMAT, PLAN_FILE, RunDirError, read_schema, read_text};
+use results::outcome::{CLASS_FILE, EXPORT_DIR, GRADE_FILE};
+use results::run_dir::{
+    ENVIRONMENT_FILE, FORMAT, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_schema,
+    read_text,
+};
 use workloads::syntax::FileErrors;
 
 use super::auth_tag::{plan_tag, stored_plan_tag};
 use crate::plan::{Plan, PlanError};
-use crate::supervisor::sandbox_policy::is_shared;
+use crate::supervisor::sandbox_policy::{is_graded, is_shared};
 use crate::supervisor::{Program, split_entry};
 
 /// An error from opening a recorded run or a plan.
@@ -75,6 +79,7 @@ pub(super) fn to_portable(plan: &Plan) -> Plan {
         }
     }
     plan.dir = plan.dir.map(|dir| relative(&dir).unwrap_or(dir));
+    plan.is_graded = is_graded();
     plan.auth_tag = stored_plan_tag(&plan);
     plan
 }
@@ -115,7 +120,9 @@ pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
     );
     while let Some(entry) = entries.next().transpose()? {
         let (path, is_root) = (entry.path(), entry.depth() == 0);
-        if (is_root || entry.file_type().is_dir()) && path.join(ENVIRONMENT_FILE).exists() {
+        if !is_root && entry.file_type().is_dir() && holds_program_files(path) {
+            entries.skip_current_dir();
+        } else if (is_root || entry.file_type().is_dir()) && path.join(ENVIRONMENT_FILE).exists() {
             all.push(path.join(PLAN_FILE));
             entries.skip_current_dir();
         } else if !path.is_dir()
@@ -125,6 +132,13 @@ pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
         }
     }
     Ok(all)
+}
+
+/// Returns whether `dir` is a part of a grade that the graded program has filled.
+fn holds_program_files(dir: &Path) -> bool {
+    let is_grade = |dir: &Path| dir.join(GRADE_FILE).exists() || dir.join(CLASS_FILE).exists();
+    let names = [PROGRAMS_DIR, NODES_DIR, EXPORT_DIR];
+    names.iter().any(|name| dir.ends_with(name)) && dir.ancestors().skip(1).any(is_grade)
 }
 
 /// Returns whether the plan's tag shows that the current user has run exactly this plan.

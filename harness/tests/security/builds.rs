@@ -85,6 +85,24 @@ fn build_has_a_network_only_on_request(course: &Course) {
     assert!(registry.has_escaped());
 }
 
+#[test]
+fn replay_of_a_grade_builds_without_a_network() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let registry = Registry::start(&course);
+    course.write("class/eve/node.py", &node(""));
+    course.set_build("eve", &format!("{}; true", registry.escape()));
+
+    let grade = course.splitbrain("grade suite.toml --bin class/eve --out graded");
+    assert_eq!(grade.exit_code, Some(0), "{grade}");
+    fs::remove_dir_all(course.path("../home/.cache")).unwrap();
+    let replay = course.splitbrain("replay graded/one");
+
+    assert_eq!(replay.exit_code, Some(0), "{replay}");
+    assert!(!registry.has_escaped());
+}
+
 in_every_setup!(go_caches_cannot_be_poisoned, tools: &["go"]);
 fn go_caches_cannot_be_poisoned(course: &Course) {
     let registry = Registry::start(course);

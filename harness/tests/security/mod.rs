@@ -47,4 +47,5 @@ mod builds;
 mod class;
 pub(crate) mod course;
 mod machine;
+mod replays;
 mod teacher_files;

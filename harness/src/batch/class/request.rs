@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use results::Exit;
+use results::outcome::EXPORT_DIR;
 use serde_json::json;
 use workloads::suite::{ItemKind, Suite};
 
@@ -15,9 +16,6 @@ use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::supervisor::Program;
 use crate::supervisor::prepare::{Workspace, hash_sources, is_archive};
-
-/// The directory in the results into which an archive of the whole class is unpacked.
-const EXPORT_DIR: &str = ".export";
 
 /// The submissions, the suite and the settings for grading a class.
 pub(crate) struct ClassRequest<S> {

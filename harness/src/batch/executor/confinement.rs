@@ -17,6 +17,7 @@ use crate::batch::inputs::{self, Inputs};
 use crate::driver::WorkDirs;
 use crate::driver::real_time::port_lock_dir;
 use crate::run::auth_tag::{self, SecretKey};
+use crate::run::environment::machine;
 use crate::supervisor::custom_model::{self, BuiltModels};
 use crate::supervisor::prepare::{GoCaches, private_cache};
 use crate::supervisor::sandbox_policy::{self, RecordedVariables, WorkerAccess, WorkerSettings};
@@ -58,6 +59,7 @@ pub(super) struct Inheritance {
     inputs: Inputs,
     models: BuiltModels,
     key: Option<SecretKey>,
+    privileges: Vec<String>,
 }
 
 impl Inheritance {
@@ -68,6 +70,7 @@ impl Inheritance {
         inputs::inherit(self.inputs);
         custom_model::inherit(self.models);
         auth_tag::inherit_key(self.key);
+        machine::inherit_privileges(self.privileges);
     }
 }
 
@@ -139,6 +142,7 @@ impl Confinement {
             inputs: inputs::snapshot(),
             models,
             key: auth_tag::secret_key(),
+            privileges: machine::privileges(),
         };
         Ok((confinement, inheritance))
     }

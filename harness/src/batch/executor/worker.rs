@@ -24,6 +24,8 @@ pub(super) struct Job<T> {
     given_seed: Option<String>,
     /// The environment variables of a recorded run, if the parent has restored them.
     variables: Option<RecordedVariables>,
+    /// Whether the parent repeats a run of `grade`.
+    is_graded: bool,
     /// Present if the worker is confined.
     pub(super) inheritance: Option<Inheritance>,
 }
@@ -35,6 +37,7 @@ impl<T> Job<T> {
             limits: limits.clone(),
             given_seed: results::seed::cli_arg(),
             variables: sandbox_policy::restored_environment().cloned(),
+            is_graded: sandbox_policy::is_graded(),
             inheritance: None,
         }
     }
@@ -86,6 +89,7 @@ pub(crate) fn serve_task<T: Task>(
     if let Some(variables) = &job.variables {
         sandbox_policy::restore_environment(variables);
     }
+    sandbox_policy::set_graded(job.is_graded);
     let hidden = [vec![dir.to_owned()], job.task.hidden_paths()].concat();
     job.limits.init_sandbox(&hidden)?;
 

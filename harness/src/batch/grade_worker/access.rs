@@ -7,9 +7,9 @@ use workloads::suite::ItemKind;
 use crate::batch::grade::{GradeRequest, GradeTarget};
 use crate::run::named_programs;
 use crate::supervisor::prepare::{
-    BuildOptions, PrepareError, PrepareErrorKind, is_archive, source_paths,
+    BuildOptions, PrepareError, PrepareErrorKind, is_archive, refuse_outward_link, source_paths,
 };
-use crate::supervisor::sandbox_policy::{WorkerAccess, find_outward_link};
+use crate::supervisor::sandbox_policy::WorkerAccess;
 use crate::supervisor::{Program, split_entry};
 
 /// Returns the paths that the suite of `request`, `--build` and the program's `args` name.
@@ -110,15 +110,4 @@ fn for_each_item(request: &GradeRequest, program: &Program) -> Vec<Program> {
         .iter()
         .map(|program| program.to_absolute(&cwd))
         .collect()
-}
-
-fn refuse_outward_link(path: &Path) -> Result<(), PrepareError> {
-    let Some(link) = find_outward_link(path) else {
-        return Ok(());
-    };
-    let message = format!(
-        "{} is a symbolic link that leads out of its directory. If you trust it, name its target.",
-        link.display()
-    );
-    Err(PrepareError::new(PrepareErrorKind::Unreadable, message))
 }

@@ -13,7 +13,8 @@ use crate::cli::{FatalError, scenario};
 use crate::plan::Plan;
 use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
-use crate::supervisor::sandbox_policy::restore_environment;
+use crate::supervisor::prepare::refuse_outward_link;
+use crate::supervisor::sandbox_policy::{restore_environment, set_graded};
 use crate::supervisor::{Program, program_argv, split_entry};
 use crate::terminal::Stream;
 
@@ -120,6 +121,15 @@ impl RerunProgram {
             );
             let hint = format!("Run the command in the project's directory, or pass {flag} PATH.");
             return Err(FatalError::new(Exit::NoInput, error).with_hint(&hint));
+        }
+
+        set_graded(plan.is_graded);
+        if plan.is_graded {
+            // The recorded paths contain names that the submission chose.
+            for (path, _) in bin.into_iter().chain(dir) {
+                refuse_outward_link(path)
+                    .map_err(|error| FatalError::new(Exit::BadData, error.message))?;
+            }
         }
         crate::cli::program::prepare(
             program,

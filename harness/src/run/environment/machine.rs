@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use nix::unistd::Uid;
 use results::document::CpuInfo;
@@ -66,8 +67,19 @@ pub(super) fn cpu_info() -> CpuInfo {
     }
 }
 
+static PRIVILEGES: OnceLock<Vec<String>> = OnceLock::new();
+
 /// Describes the settings that restrict system calls: user, capabilities, seccomp and container.
-pub(super) fn privileges() -> Vec<String> {
+pub(crate) fn privileges() -> Vec<String> {
+    PRIVILEGES.get_or_init(read_privileges).clone()
+}
+
+/// Lets a confined worker record the privileges of its parent, which a replay also has.
+pub(crate) fn inherit_privileges(privileges: Vec<String>) {
+    PRIVILEGES.get_or_init(|| privileges);
+}
+
+fn read_privileges() -> Vec<String> {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let field = |name: &str| find_field(&status, name).unwrap_or_default().to_owned();
     let user = if Uid::effective().is_root() {

@@ -3,7 +3,7 @@
 //! Properties that cannot be determined are left empty, so that capturing never fails a run.
 
 mod files;
-mod machine;
+pub(crate) mod machine;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

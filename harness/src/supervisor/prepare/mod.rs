@@ -12,6 +12,7 @@
 //! - `recipe`, `python`, `scripts/`: the build command and the command line for each language.
 //! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
 //! - `download`: provides the dependencies of a build that has no network.
+//! - `links`: refuses paths that lead out of a submission.
 //! - `cache`: keeps the workspaces of `--bin` programs between commands.
 //!
 //! File names and contents are untrusted. They reach a command line only as
@@ -25,6 +26,7 @@ mod entry_point;
 mod error;
 mod failure;
 mod language;
+mod links;
 mod pattern;
 mod project;
 mod project_file;
@@ -46,6 +48,7 @@ pub(crate) use download::{Builder, Dependencies, GoCaches};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use failure::find_excuse;
 pub use failure::find_missing_library;
+pub(crate) use links::refuse_outward_link;
 pub(crate) use pattern::PathPattern;
 pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use recipe::OUTPUT_DIR;
@@ -119,6 +122,7 @@ pub async fn prepare_program(
 ) -> Result<Program, PrepareError> {
     let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default());
     let path = resolved.bin.as_path();
+    links::refuse_escape(split_entry(path).0, resolved.folder.as_deref())?;
     let is_executable = || resolved.validate().is_ok() && !is_archive(path);
     if !given.has_bin() || resolved.is_bare_name() || is_executable() {
         return Ok(given);

@@ -37,7 +37,7 @@ pub(crate) use files::{
     submission_root, work_root,
 };
 pub(crate) use grading::{is_grading_submissions, is_started_by_grader, start_grading_submissions};
-pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link};
+pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link, is_graded, set_graded};
 
 /// Default of `--memory-limit`.
 const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
@@ -108,13 +108,13 @@ fn env_flag_names() -> &'static [String] {
 }
 
 /// Returns whether the project at `source` is built without a network. That applies to `grade`, and
-/// to any later command on the copy of a submission.
+/// to any later command on one of its runs or copies.
 pub(crate) fn builds_offline(source: &Path) -> bool {
     let is_allowed = SETTINGS
         .get()
         .is_none_or(|settings| settings.flags.build_network);
-    let is_graded = WorkerSettings::current().is_some() || submission_root(source).is_some();
-    is_graded && !is_allowed && active_layers().is_some()
+    let is_untrusted = is_graded() || submission_root(source).is_some();
+    is_untrusted && !is_allowed && active_layers().is_some()
 }
 
 /// Returns the maximum size of one node's files.
