@@ -65,6 +65,27 @@ fn source_text_selects_no_files(course: &Course) {
     class.assert_points("ida", Some(0));
 }
 
+#[test]
+fn missing_manifest_does_not_expose_the_course() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    course.write("go.mod", "module course");
+    course.write("eve/main.go", "package main\nfunc main() {}");
+    course.write("Cargo.toml", "[workspace]");
+    course.write("ida/Cargo.toml", "package.name = 'node'");
+    course.write("ida/src/main.rs", "fn main() {}");
+
+    for program in ["eve/main.go", "ida/src/main.rs"] {
+        let output = course.splitbrain(&format!("grade suite.toml --format json --bin {program}"));
+        assert_eq!(
+            output.json()["items"][0]["cause"],
+            "ambiguous-program",
+            "{output}"
+        );
+    }
+}
+
 in_every_setup!(scenario_follows_no_link_of_a_submission, tools: &[]);
 fn scenario_follows_no_link_of_a_submission(course: &Course) {
     let scenario = r#"

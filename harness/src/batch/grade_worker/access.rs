@@ -1,10 +1,12 @@
 //! Collects the paths that the user's command line, suite and scenarios grant to a worker.
 
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use workloads::suite::ItemKind;
 
 use crate::batch::grade::{GradeRequest, GradeTarget};
+use crate::batch::inputs;
 use crate::run::named_programs;
 use crate::supervisor::prepare::{
     BuildOptions, PrepareError, PrepareErrorKind, is_archive, refuse_outward_link, source_paths,
@@ -83,7 +85,9 @@ fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<
     }
     let (path, _) = split_entry(&program.bin);
     if path.exists() {
-        access.readable.extend(source_paths(path));
+        let sources = source_paths(path);
+        refuse_module_with_suite(path, &sources)?;
+        access.readable.extend(sources);
     } else if !program.is_bare_name() {
         // The error for a missing program suggests similar names.
         access.listed.extend(path.parent().map(Path::to_owned));
@@ -94,6 +98,29 @@ fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<
     }
     access.programs.push(program);
     Ok(())
+}
+
+/// Fails if `file` would be built with a module above its own directory that contains the suite. A
+/// student can make a file part of the teacher's module by leaving out a manifest.
+fn refuse_module_with_suite(file: &Path, sources: &[PathBuf]) -> Result<(), PrepareError> {
+    let ([module], Ok(file)) = (sources, file.canonicalize()) else {
+        return Ok(());
+    };
+    let is_above = file.ancestors().skip(2).any(|dir| dir == module);
+    let mut suite_files = inputs::read_files().into_iter().flat_map(fs::canonicalize);
+    if !is_above || !suite_files.any(|path| path.starts_with(module)) {
+        return Ok(());
+    }
+    let message = format!(
+        "{} is part of the project in {}, so it could read the suite. Name the directory that it \
+         may read, as in --bin 'PROJECT#FILE'.",
+        file.display(),
+        module.display()
+    );
+    Err(PrepareError::new(
+        PrepareErrorKind::AmbiguousProgram,
+        message,
+    ))
 }
 
 /// Returns the forms that `program` takes in the items of a suite, with absolute paths.
