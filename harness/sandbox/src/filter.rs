@@ -1,13 +1,16 @@
 //! Seccomp filters that deny system calls which neither namespaces nor Landlock isolate.
 
 use std::collections::BTreeMap;
+use std::fs::Metadata;
 use std::io;
+use std::os::unix::fs::MetadataExt;
 
 use seccompiler::SeccompCmpOp::{self, Eq, MaskedEq, Ne};
 use seccompiler::{
     BackendError, BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCondition, SeccompFilter,
     SeccompRule, sock_filter,
 };
+use syscalls::Sysno;
 
 use crate::{Layers, Policy};
 
@@ -52,6 +55,15 @@ const IPC_SYSCALLS: [i64; 11] = [
     libc::SYS_shmget,
 ];
 
+/// The system calls that change the mode of a file, each with the index of that argument. Not every
+/// architecture has all of them.
+const CHMOD_SYSCALLS: [(&str, u8); 4] = [
+    ("chmod", 1),
+    ("fchmod", 1),
+    ("fchmodat", 2),
+    ("fchmodat2", 2),
+];
+
 /// Builds the filters, one for each errno that denied system calls return.
 pub(crate) fn build_filters(
     policy: &Policy,
@@ -62,6 +74,7 @@ pub(crate) fn build_filters(
     }
     let enosys_filter = compile(enosys_rules(policy, layers), libc::ENOSYS)?;
     let mut programs = vec![[&deny_x32_prefix(), &enosys_filter[..]].concat()];
+    programs.push(compile(set_id_rules(policy), libc::EPERM)?);
     let sockets = socket_rules(policy, layers);
     if !sockets.is_empty() {
         programs.push(compile(sockets, libc::EAFNOSUPPORT)?);
@@ -95,6 +108,29 @@ fn enosys_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
                 .map(|call| (call, Vec::new())),
         );
         rules.push((libc::SYS_prlimit64, vec![(0, Ne, 0)]));
+    }
+    rules
+}
+
+/// Keeps a program from leaving an executable with which any user of the machine could act as its
+/// owner. `open` can set these bits too, but the kernel clears them at the first write.
+fn set_id_rules(policy: &Policy) -> Vec<DenyRule> {
+    let mut bits = vec![libc::S_ISUID];
+    // New directories inherit this bit, and tools such as chmod(1) then have to preserve it.
+    let is_inherited = |dir: Metadata| dir.mode() & libc::S_ISGID != 0;
+    if !policy.working_dir.metadata().is_ok_and(is_inherited) {
+        bits.push(libc::S_ISGID);
+    }
+
+    let mut rules = Vec::new();
+    for (name, mode_index) in CHMOD_SYSCALLS {
+        let Ok(syscall) = name.parse::<Sysno>() else {
+            continue;
+        };
+        for &bit in &bits {
+            let has_bit = (mode_index, MaskedEq(bit.into()), bit.cast_signed());
+            rules.push((syscall.id().into(), vec![has_bit]));
+        }
     }
     rules
 }

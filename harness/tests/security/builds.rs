@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
+use std::os::unix::fs::MetadataExt;
 use std::process::{Child, Stdio};
 
 use super::course::{Class, Course, GRADE_CLASS, node};
@@ -101,6 +102,27 @@ fn replay_of_a_grade_builds_without_a_network() {
 
     assert_eq!(replay.exit_code, Some(0), "{replay}");
     assert!(!registry.has_escaped());
+}
+
+in_every_setup!(build_leaves_no_set_id_files, tools: &[]);
+fn build_leaves_no_set_id_files(course: &Course) {
+    let attack = "
+import contextlib, os
+os.write(os.open('created', os.O_CREAT | os.O_WRONLY, 0o6755), b'code')
+for name, mode in [('user', 0o4755), ('group', 0o2755)]:
+    open(name, 'w').write('code')
+    with contextlib.suppress(PermissionError):
+        os.chmod(name, mode)";
+    course.write("class/eve/node.py", &node(""));
+    course.write("class/eve/attack", attack);
+    course.set_build("eve", "python3 attack");
+
+    course.grade_class("").assert_points("eve", Some(10));
+
+    for name in ["created", "user", "group"] {
+        let file = course.path("graded/submissions/eve/programs").join(name);
+        assert_eq!(file.metadata().unwrap().mode() & 0o6000, 0, "{name}");
+    }
 }
 
 in_every_setup!(go_caches_cannot_be_poisoned, tools: &["go"]);
