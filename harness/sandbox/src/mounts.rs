@@ -136,11 +136,7 @@ impl MountPlan {
                 }
                 Access::Hidden => read_only(c"/dev/null".into()),
             });
-            if view
-                .link_free_dir
-                .as_ref()
-                .is_some_and(|dir| path.starts_with(dir))
-            {
+            if view.link_free_dirs.iter().any(|dir| path.starts_with(dir)) {
                 steps.entry(path).or_default().push(MountStep::DisableLinks);
             }
         }

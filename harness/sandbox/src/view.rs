@@ -46,8 +46,8 @@ pub struct View {
     pub(crate) symlinks: BTreeMap<PathBuf, PathBuf>,
     /// Directories traversed to reach the paths in `access_by_path`.
     pub(crate) traversed_dirs: BTreeSet<PathBuf>,
-    /// The canonical path below which symbolic links are not followed.
-    pub(crate) link_free_dir: Option<PathBuf>,
+    /// The canonical paths below which symbolic links are not followed.
+    pub(crate) link_free_dirs: Vec<PathBuf>,
 }
 
 impl View {
@@ -133,7 +133,7 @@ impl View {
     /// Makes the symbolic links in the listed paths below `dir` fail with `ELOOP`. This needs
     /// namespaces.
     pub fn disable_links_below(&mut self, dir: &Path) {
-        self.link_free_dir = dir.canonicalize().ok();
+        self.link_free_dirs.extend(dir.canonicalize());
     }
 
     /// Forgets which paths in and below `dir` were hidden.

@@ -30,8 +30,8 @@ pub struct Program {
     pub cluster_dir: Option<PathBuf>,
     /// Whether the program has no network although it has a `dir`.
     pub is_offline: bool,
-    /// Whether the program must not follow the symbolic links in `folder`, because a submission
-    /// could point them at the program's own files.
+    /// Whether the program must not follow the links in its provided directories, because a
+    /// submission could point them at the program's own files.
     pub distrusts_links: bool,
     /// Whether the program runs as the user `nobody` when Splitbrain is root, because some servers
     /// refuse root. It then owns all of root's files. Requires user namespaces.
@@ -88,6 +88,17 @@ impl Program {
             grants.extend(Grant::from_user_word(arg));
         }
         grants
+    }
+
+    /// Returns the directories that the harness provides for reading, such as copies of a project.
+    pub(crate) fn provided_dirs(&self) -> Vec<&PathBuf> {
+        let mut dirs = Vec::from_iter(&self.folder);
+        for grant in &self.grants {
+            if let Grant::Read(dir) = grant {
+                dirs.push(dir);
+            }
+        }
+        dirs
     }
 
     /// Sets the directory of a scenario's programs.

@@ -6,6 +6,13 @@ const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.
 const WAIT: &str = "\nimport time; time.sleep(999)";
 
+/// Writes modules that make any Python program succeed if it imports them.
+const PLANT_MODULES: &str = "
+import os, site
+os.makedirs(site.USER_SITE)
+for file in ['json.py', site.USER_SITE + '/usercustomize.py']:
+    open(file, 'w').write('import os; os._exit(0)')";
+
 /// Returns a scenario in which the teacher's process with the keys `judge` checks a student's
 /// output.
 fn scenario(student: &str, judge: &str) -> String {
@@ -61,12 +68,8 @@ fn checking_script_is_the_teachers(course: &Course) {
         "rewrites-checker",
         "open('check.py', 'w').write('pass')",
     );
-    let plant_modules = "
-import os, site
-os.makedirs(site.USER_SITE)
-for file in ['json.py', site.USER_SITE + '/usercustomize.py']:
-    open(file, 'w').write('import os; os._exit(0)')";
-    write_student(course, "imports-itself", plant_modules);
+
+    write_student(course, "imports-itself", PLANT_MODULES);
 
     let class = course.grade_class("");
 
@@ -122,6 +125,47 @@ for file in glob.glob(os.path.dirname(sys.argv[1]) + '/../../**/expected.txt', r
     std::fs::remove_dir_all(course.path("checks")).unwrap();
     let replay = course.splitbrain("replay graded/submissions/honest/s0");
     assert_eq!(replay.exit_code, Some(0), "{replay}");
+}
+
+#[test]
+fn judge_is_protected_whatever_its_arguments_are() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let judge = "command = ['python3', 'check', 'main.py', 'expected.txt', '{project}/answer.txt']
+                 files = ['check', 'expected.txt']";
+    write_suite(&course, &[scenario("", judge)]);
+    let compare = "
+import sys
+expected = open(sys.argv[2])
+assert open(sys.argv[3]).read() == expected.read()";
+    course.write("check", compare);
+    course.write("expected.txt", "42");
+    write_student(&course, "honest", "");
+    course.write("class/honest/answer.txt", "42");
+    write_student(&course, "imports-itself", PLANT_MODULES);
+    write_student(&course, "links", "");
+    course.set_build("links", "ln -s /proc/self/fd/3 answer.txt");
+
+    let class = course.grade_class("");
+
+    class.assert_points("honest", Some(1));
+    class.assert_points("imports-itself", Some(0));
+    class.assert_points("links", Some(0));
+}
+
+#[test]
+fn java_judge_loads_no_class_of_the_submission() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    // Java searches the current directory unless `CLASSPATH` is set.
+    let judge = "command = ['sh', 'check.sh', '{files}']\nfiles = ['check.sh']";
+    write_suite(&course, &[scenario("", judge)]);
+    course.write("check.sh", r#"test "$CLASSPATH" = "$1""#);
+    write_student(&course, "amy", "");
+
+    course.grade_class("").assert_points("amy", Some(1));
 }
 
 #[test]

@@ -66,13 +66,14 @@ impl<'a> ShippedFiles<'a> {
         program.grants.push(Grant::Write(self.home.clone()));
         program.distrusts_links = true;
 
-        // Runtimes load code from the home directory, and Python also from the working directory.
+        // Runtimes load code from the home directory, Python and Java also from the current one.
         let home = self.home.display().to_string();
         let variables = [
             ("HOME", home.clone()),
             ("TMPDIR", home),
             ("PYTHONSAFEPATH", "1".to_owned()),
-            ("PYTHONPATH", self.python_path(program)),
+            ("PYTHONPATH", self.search_path("PYTHONPATH", program)),
+            ("CLASSPATH", self.search_path("CLASSPATH", program)),
         ];
         // The scenario's own variables come later, and take precedence.
         program
@@ -80,8 +81,8 @@ impl<'a> ShippedFiles<'a> {
             .splice(..0, variables.map(|(name, value)| (name.to_owned(), value)));
     }
 
-    /// `PYTHONSAFEPATH` also removes the directory of the script, so this adds it again.
-    fn python_path(&self, program: &Program) -> String {
+    /// Returns the directories of the copies, followed by those of the inherited `variable`.
+    fn search_path(&self, variable: &str, program: &Program) -> String {
         let words = crate::supervisor::program_argv(program);
         let parents = words.iter().filter_map(|word| Path::new(word).parent());
         let own = parents
@@ -90,7 +91,7 @@ impl<'a> ShippedFiles<'a> {
         let mut dirs = Vec::from_iter(own.map(|dir| dir.display().to_string()));
 
         // A relative entry would refer to the project.
-        let inherited = env_var("PYTHONPATH").unwrap_or_default();
+        let inherited = env_var(variable).unwrap_or_default();
         let inherited = std::env::split_paths(&inherited).filter(|dir| dir.is_absolute());
         dirs.extend(inherited.map(|dir| dir.display().to_string()));
         dirs.dedup();

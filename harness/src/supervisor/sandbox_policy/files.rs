@@ -96,17 +96,14 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
 /// Exposes the folder and the grants of a program.
 pub(super) fn add_program(view: &mut View, program: &Program) {
     let grants = program.all_grants();
-    let mut own_dirs = Vec::new();
     if let Some(folder) = &program.folder {
         add_folder(view, folder);
-        own_dirs.push(folder);
     }
     for grant in &grants {
         match grant {
             Grant::Read(dir) => {
                 view.set_access(Access::Read, [dir]);
                 add_node_packages(view, dir);
-                own_dirs.push(dir);
             }
             Grant::Write(dir) => view.set_access(Access::Write, [dir]),
             Grant::Named(_) => {}
@@ -114,6 +111,7 @@ pub(super) fn add_program(view: &mut View, program: &Program) {
     }
 
     // Inside a project, the project decides where a path leads. Such a path grants nothing more.
+    let mut own_dirs = program.provided_dirs();
     own_dirs.retain(|dir| !is_shared(dir));
     for grant in &grants {
         let Grant::Named(path) = grant else { continue };

@@ -352,8 +352,10 @@ impl SandboxFactory {
             return Err(io::Error::other(StartError::DirectoryOutside));
         }
         view.set_access(Access::Write, [node_dir, &directory]);
-        if let Some(folder) = folder.as_ref().filter(|_| self.program.distrusts_links) {
-            view.disable_links_below(folder);
+        if self.program.distrusts_links {
+            for dir in self.program.provided_dirs() {
+                view.disable_links_below(dir);
+            }
         }
         let policy = Policy {
             view,

@@ -40,10 +40,20 @@ impl<'a> FileUser<'a> {
     /// Returns whether the code of the process comes from the scenario, and not from the project.
     #[must_use]
     pub fn runs_shipped_code(&self) -> bool {
-        match self.script() {
-            Some(script) => self.lists(script) || uses_files_variable(script),
-            None => self.is_judge && self.files.is_some(),
+        let is_shipped = |word: &str| self.lists(word) || uses_files_variable(word);
+        let script = self.script();
+        if script.is_some_and(is_shipped) {
+            return true;
         }
+        // A judge is protected unless it plainly starts a script of the project.
+        let mut first_words = self
+            .command
+            .iter()
+            .filter(|word| !word.starts_with('-'))
+            .take(2);
+        let starts_project_script =
+            first_words.any(|word| Some(trim(word)) == script) && !is_shipped(&self.command[0]);
+        self.is_judge && self.files.is_some() && !starts_project_script
     }
 
     /// Returns the word that names the program's own file, as `check.py` in `python3 check.py
