@@ -322,10 +322,10 @@ impl BuildError {
                 "`{command}` did not finish within {} s",
                 limit.as_secs()
             ))),
-            CommandFailure::Stalled(period) => stopped(format!(
+            CommandFailure::Stalled(period) => Self::Stopped(StopReason::WallLimit(format!(
                 "`{command}` was stopped because it made no progress for {} s",
                 period.as_secs()
-            )),
+            ))),
             CommandFailure::Failed(_) if let Some(excuse) = excuse.filter(|_| !is_preparation) => {
                 Self::Stopped(StopReason::HostOrProgram(escape_and_truncate_end(
                     &excuse, 400,

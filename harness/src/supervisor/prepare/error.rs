@@ -32,7 +32,7 @@ pub enum PrepareErrorKind {
     AmbiguousProgram,
     /// The compiler or the build command failed.
     BuildFailed,
-    /// The build reached its CPU time limit or disk limit, or stalled.
+    /// The build reached its CPU time limit or disk limit.
     BuildLimit,
     /// The project needs a tool, a library or a download that seems to be unavailable.
     MachineOrProgram,

@@ -174,8 +174,9 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
                 limit.as_secs()
             ),
         ),
+        // Another submission may have locked a shared, read-only file.
         (CommandFailure::Stalled(_), _) => (
-            BuildLimit,
+            MachineOrProgram,
             format!("the build made no progress for {limit_s} s (--build-limit)"),
         ),
         (CommandFailure::Failed(_), Some(excuse)) => (MachineOrProgram, excuse),
