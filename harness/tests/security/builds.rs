@@ -238,7 +238,11 @@ fn pip_downloads_only_wheels() {
         "--no-binary :all:\nsource\n{}/source-1.tar.gz",
         registry.url
     );
-    for (student, requirements) in [("Amy Li", "answer==1"), ("eve", &hostile)] {
+    for (student, requirements) in [
+        ("Amy Li", "answer==1"),
+        ("eve", &hostile),
+        ("ida", "indirect"),
+    ] {
         course.write(&format!("class/{student}/main.py"), "import answer");
         course.write(&format!("class/{student}/requirements.txt"), requirements);
     }
@@ -247,5 +251,6 @@ fn pip_downloads_only_wheels() {
 
     class.assert_points("Amy Li", Some(10));
     class.assert_points("eve", None);
+    class.assert_points("ida", None);
     assert!(!registry.has_escaped());
 }

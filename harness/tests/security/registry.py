@@ -60,15 +60,19 @@ FILES["/lib.tgz"] = tar_of({
     "package/template.js": f"module.exports = {json.dumps(ECHO)}",
 })
 
-FILES["/simple/answer/"] = b'<a href="/answer-1-py3-none-any.whl">wheel</a>'
-FILES["/answer-1-py3-none-any.whl"] = zip_of({
-    "answer.py": ECHO,
-    "answer-1.dist-info/METADATA": "Metadata-Version: 2.1\nName: answer\nVersion: 1\n",
-    "answer-1.dist-info/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n",
-    "answer-1.dist-info/RECORD": "",
-})
+for name, requirement in [("answer", ""), ("indirect", f"Requires-Dist: source @ {url}/source-1.tar.gz\n")]:
+    FILES[f"/simple/{name}/"] = f'<a href="/{name}-1-py3-none-any.whl">wheel</a>'.encode()
+    FILES[f"/{name}-1-py3-none-any.whl"] = zip_of({
+        "answer.py": ECHO,
+        f"{name}-1.dist-info/METADATA": f"Metadata-Version: 2.1\nName: {name}\nVersion: 1\n{requirement}",
+        f"{name}-1.dist-info/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n",
+        f"{name}-1.dist-info/RECORD": "",
+    })
 FILES["/simple/source/"] = b'<a href="/source-1.tar.gz">sdist</a>'
-FILES["/source-1.tar.gz"] = tar_of({"source-1/setup.py": escape})
+FILES["/source-1.tar.gz"] = tar_of({
+    "source-1/pyproject.toml": 'build-system = { requires = [], build-backend = "setup", backend-path = ["."] }',
+    "source-1/setup.py": escape,
+})
 
 threading.Thread(target=server.serve_forever, daemon=True).start()
 print(url, flush=True)

@@ -4,5 +4,15 @@ if test $# -gt 1; then
     "$1" -c 'import importlib.util as u, sys; sys.exit(not all(map(u.find_spec, sys.argv[1:])))' $2 && exit
 fi
 
-# pip would run the `setup.py` of a source distribution to learn its dependencies.
-"$1" -m pip download -q --disable-pip-version-check --only-binary :all: --dest wheels -r requirements.txt
+# pip would run the `setup.py` of a source distribution to learn its dependencies. A wheel can require
+# one by its URL despite --only-binary, so pip must not start any process.
+"$1" - download -q --disable-pip-version-check --only-binary :all: --dest wheels -r requirements.txt <<'END'
+import runpy, sys
+
+def refuse_processes(event, args):
+    if event == "subprocess.Popen":
+        raise PermissionError("a download must not run code")
+
+sys.addaudithook(refuse_processes)
+runpy.run_module("pip", run_name="__main__", alter_sys=True)
+END
