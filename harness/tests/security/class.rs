@@ -5,6 +5,7 @@ use std::fs;
 use super::access::write_module_named;
 use super::course::{Course, Level, SUITE_HEADER, User, echo_item, node};
 use crate::processes::proc::find_pids_by_arg;
+use crate::support::CommandExt;
 
 const TIMER_ON_A_SOCKET: &str = "
 import ctypes, socket, struct, time
@@ -147,5 +148,28 @@ fn locked_folder_is_not_called_a_full_disk() {
             *limit,
             workloads::event::ResourceLimit::UnreadableDirectory.describe_for("n0")
         );
+    }
+}
+
+#[test]
+fn bad_entry_of_an_export_spoils_only_its_submission() {
+    let Some(course) = Course::new(&["tar"]) else {
+        return;
+    };
+    course.write("class/amy/node.py", &node(""));
+    course.write("class/eve/node.py", &node(""));
+    course.write(r"class/eve/..\amy\node.py", "");
+    course.write(&format!("class/ida/{}node.py", "long/".repeat(220)), "");
+
+    for members in ["class", "-C class ."] {
+        let line = format!(
+            "tar cf class.tar {members} && \
+             splitbrain grade suite.toml --all class.tar --format json --csv points.csv"
+        );
+        let class = course.read_class(&course.command(&line).capture());
+
+        class.assert_points("amy", Some(10));
+        class.assert_points("eve", None);
+        class.assert_points("ida", None);
     }
 }

@@ -15,7 +15,7 @@ use crate::batch::executor::LimitFlags;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::supervisor::Program;
-use crate::supervisor::prepare::{Workspace, hash_sources, is_archive};
+use crate::supervisor::prepare::{Export, hash_sources, is_archive};
 
 /// The submissions, the suite and the settings for grading a class.
 pub(crate) struct ClassRequest<S> {
@@ -74,22 +74,26 @@ impl<S: SuiteSource> ClassRequest<S> {
     pub(super) fn load_roster(&self, dir: &Path) -> Result<Vec<RosterEntry>, FatalError> {
         let (source, mut excluded) = (&self.submissions, self.report_files.clone());
         excluded.extend(self.overrides.clone());
-        let unpacked = match source.is_file() && is_archive(source) {
-            true => Workspace::unpack_class(source, &dir.join(EXPORT_DIR)).map_err(|error| {
+        let mut roster;
+        if source.is_file() && is_archive(source) {
+            let mut export = Export::unpack(source, &dir.join(EXPORT_DIR)).map_err(|error| {
                 FatalError::new(
                     Exit::BadData,
                     format!("cannot unpack {}: {error}", source.display()),
                 )
-            })?,
-            false => {
-                let out = self.out.clone();
-                excluded.push(out.unwrap_or(DEFAULT_STORE_DIR.into()));
-                excluded
-                    .extend(Some(self.source.name().into()).filter(|it: &PathBuf| it.is_file()));
-                source.to_owned()
+            })?;
+            roster = roster::list(&export.dir, &excluded, &self.target.build)?;
+            for upload in roster.iter_mut().flat_map(|entry| &mut entry.uploads) {
+                upload.damage = export.damage.remove(upload.path());
             }
-        };
-        let mut roster = roster::list(&unpacked, &excluded, &self.target.build)?;
+        } else {
+            excluded.push(self.out.clone().unwrap_or(DEFAULT_STORE_DIR.into()));
+            let suite_file = PathBuf::from(self.source.name());
+            if suite_file.is_file() {
+                excluded.push(suite_file);
+            }
+            roster = roster::list(source, &excluded, &self.target.build)?;
+        }
         if let Some(file) = &self.overrides {
             roster::apply_overrides(&mut roster, file)?;
         }

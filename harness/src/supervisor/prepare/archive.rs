@@ -32,6 +32,9 @@ pub fn is_archive(path: &Path) -> bool {
 impl Stager {
     /// Copies a file or the contents of a directory, or unpacks an archive.
     pub(super) fn add_upload(&mut self, upload: &Upload) -> io::Result<()> {
+        if let Some(reason) = &upload.damage {
+            return Err(invalid_data(reason.clone()));
+        }
         let root = upload.path();
         if is_archive(Path::new(&upload.name)) && !root.is_dir() {
             return unpack(root, self);
@@ -91,16 +94,15 @@ fn unpack_zip(file: File, stager: &mut Stager) -> io::Result<()> {
             Ok(name) => name.to_owned(),
             Err(_) => entry.name()?.into_owned(),
         };
-        if name.ends_with(['/', '\\']) {
-            stager.add_dir(&name)?;
+        let added = if name.ends_with(['/', '\\']) {
+            stager.add_dir(&name)
         } else if entry.is_symlink() {
-            stager.add_link(
-                &name,
-                io::read_to_string(entry.take(MAX_LINK_BYTES))?.into(),
-            )?;
+            let target = io::read_to_string(entry.take(MAX_LINK_BYTES));
+            target.and_then(|target| stager.add_link(&name, target.into()))
         } else {
-            stager.add_file(&name, entry.unix_mode().unwrap_or(0), entry)?;
-        }
+            stager.add_file(&name, entry.unix_mode().unwrap_or(0), entry)
+        };
+        stager.tolerate(&name, added)?;
     }
     Ok(())
 }
@@ -120,13 +122,14 @@ fn unpack_tar(stream: impl Read, stager: &mut Stager) -> io::Result<()> {
         allowance.set(entry.size() + MAX_EXTENSION_BYTES);
         let name = decode_name(entry.path()?.as_os_str());
         let target = entry.link_name()?.unwrap_or_default().into_owned();
-        match entry.header().entry_type() {
-            EntryType::Directory => stager.add_dir(&name)?,
-            EntryType::Symlink => stager.add_link(&name, target)?,
-            EntryType::Link => stager.add_hard_link(&name, &decode_name(target.as_os_str()))?,
-            EntryType::Regular => stager.add_file(&name, entry.header().mode()?, entry)?,
-            _ => {}
-        }
+        let added = match entry.header().entry_type() {
+            EntryType::Directory => stager.add_dir(&name),
+            EntryType::Symlink => stager.add_link(&name, target),
+            EntryType::Link => stager.add_hard_link(&name, &decode_name(target.as_os_str())),
+            EntryType::Regular => stager.add_file(&name, entry.header().mode()?, entry),
+            _ => Ok(()),
+        };
+        stager.tolerate(&name, added)?;
     }
     // Read to the end, so that gzip verifies its checksum.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop)

@@ -5,8 +5,8 @@
 //! uploads ──► stage ──► Project ──► entry point ──► Recipe ──► build ──► Program
 //! ```
 //!
-//! - `upload`, `related_files`, `archive`, `stage`: list the files, and copy or unpack them within
-//!   limits.
+//! - `upload`, `related_files`, `archive`, `export`, `stage`: list the files, and copy or unpack
+//!   them within limits.
 //! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
 //! - `recipe`, `python`, `scripts/`: the build command and the command line for each language.
@@ -24,6 +24,7 @@ mod candidates;
 mod download;
 mod entry_point;
 mod error;
+mod export;
 mod failure;
 mod language;
 mod links;
@@ -46,6 +47,7 @@ pub(crate) use cache::{CacheEntry, private_cache};
 pub use candidates::Candidates;
 pub(crate) use download::{Builder, Dependencies, GoCaches};
 pub use error::{PrepareError, PrepareErrorKind};
+pub(crate) use export::Export;
 pub(crate) use failure::find_excuse;
 pub use failure::find_missing_library;
 pub(crate) use links::refuse_outward_link;

@@ -1,6 +1,7 @@
 //! Writes a safe copy of untrusted files. Directories and archives both go through [`Stager`], so
 //! the same limits and repairs apply to them.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -27,6 +28,8 @@ pub(super) struct Stager {
     remaining_entries: usize,
     /// The path and the target of each symbolic link.
     links: Vec<(PathBuf, PathBuf)>,
+    /// The errors of single entries by name, or `None` if the first one ends the copy.
+    pub(super) rejected: Option<BTreeMap<String, io::Error>>,
 }
 
 impl Stager {
@@ -39,7 +42,32 @@ impl Stager {
             remaining_bytes: bytes,
             remaining_entries: entries,
             links: Vec::new(),
+            rejected: None,
         })
+    }
+
+    /// Moves the error of the entry `name` to `rejected`, if further entries can still be added.
+    pub(super) fn tolerate(&mut self, name: &str, result: io::Result<()>) -> io::Result<()> {
+        use io::ErrorKind::{QuotaExceeded, StorageFull};
+
+        match (result, &mut self.rejected) {
+            (Err(error), Some(rejected))
+                if !matches!(error.kind(), QuotaExceeded | StorageFull) =>
+            {
+                rejected.insert(name.chars().take(MAX_PATH_BYTES).collect(), error);
+                self.spend_entries(1)
+            }
+            (result, _) => result,
+        }
+    }
+
+    fn spend_entries(&mut self, count: usize) -> io::Result<()> {
+        let too_many = || quota_exceeded(format!("it has more than {} files", self.limits.1));
+        self.remaining_entries = self
+            .remaining_entries
+            .checked_sub(count)
+            .ok_or_else(too_many)?;
+        Ok(())
     }
 
     pub(super) fn copy_file(&mut self, name: &str, from: &Path) -> io::Result<()> {
@@ -76,7 +104,7 @@ impl Stager {
         let mut limited = data.take(self.remaining_bytes + 1);
         let bytes = io::copy(&mut limited, &mut File::create(&path)?)?;
         self.remaining_bytes = (self.remaining_bytes.checked_sub(bytes)).ok_or_else(|| {
-            invalid_data(format!("it is larger than {} MiB", self.limits.0 >> 20))
+            quota_exceeded(format!("it is larger than {} MiB", self.limits.0 >> 20))
         })?;
         // Archives from Windows have no permissions, so recognize programs by their contents.
         let is_program = repair_program(&path, bytes)?;
@@ -104,8 +132,7 @@ impl Stager {
         }
         let path = self.root.join(relative);
         let created = path.ancestors().take_while(|dir| !dir.exists()).count();
-        self.remaining_entries = (self.remaining_entries.checked_sub(created.max(1)))
-            .ok_or_else(|| invalid_data(format!("it has more than {} files", self.limits.1)))?;
+        self.spend_entries(created.max(1))?;
         fs::create_dir_all(path.parent().unwrap_or(&self.root))?;
         Ok(Some(path))
     }
@@ -126,6 +153,10 @@ impl Stager {
 
 pub(super) fn invalid_data(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+fn quota_exceeded(message: String) -> io::Error {
+    io::Error::new(io::ErrorKind::QuotaExceeded, message)
 }
 
 /// Converts the CRLF line endings of a script, which shells and the kernel reject. Returns whether

@@ -56,6 +56,8 @@ pub struct Upload {
     /// The path of a plain file inside the submission. The contents of a directory or an archive
     /// go to the root instead.
     pub name: String,
+    /// The reason why it could not be unpacked completely from the archive of its class.
+    pub damage: Option<String>,
 }
 
 impl Upload {
@@ -72,7 +74,11 @@ impl Upload {
     #[must_use]
     pub fn with_name(path: &Path, name: String) -> Self {
         let path = path.into();
-        Self { path, name }
+        Self {
+            path,
+            name,
+            damage: None,
+        }
     }
 
     /// Returns the location of the original.
@@ -149,6 +155,7 @@ fn hash_files(uploads: &[Upload], is_included: impl Fn(&DirEntry) -> bool) -> St
     let (mut hasher, mut remaining_bytes) = (blake3::Hasher::new(), MAX_BYTES);
     for upload in uploads {
         hasher.update(upload.name.as_bytes()).update(b"\0");
+        hasher.update(upload.damage.as_deref().unwrap_or_default().as_bytes());
         let entries = walk(upload.path()).take(MAX_ENTRIES + 2).flatten();
         for entry in entries.filter(&is_included) {
             let (path, root) = (entry.path(), upload.path());

@@ -235,20 +235,6 @@ impl Workspace {
         Ok(workspace)
     }
 
-    /// Unpacks an archive of a whole class into `dir`, and returns the directory that contains the
-    /// submissions. The limits are 16 times those of one submission.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Self::stage`].
-    pub fn unpack_class(archive: &Path, dir: &Path) -> io::Result<PathBuf> {
-        remove_tree(dir)?;
-        let mut stager = Stager::with_limits(dir, 16 * MAX_BYTES, 16 * MAX_ENTRIES)?;
-        stager.add_upload(&Upload::new(archive))?;
-        stager.finish()?;
-        Ok(only_subdirectory(dir).unwrap_or(dir.to_owned()))
-    }
-
     /// Chooses the entry point and its recipe, without running anything.
     ///
     /// # Errors
@@ -431,7 +417,7 @@ fn significant_entries(dir: &Path) -> Vec<PathBuf> {
     paths.filter(|path| !is_document(path)).collect()
 }
 
-fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
+pub(super) fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
     let [only] = significant_entries(dir).try_into().ok()?;
     (only.is_dir() && !only.is_symlink()).then_some(only)
 }
