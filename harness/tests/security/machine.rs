@@ -162,6 +162,33 @@ fn files_in_memory_count_towards_the_memory_limit() {
     assert!(note.contains("--memory-limit"), "{note}");
 }
 
+#[test]
+#[ignore = "it fills 2.5 GiB of a file system in memory"]
+fn files_that_no_process_holds_are_limited_too() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let park_in_socket = "
+import socket
+pairs = list(map(socket.socketpair, [socket.AF_UNIX] * 320))
+for ends in pairs:
+    file = os.open('.', os.O_TMPFILE | os.O_RDWR)
+    os.posix_fallocate(file, 0, 8 << 20)
+    socket.send_fds(ends[0], [b'x'], [file])
+    os.close(file)";
+    write_course(&course, &format!("{park_in_socket}{WAIT_AT_GATE}"));
+    let line = format!(
+        "unshare -rm sh -c 'mount -t tmpfs -o size=3g own /tmp && splitbrain {GRADE_CLASS} \
+         --format json --csv points.csv --disk-limit 9 --sandbox-read gate'"
+    );
+
+    let class = course.read_class(&course.command(&line).capture());
+
+    class.assert_points("amy", Some(20));
+    let note = class.grade("amy")["items"][1]["note"].to_string();
+    assert!(note.contains("the machine lost"), "{note}");
+}
+
 in_every_setup!(latin_1_directory_is_not_graded, tools: &[]);
 fn latin_1_directory_is_not_graded(course: &Course) {
     course.write("class/amy/node.py", &node(""));

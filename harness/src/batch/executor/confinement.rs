@@ -13,6 +13,7 @@ use results::run_dir::tree_entries;
 use serde::{Deserialize, Serialize};
 
 use super::cgroup::Cgroup;
+use super::headroom::Headroom;
 use crate::batch::inputs::{self, Inputs};
 use crate::driver::WorkDirs;
 use crate::driver::real_time::port_lock_dir;
@@ -49,6 +50,10 @@ pub(crate) enum WorkerLimit {
     Memory(u64),
     #[error("all files together took more than {} MiB (--disk-limit)", .0 >> 20)]
     Disk(u64),
+    #[error(
+        "the machine lost more memory or disk space than --memory-limit and --disk-limit allow"
+    )]
+    Headroom,
 }
 
 /// The state of the parent that a confined worker cannot read from the disk.
@@ -85,6 +90,8 @@ pub(super) struct Confinement {
     own_dirs: Vec<PathBuf>,
     /// The time of the start, in seconds since 1970.
     started_at_s: i64,
+    /// The free resources at the start of the current step.
+    headroom: Headroom,
     exceeded: Option<WorkerLimit>,
     cgroup: Option<Cgroup>,
     _scratch: WorkDirs,
@@ -130,6 +137,7 @@ impl Confinement {
             poll_count: 0,
             max_memory_bytes,
             max_disk_bytes: BASE_BYTES + DISK_FACTOR * sandbox_policy::disk_limit_bytes(),
+            headroom: Headroom::measure(&own_dirs),
             own_dirs,
             started_at_s: scratch.root().metadata()?.ctime(),
             exceeded: None,
@@ -150,6 +158,7 @@ impl Confinement {
     /// Sets the deadline for a step that starts now, and that the worker ends after `limit`.
     pub(super) fn start_step(&mut self, limit: Duration) {
         self.remaining_time = limit.saturating_add(limit / 2).saturating_add(GRACE_PERIOD);
+        self.headroom = Headroom::measure(&self.own_dirs);
     }
 
     /// Shortens the deadline, because the worker has been asked to stop.
@@ -158,11 +167,11 @@ impl Confinement {
     }
 
     /// Kills the worker if it has reached a limit. Must be called once per [`POLL_INTERVAL`].
-    pub(super) fn poll(&mut self, worker: Pid, processes: &ProcessTable) {
+    pub(super) fn poll(&mut self, worker: Pid, processes: &ProcessTable, worker_count: u64) {
         self.poll_count += 1;
         self.remaining_time = self.remaining_time.saturating_sub(POLL_INTERVAL);
         if self.exceeded.is_none()
-            && let Some(limit) = self.find_exceeded_limit(worker, processes)
+            && let Some(limit) = self.find_exceeded_limit(worker, processes, worker_count)
         {
             self.exceeded = Some(limit);
             // The worker stays the ancestor of all orphans, but must not report their deaths.
@@ -184,7 +193,12 @@ impl Confinement {
         self.exceeded
     }
 
-    fn find_exceeded_limit(&self, worker: Pid, processes: &ProcessTable) -> Option<WorkerLimit> {
+    fn find_exceeded_limit(
+        &self,
+        worker: Pid,
+        processes: &ProcessTable,
+        worker_count: u64,
+    ) -> Option<WorkerLimit> {
         if self.remaining_time.is_zero() {
             return Some(WorkerLimit::Deadline);
         }
@@ -197,7 +211,18 @@ impl Confinement {
             return Some(WorkerLimit::Memory(self.max_memory_bytes));
         }
         let is_due = self.poll_count.is_multiple_of(POLLS_PER_DISK_CHECK);
-        (is_due && self.exceeds_disk_limit()).then_some(WorkerLimit::Disk(self.max_disk_bytes))
+        if is_due && self.exceeds_disk_limit() {
+            return Some(WorkerLimit::Disk(self.max_disk_bytes));
+        }
+        self.has_lost_headroom(worker_count)
+            .then_some(WorkerLimit::Headroom)
+    }
+
+    /// Returns whether more has vanished during this step than all workers together may use.
+    fn has_lost_headroom(&self, worker_count: u64) -> bool {
+        let now = Headroom::measure(&self.own_dirs);
+        now.memory_lost_since(&self.headroom) / worker_count > self.max_memory_bytes
+            || now.disk_lost_since(&self.headroom) / worker_count > self.max_disk_bytes
     }
 
     /// Leaves out the results and cached builds of earlier commands.

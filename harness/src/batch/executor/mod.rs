@@ -9,6 +9,7 @@
 
 mod cgroup;
 mod confinement;
+mod headroom;
 mod interrupt;
 mod limit_flags;
 mod pool;

@@ -171,9 +171,10 @@ impl<B: Batch> WorkerPool<B> {
 
     fn enforce_limits(&mut self) {
         let processes = ProcessTable::read();
+        let worker_count = self.workers.len() as u64;
         for worker in self.workers.values_mut() {
             if let Some((confinement, pid)) = worker.confinement.as_mut().zip(worker.pid) {
-                confinement.poll(pid, &processes);
+                confinement.poll(pid, &processes, worker_count);
             }
         }
     }

@@ -151,6 +151,8 @@ fn aborted_by(error: &WorkerError) -> StepOutcome {
         WorkerError::Failed { .. } | WorkerError::Limit(WorkerLimit::Deadline) => {
             MACHINE_OR_PROGRAM
         }
+        // Any process on the machine may be responsible.
+        WorkerError::Limit(WorkerLimit::Headroom) => MACHINE_OR_PROGRAM,
         WorkerError::Limit(WorkerLimit::Memory(_) | WorkerLimit::Disk(_)) => RESOURCE_LIMIT,
     };
     StepOutcome::Aborted {

@@ -91,6 +91,14 @@ pub(crate) fn machine_memory_bytes() -> Option<u64> {
     limits.chain([physical]).min()
 }
 
+/// Returns the memory that this machine can still provide without swapping, in bytes.
+pub(crate) fn available_memory_bytes() -> Option<u64> {
+    parse_kib_field(
+        &std::fs::read_to_string("/proc/meminfo").ok()?,
+        "MemAvailable:",
+    )
+}
+
 /// Returns the value of a line such as `RssAnon: 12 kB`, in bytes.
 fn parse_kib_field(text: &str, name: &str) -> Option<u64> {
     let value = text.lines().find_map(|line| line.strip_prefix(name))?;

@@ -1,0 +1,51 @@
+//! The free memory and disk space of the machine.
+//!
+//! A program can hold data that is listed under none of its processes and directories, such as a
+//! deleted file that is only mapped. That still reduces the headroom.
+
+use std::path::{Path, PathBuf};
+
+use nix::sys::statvfs::statvfs;
+
+use crate::supervisor::os;
+
+/// The free resources at one moment, in bytes. Those that cannot be measured are `None`.
+pub(super) struct Headroom {
+    memory: Option<u64>,
+    /// The space on the file system of each directory.
+    disks: Vec<Option<u64>>,
+}
+
+impl Headroom {
+    pub(super) fn measure(dirs: &[PathBuf]) -> Self {
+        Self {
+            memory: os::available_memory_bytes(),
+            disks: dirs.iter().map(|dir| free_bytes(dir)).collect(),
+        }
+    }
+
+    pub(super) fn memory_lost_since(&self, earlier: &Self) -> u64 {
+        loss(earlier.memory, self.memory)
+    }
+
+    /// Returns the largest loss of any file system.
+    pub(super) fn disk_lost_since(&self, earlier: &Self) -> u64 {
+        let pairs = earlier.disks.iter().zip(&self.disks);
+        pairs
+            .map(|(before, after)| loss(*before, *after))
+            .max()
+            .unwrap_or(0)
+    }
+}
+
+fn loss(before: Option<u64>, after: Option<u64>) -> u64 {
+    before
+        .zip(after)
+        .map_or(0, |(before, after)| before.saturating_sub(after))
+}
+
+fn free_bytes(dir: &Path) -> Option<u64> {
+    let disk = statvfs(dir).ok()?;
+    let bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
+    bytes.try_into().ok()
+}
