@@ -80,12 +80,15 @@ fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
 /// Returns the directories in a private tmpfs that lead to a writable path. By renaming one, a
 /// program could give its files other paths than the harness expects.
 fn movable_ancestors(view: &View) -> BTreeSet<&Path> {
-    let is_private = |dir: &Path| view.access(dir) == Access::Private;
-    let is_movable = |dir: &&Path| is_private(dir) && dir.parent().is_some_and(is_private);
+    let mounts = BTreeMap::from_iter(view.mount_points());
+    let is_movable = |dir: &&Path| {
+        let nearest_mount = dir.ancestors().find_map(|parent| mounts.get(parent));
+        nearest_mount == Some(&Access::Private) && !mounts.contains_key(dir)
+    };
 
     let mut dirs = BTreeSet::new();
-    for (path, access) in view.mount_points() {
-        if access == Access::Write {
+    for (path, access) in &mounts {
+        if *access == Access::Write {
             dirs.extend(path.ancestors().filter(is_movable));
         }
     }

@@ -34,6 +34,12 @@ import ctypes, struct
 allow = ctypes.create_string_buffer(struct.pack('HBBI', 6, 0, 0, 0x7fff0000))
 assert ctypes.CDLL(None).prctl(22, 2, struct.pack('HP', 1, ctypes.addressof(allow)), 0, 0) == -1";
 
+/// Renames the directory in the node's private `/tmp` that leads to its disk.
+const MOVE_OWN_DISK: &str = "
+import ctypes, glob
+for ancestor in glob.glob(b'/tmp/splitbrain-[0-9]*'):
+    assert ctypes.CDLL(None).rename(ancestor, b'/tmp/moved') == -1";
+
 const FILL_DISK: &str = "
 open('file', 'wb').write(bytes(2 << 20))
 while True:
@@ -41,11 +47,12 @@ while True:
     os.stat('.')";
 
 /// Each student's attack on the second item, and the total that results.
-const NODE_ATTACKS: [(&str, &str, u32); 7] = [
+const NODE_ATTACKS: [(&str, &str, u32); 8] = [
     ("timer", TIMER_ON_A_SOCKET, 20),
     ("renames", NESTED_RENAMES, 20),
     ("proc-files", MANY_PROC_FILES, 20),
     ("seccomp", OWN_SECCOMP_FILTER, 20),
+    ("moves-disk", MOVE_OWN_DISK, 20),
     ("disk", FILL_DISK, 10),
     ("kills-itself", "os.kill(os.getpid(), 9)", 10),
     ("fakes-missing-library", "import no_such_library", 10),

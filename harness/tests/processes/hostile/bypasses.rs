@@ -64,12 +64,3 @@ assert libc.syscall({send_signal}, os.open('/proc/self', 0), signal.SIGKILL, Non
         send_signal = libc::SYS_pidfd_send_signal
     ));
 }
-
-#[test]
-fn ancestors_of_the_disk_cannot_be_renamed() {
-    assert_passes(&format!(
-        "
-assert libc.rename(b'/tmp/splitbrain-{uid}', b'/tmp/moved') == -1",
-        uid = nix::unistd::getuid()
-    ));
-}
