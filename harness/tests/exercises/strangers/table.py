@@ -21,7 +21,8 @@ FILES = {
 HEAD = """# Sandbox escape tests
 
 This page lists attempts to escape [the sandbox](../concepts/sandbox.md) and the result of each. The tables come from a
-test that runs every attempt in every configuration.
+test that runs every attempt in every configuration. Attacks on the grader are in `harness/tests/security`. Attacks on the
+tracer, and its system call fuzzer, are in `harness/tests/processes/hostile`.
 
 - `-` means that the attempt was blocked.
 - `open` means that the attempt succeeded. If the sandbox is enabled, the verdict lists the gap in `sandbox_open`
