@@ -1,7 +1,6 @@
 //! Detects the executable format of a file from its first bytes.
 
 use super::program::{find_in_path, is_executable_file};
-use results::run_dir::open_regular_file;
 use std::fs;
 use std::io::Read;
 use std::path::Path;
@@ -9,17 +8,6 @@ use std::path::Path;
 const ELF_MAGIC: &[u8] = b"\x7fELF";
 /// Magic numbers of macOS executables: 64-bit Mach-O and universal binaries.
 const MACH_O_MAGIC: [&[u8]; 2] = [b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba"];
-
-/// The number of bytes by which the kernel recognizes an executable.
-pub(super) const HEAD_BYTES: u64 = 256;
-
-/// Returns the first `max_bytes` of a program, or `None` if it is not a readable, regular file.
-pub(super) fn read_head(program: &Path, max_bytes: u64) -> Option<Vec<u8>> {
-    let file = open_regular_file(&program.canonicalize().ok()?, u64::MAX).ok()?;
-    let mut head = Vec::new();
-    file.take(max_bytes).read_to_end(&mut head).ok()?;
-    Some(head)
-}
 
 /// Returns the interpreter that a shebang line names if it is not installed. `line` excludes the
 /// `#!`.

@@ -21,6 +21,7 @@ mod diagnose;
 mod disk;
 mod event;
 mod executable;
+mod file_head;
 mod grant;
 mod incarnation;
 mod lifecycle;

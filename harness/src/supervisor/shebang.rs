@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::executable::{HEAD_BYTES, read_head};
+use super::file_head::{HEAD_BYTES, read_head};
 use super::find_in_path;
 
 /// Returns the interpreter in a script's shebang line. For `env`, also returns the program it runs.

@@ -2,7 +2,7 @@
 
 use workloads::event::Language;
 
-use crate::supervisor::executable::read_head;
+use crate::supervisor::file_head::read_head;
 use crate::supervisor::program::Program;
 use std::path::Path;
 

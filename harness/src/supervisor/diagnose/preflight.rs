@@ -3,9 +3,8 @@
 //! The operating system's error ("no such file") often suggests the wrong cause, and the C library
 //! silently runs a shell for a file of unknown format.
 
-use crate::supervisor::executable::{
-    HEAD_BYTES, is_executable_format, missing_interpreter, read_head, suggest_shebang,
-};
+use crate::supervisor::executable::{is_executable_format, missing_interpreter, suggest_shebang};
+use crate::supervisor::file_head::{HEAD_BYTES, read_head};
 use crate::supervisor::program::{Program, is_executable_file};
 use crate::supervisor::start_error::StartError;
 use std::fs;

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use crate::supervisor::executable::{HEAD_BYTES, is_executable_format, read_head};
+use crate::supervisor::executable::is_executable_format;
+use crate::supervisor::file_head::{HEAD_BYTES, read_head};
 
 /// The language of a source file, or the format of a compiled one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

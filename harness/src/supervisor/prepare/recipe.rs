@@ -12,7 +12,7 @@ use super::project::{
     Project, SourceFile, java_main_class, java_package, python_top_level_imports,
 };
 use super::python::PythonNeeds;
-use crate::supervisor::executable::{HEAD_BYTES, read_head};
+use crate::supervisor::file_head::{HEAD_BYTES, read_head};
 use crate::supervisor::sandbox_policy::{env_var, submission_root};
 use crate::supervisor::{Grant, Program, StartError, find_in_path, program_argv};
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::supervisor::executable::read_head;
+use crate::supervisor::file_head::read_head;
 
 /// The part of an executable that is searched for its dynamic symbols.
 const SYMBOL_BYTES: u64 = 256 << 10;
