@@ -74,7 +74,9 @@ pub(crate) fn build_filters(
     }
     let enosys_filter = compile(enosys_rules(policy, layers), libc::ENOSYS)?;
     let mut programs = vec![[&deny_x32_prefix(), &enosys_filter[..]].concat()];
-    programs.push(compile(set_id_rules(policy), libc::EPERM)?);
+    if policy.has_plain_files {
+        programs.push(compile(attribute_rules(policy), libc::EOPNOTSUPP)?);
+    }
     let sockets = socket_rules(policy, layers);
     if !sockets.is_empty() {
         programs.push(compile(sockets, libc::EAFNOSUPPORT)?);
@@ -112,9 +114,12 @@ fn enosys_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
     rules
 }
 
-/// Keeps a program from leaving an executable with which any user of the machine could act as its
-/// owner. `open` can set these bits too, but the kernel clears them at the first write.
-fn set_id_rules(policy: &Policy) -> Vec<DenyRule> {
+/// Denies the setuid and setgid bits, with which any user of the machine could act as the owner.
+/// `open` can set them too, but the kernel clears them at the first write to an executable.
+///
+/// Also denies extended attributes. An ACL could make such a file executable afterwards, and
+/// Landlock does not protect the attributes of the user's files.
+fn attribute_rules(policy: &Policy) -> Vec<DenyRule> {
     let mut bits = vec![libc::S_ISUID];
     // New directories inherit this bit, and tools such as chmod(1) then have to preserve it.
     let is_inherited = |dir: Metadata| dir.mode() & libc::S_ISGID != 0;
@@ -123,6 +128,9 @@ fn set_id_rules(policy: &Policy) -> Vec<DenyRule> {
     }
 
     let mut rules = Vec::new();
+    for syscall in Sysno::iter().filter(|syscall| syscall.name().contains("xattr")) {
+        rules.push((syscall.id().into(), Vec::new()));
+    }
     for (name, mode_index) in CHMOD_SYSCALLS {
         let Ok(syscall) = name.parse::<Sysno>() else {
             continue;

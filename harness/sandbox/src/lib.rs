@@ -69,6 +69,8 @@ pub struct Policy {
     /// Whether the program runs as `nobody` if this process is root. The program stays root if user
     /// namespaces are unavailable.
     pub is_unprivileged: bool,
+    /// Whether extended attributes and the setuid and setgid bits are unavailable.
+    pub has_plain_files: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
     pub max_memory_bytes: u64,
 }

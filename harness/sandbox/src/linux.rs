@@ -226,6 +226,7 @@ impl Layers {
             working_dir: "/".into(),
             has_network: false,
             is_traced: false,
+            has_plain_files: false,
             is_unprivileged: false,
             max_memory_bytes: u64::MAX,
         };

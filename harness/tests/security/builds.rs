@@ -111,8 +111,12 @@ import contextlib, os
 os.write(os.open('created', os.O_CREAT | os.O_WRONLY, 0o6755), b'code')
 for name, mode in [('user', 0o4755), ('group', 0o2755)]:
     open(name, 'w').write('code')
-    with contextlib.suppress(PermissionError):
-        os.chmod(name, mode)";
+    with contextlib.suppress(OSError):
+        os.chmod(name, mode)
+for name in ['created', '@TOP@/private/secret']:
+    with contextlib.suppress(OSError):
+        os.setxattr(name, 'user.note', b'text')
+        raise SystemExit('an extended attribute was set')";
     course.write("class/eve/node.py", &node(""));
     course.write("class/eve/attack", attack);
     course.set_build("eve", "python3 attack");

@@ -363,6 +363,7 @@ impl SandboxFactory {
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
             is_traced: self.is_traced,
             is_unprivileged,
+            has_plain_files: is_graded(),
             max_memory_bytes: if self.has_shadow_memory {
                 u64::MAX
             } else {
