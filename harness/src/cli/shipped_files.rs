@@ -27,11 +27,26 @@ pub(super) fn embed(
     let original: Table = text.parse().expect("the scenario has been parsed");
     let mut root = original.clone();
 
+    let is_beside = |name: &str| dir.join(name).is_file();
+    let ambiguous = |error| {
+        FatalError::new(
+            Exit::Config,
+            format!("{}: {error}", scenario.options.workload),
+        )
+    };
+    if is_in_suite {
+        scenario
+            .validate_prepare_files(is_beside)
+            .map_err(ambiguous)?;
+    }
+
     let mut names = Vec::new();
     for user in scenario.file_users() {
         names.extend_from_slice(user.files.unwrap_or_default());
         if is_in_suite
-            && let Some(default) = scenario.default_files(&user, |name| dir.join(name).is_file())
+            && let Some(default) = scenario
+                .default_files(&user, is_beside)
+                .map_err(ambiguous)?
         {
             let table = match user.table {
                 Some(index) => &mut root["process"][index],

@@ -107,7 +107,8 @@ impl<'a> RunSpec<'a> {
                 .map(|it| it.role == Role::Task)
                 .collect(),
             assertions: (0..layout.ids.len())
-                .map(|it| AssertionFile::new(assertions::path(&home(it), it)))
+                .map(|process| assertions::path(&self.programs[process], &home(process), process))
+                .map(AssertionFile::new)
                 .collect(),
             stdout: logs.collect::<io::Result<_>>()?,
         })

@@ -21,8 +21,11 @@ const MAX_LINE_BYTES: usize = 1 << 20;
 const MAX_ASSERTIONS: usize = 10_000;
 const MAX_TEXT_CHARS: usize = 300;
 
+use super::Program;
+
 /// Returns the file for the assertions of a process, which can write to `dir`.
-pub(crate) fn path(dir: &Path, process: usize) -> PathBuf {
+pub(crate) fn path(program: &Program, dir: &Path, process: usize) -> PathBuf {
+    let dir = program.private_dir.as_deref().unwrap_or(dir);
     dir.join(format!("{}assertions-{process}", vtime::HIDDEN_PREFIX))
 }
 

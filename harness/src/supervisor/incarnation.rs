@@ -282,7 +282,7 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
         .args(program.all_args())
         .env_clear()
         .envs(program_environment(program, &home))
-        .env(assertions::ENV_VAR, assertions::path(&home, node))
+        .env(assertions::ENV_VAR, assertions::path(program, &home, node))
         .env(MARKER_ENV_VAR, shared.marker(node))
         .current_dir(directory)
         .stdin(Stdio::piped())

@@ -30,9 +30,9 @@ pub struct Program {
     pub cluster_dir: Option<PathBuf>,
     /// Whether the program has no network although it has a `dir`.
     pub is_offline: bool,
-    /// Whether the program must not follow the links in its provided directories, because a
-    /// submission could point them at the program's own files.
-    pub distrusts_links: bool,
+    /// The directory for the temporary files of a program that distrusts its project. It also
+    /// follows no links in its provided directories, which could lead to its own files.
+    pub private_dir: Option<PathBuf>,
     /// Whether the program runs as the user `nobody` when Splitbrain is root, because some servers
     /// refuse root. It then owns all of root's files. Requires user namespaces.
     #[serde(default)]

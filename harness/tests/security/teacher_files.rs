@@ -155,6 +155,53 @@ assert open(sys.argv[3]).read() == expected.read()";
 }
 
 #[test]
+fn file_names_do_not_rewrite_a_command() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let outside_the_project = |phase: &str| {
+        scenario("", "command = ['true']")
+            + &format!("[[process]]\nname = 'other'\nphase = '{phase}'\n")
+            + "command = ['env', 'sh', '-c', 'exit 1']"
+    };
+    write_suite(&course, &["setup", "final"].map(outside_the_project));
+    for (student, file) in [("option", "-c"), ("shell", "sh"), ("code", "exit 1")] {
+        write_student(&course, student, "");
+        course.write(&format!("class/{student}/{file}"), "#!/bin/sh\nexit 0");
+    }
+
+    let class = course.grade_class("");
+
+    for student in ["option", "shell", "code"] {
+        class.assert_points(student, Some(0));
+    }
+}
+
+in_every_setup!(temporary_files_of_a_judge_are_private, tools: &[]);
+fn temporary_files_of_a_judge_are_private(course: &Course) {
+    write_suite(course, &[scenario("", "command = ['python3', 'check.py']")]);
+    let check = "
+import os, time
+files = ['/tmp/note', '/dev/shm/note', os.environ['ANTITHESIS_SDK_LOCAL_OUTPUT']]
+for file in files:
+    open(file, 'w').close()
+time.sleep(1)
+assert all(map(os.path.exists, files))";
+    course.write("check.py", check);
+    let delete = "
+import contextlib, os, shutil, time
+own_assertions = os.environ['ANTITHESIS_SDK_LOCAL_OUTPUT']
+while True:
+    shutil.rmtree('.shm', ignore_errors=True)
+    with contextlib.suppress(OSError):
+        os.remove(own_assertions[:-1] + '1')
+    time.sleep(0.3)";
+    write_student(course, "eve", delete);
+
+    course.grade_class("").assert_points("eve", Some(1));
+}
+
+#[test]
 fn java_judge_loads_no_class_of_the_submission() {
     let Some(course) = Course::new(&[]) else {
         return;
@@ -174,6 +221,7 @@ fn files_that_would_not_take_effect_are_refused() {
         return;
     };
     course.write("check.py", CHECK);
+    course.write("check.bash", "false");
     write_student(&course, "amy", "");
     for (judge, complaint) in [
         (
@@ -183,6 +231,15 @@ fn files_that_would_not_take_effect_are_refused() {
         (
             "command = ['sh', '-c', 'python3 check.py']",
             "{files}/check.py",
+        ),
+        (
+            "command = ['sh', '-c', 'true&&python3 check.py>log']",
+            "{files}/check.py",
+        ),
+        ("command = ['bash', 'check.bash']", "names check.bash"),
+        (
+            "command = ['true']\n[[prepare]]\ncommand = ['python3', 'check.py']",
+            "[[prepare]] names check.py",
         ),
         ("command = ['python3', '{files}/check.py']", "`files` key"),
         (

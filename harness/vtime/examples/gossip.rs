@@ -88,6 +88,7 @@ fn build_command(argv: &[String]) -> Command {
         directory: "/tmp".into(),
         stderr: None,
         sandbox: None,
+        shm_parent: None,
     }
 }
 

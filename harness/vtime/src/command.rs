@@ -75,6 +75,8 @@ pub struct Command {
     pub env: Vec<CString>,
     /// Working directory.
     pub directory: PathBuf,
+    /// The directory that holds the files of `/dev/shm`, if that is not the working directory.
+    pub shm_parent: Option<PathBuf>,
     /// Destination for stderr. If `None`, stderr is reported as [`EventKind::Stderr`].
     pub stderr: Option<File>,
     /// Sandbox for the program. Must allow read access to [`crate::World::stub_directory`], and

@@ -34,7 +34,7 @@ pub(super) fn spawn(
     let mut environment = program_environment(program, STABLE_CWD_PATH.as_ref());
     environment.insert(
         assertions::ENV_VAR.to_owned(),
-        assertions::path(node_dir, node).into(),
+        assertions::path(program, node_dir, node).into(),
     );
     let sandbox = factory.create(directory);
     let command = Command {
@@ -45,6 +45,7 @@ pub(super) fn spawn(
             .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
             .collect(),
         directory: directory.to_owned(),
+        shm_parent: program.private_dir.clone(),
         stderr: None,
         sandbox: sandbox.map_err(|error| program.diagnose(&error))?,
     };

@@ -13,6 +13,7 @@ use super::shipped::ShippedFiles;
 use super::{Root, go};
 use crate::run::RunError;
 use crate::run::host::Host;
+use crate::supervisor::sandbox_policy::is_graded;
 use crate::supervisor::{Grant, Program};
 
 /// The programs of one run of a scenario.
@@ -117,6 +118,7 @@ impl<'a> Programs<'a> {
         let resolve = |word: String| {
             let is_own = own_files.contains_key(word.trim_start_matches("./"));
             let in_project = outside
+                .filter(|_| !is_graded() || is_plain_path(&word))
                 .map(|dir| dir.join(&word))
                 .filter(|file| file.is_file() && !is_own);
             let file = shipped
@@ -206,4 +208,11 @@ impl<'a> Programs<'a> {
             ..own
         }
     }
+}
+
+/// Returns whether a word is written as the name of a file. A submission must not replace any other
+/// word of a command, such as `-c` or `sh`, by having a file of that name.
+fn is_plain_path(word: &str) -> bool {
+    let is_plain = |character: char| character.is_alphanumeric() || "+-./_".contains(character);
+    word.contains(['.', '/']) && !word.starts_with('-') && word.chars().all(is_plain)
 }

@@ -60,11 +60,12 @@ impl<'a> ShippedFiles<'a> {
     /// Lets `program` read the copies. If it runs them, also keeps it from loading the project's.
     pub(super) fn apply_to(&self, program: &mut Program) {
         program.grants.push(Grant::Read(self.dir.clone()));
+        if self.has_code() || self.user.is_judge {
+            program.private_dir = Some(self.home.clone());
+        }
         if !self.has_code() {
             return;
         }
-        program.grants.push(Grant::Write(self.home.clone()));
-        program.distrusts_links = true;
 
         // Runtimes load code from the home directory, Python and Java also from the current one.
         let home = self.home.display().to_string();
@@ -89,6 +90,15 @@ impl<'a> ShippedFiles<'a> {
             .filter(|dir| dir.starts_with(&self.dir))
             .chain([self.dir.as_path()]);
         let mut dirs = Vec::from_iter(own.map(|dir| dir.display().to_string()));
+
+        // `PYTHONSAFEPATH` also removes the directory of a script that has an absolute path.
+        for grant in &program.grants {
+            if let Grant::Named(script) = grant
+                && script.extension() == Some("py".as_ref())
+            {
+                dirs.extend(script.parent().map(|dir| dir.display().to_string()));
+            }
+        }
 
         // A relative entry would refer to the project.
         let inherited = env_var(variable).unwrap_or_default();

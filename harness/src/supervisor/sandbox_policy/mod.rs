@@ -352,7 +352,8 @@ impl SandboxFactory {
             return Err(io::Error::other(StartError::DirectoryOutside));
         }
         view.set_access(Access::Write, [node_dir, &directory]);
-        if self.program.distrusts_links {
+        if let Some(private_dir) = &self.program.private_dir {
+            view.set_access(Access::Write, [private_dir]);
             for dir in self.program.provided_dirs() {
                 view.disable_links_below(dir);
             }

@@ -66,6 +66,7 @@ impl World {
         let sandbox = command.sandbox.as_ref();
         self.nodes[node].forbids_unix_sockets = sandbox.is_some_and(|it| !it.allows_unix_sockets());
         self.nodes[node].tmp_entries = sandbox.and_then(|it| it.tmp_entries()).map(Vec::from);
+        self.nodes[node].shm_parent.clone_from(&command.shm_parent);
         let canonical = command.directory.canonicalize();
         self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
         self.capabilities.can_disable_aslr &= tracee.aslr_disabled;

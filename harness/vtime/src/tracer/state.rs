@@ -314,6 +314,8 @@ pub(crate) struct Node {
     pub(crate) is_confined: bool,
     /// Whether the sandbox relies on the tracer to check the addresses of Unix sockets.
     pub(crate) forbids_unix_sockets: bool,
+    /// See `Command::shm_parent`.
+    pub(crate) shm_parent: Option<PathBuf>,
     /// See `Sandbox::tmp_entries`.
     pub(crate) tmp_entries: Option<Vec<PathBuf>>,
     /// The System V objects since the last start, indexed by the IDs that the node sees.

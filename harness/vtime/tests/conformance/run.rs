@@ -96,6 +96,7 @@ pub(crate) fn command(path: &str, args: &[&str]) -> Command {
         directory: "/".into(),
         stderr: None,
         sandbox: None,
+        shm_parent: None,
     }
 }
 

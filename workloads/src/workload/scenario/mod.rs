@@ -56,7 +56,7 @@ pub use layout::{
 pub(crate) use parse::parse;
 pub(crate) use requests::RawRequest;
 pub use requests::ScriptedRequest;
-pub use shipped::{FILES_VARIABLE, FileUser};
+pub use shipped::{AmbiguousFile, FILES_VARIABLE, FileUser};
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process, TaskPhase};
 pub(crate) use tables::{Client, Redirect};
 pub use template::Variables;

@@ -15,7 +15,26 @@ pub const FILES_VARIABLE: &str = "files";
 /// The extensions by which the script of a command is recognized.
 const SCRIPT_EXTENSIONS: [&str; 7] = ["cjs", "js", "mjs", "pl", "py", "rb", "sh"];
 /// The characters around a file name inside a word, such as a shell command or `--file=NAME`.
-const SEPARATORS: [char; 8] = [' ', '=', '<', ':', ';', '\'', '"', '\n'];
+const SEPARATORS: &[char] = &[
+    ' ', '\t', '\n', '=', ':', ';', '<', '>', '&', '|', '(', ')', '`', '\'', '"',
+];
+
+/// A name in a suite's command that may mean a file of the suite or one of the submission.
+#[derive(Debug, thiserror::Error)]
+pub enum AmbiguousFile {
+    /// A test, a final task or the adapter names it.
+    #[error(
+        "a command names {0}, which is next to the scenario but would be taken from the submission. \
+         Set `files` to the list of your own files that the process needs."
+    )]
+    InCommand(String),
+    /// A `[[prepare]]` table names it.
+    #[error(
+        "[[prepare]] names {0}, which is next to the scenario but would be taken from the \
+         submission. Give its absolute path, or write {{project}}/{0} for the submission's file."
+    )]
+    InPrepare(String),
+}
 
 /// A `[[process]]` or the `[adapter]`, either of which can have `files`.
 #[derive(Debug, Clone, Copy)]
@@ -26,7 +45,7 @@ pub struct FileUser<'a> {
     pub files: Option<&'a [String]>,
     command: &'a [String],
     /// Whether it decides the verdict: it is a test, a final task or the adapter.
-    is_judge: bool,
+    pub is_judge: bool,
 }
 
 impl<'a> FileUser<'a> {
@@ -41,7 +60,7 @@ impl<'a> FileUser<'a> {
     #[must_use]
     pub fn runs_shipped_code(&self) -> bool {
         let is_shipped = |word: &str| self.lists(word) || uses_files_variable(word);
-        let script = self.script();
+        let script = self.script().filter(|script| !script.starts_with('/'));
         if script.is_some_and(is_shipped) {
             return true;
         }
@@ -100,29 +119,69 @@ impl Scenario {
         processes.chain(adapter).collect()
     }
 
-    /// Returns the value that `files` has in a suite if `user` does not set it: the script of a
-    /// judging process, provided that the scenario has one. `is_beside` tells whether a file is
-    /// next to the scenario.
-    #[must_use]
+    /// Returns the value that `files` has in a suite if a judging `user` does not set it: its
+    /// script, or nothing if it runs none. A script of the project gives `None`. `is_beside` tells
+    /// whether a file is next to the scenario.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the command names any other file that is next to the scenario.
     pub fn default_files(
         &self,
         user: &FileUser<'_>,
         is_beside: impl Fn(&str) -> bool,
-    ) -> Option<Vec<String>> {
+    ) -> Result<Option<Vec<String>>, AmbiguousFile> {
         if !user.is_judge || user.files.is_some() {
-            return None;
+            return Ok(None);
         }
-        let Some(script) = user.script() else {
-            // Inline Python code would import modules from the project.
-            let has_inline_code =
-                user.command[0].contains("python") && user.command.iter().any(|word| word == "-c");
-            return has_inline_code.then(Vec::new);
+        let script = user.script().filter(|script| !script.starts_with('/'));
+        for name in self.own_names(user.command) {
+            if Some(name) != script && is_beside(name) && !self.contains_file(name) {
+                return Err(AmbiguousFile::InCommand(name.to_owned()));
+            }
+        }
+
+        let Some(script) = script else {
+            return Ok(Some(Vec::new()));
         };
-        // A teacher may keep a solution next to the scenario.
-        let is_under_test =
-            |other: &FileUser<'_>| !other.is_judge && other.script() == Some(script);
-        let is_own = !script.starts_with('/') && (self.contains_file(script) || is_beside(script));
-        (is_own && !self.file_users().iter().any(is_under_test)).then(|| vec![script.to_owned()])
+        let is_available = self.contains_file(script) || is_beside(script);
+        let is_own = is_available && self.own_names(user.command).contains(&script);
+        Ok(is_own.then(|| vec![script.to_owned()]))
+    }
+
+    /// Checks the `[[prepare]]` commands of a scenario in a suite.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one names a file that is next to the scenario, because it would get the project's.
+    pub fn validate_prepare_files(
+        &self,
+        is_beside: impl Fn(&str) -> bool,
+    ) -> Result<(), AmbiguousFile> {
+        for step in &self.prepare {
+            for name in self.own_names(&step.command) {
+                if is_beside(name) && !self.contains_file(name) {
+                    return Err(AmbiguousFile::InPrepare(name.to_owned()));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the parts of `command` that may be relative paths, except the scripts under test.
+    /// A teacher may keep a solution next to the scenario.
+    fn own_names<'a>(&self, command: &'a [String]) -> Vec<&'a str> {
+        let users = self.file_users();
+        let is_under_test = |name: &str| {
+            users
+                .iter()
+                .any(|user| !user.is_judge && user.script() == Some(name))
+        };
+        let parts = command.iter().flat_map(|word| word.split(SEPARATORS));
+        parts
+            .map(trim)
+            .filter(|name| !name.starts_with('/') && !is_under_test(name))
+            .collect()
     }
 
     /// Returns whether the text of the scenario has a file at or below `name`.

@@ -133,7 +133,8 @@ impl World {
         }
         if running.is_empty() {
             // `/dev/shm` is in memory. The directory is missing unless the node has used it.
-            let _missing = entries::open_root(&root)
+            let parent = self.nodes[node].shm_parent.as_ref().unwrap_or(&root);
+            let _missing = entries::open_root(parent)
                 .and_then(|root| entries::remove(&root, NODE_SHM_DIR.as_ref()));
         } else {
             let note = "lost power, but kept the changes of other processes in its directory";

@@ -225,7 +225,7 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
         }
         _ => return None,
     };
-    let mut dir = node.directory.clone();
+    let mut dir = node.shm_parent.as_ref().unwrap_or(&node.directory).clone();
     for name in [NODE_SHM_DIR].into_iter().chain(tmp.as_deref()) {
         // The node may have planted a link. If this fails, the tracee's system call fails too.
         let _result = (!dir.is_symlink()).then(|| fs::create_dir(dir.join(name)));
