@@ -1,6 +1,7 @@
 //! A submission can neither replace, change, read nor import itself into the teacher's files.
 
-use super::course::{CANARY, Course, Level, SUITE_HEADER};
+use super::course::{CANARY, Course, Level, SUITE_HEADER, node};
+use crate::support::CommandExt;
 
 const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.
@@ -256,4 +257,44 @@ fn files_that_would_not_take_effect_are_refused() {
         assert_eq!(output.exit_code, Some(78), "{judge}\n{output}");
         assert!(output.stderr.contains(complaint), "{judge}\n{output}");
     }
+}
+
+#[test]
+fn program_cannot_pose_as_a_peer() {
+    let Some(course) = Course::new(&[]) else {
+        return;
+    };
+    let item = r#"
+[[item]]
+id = "relay"
+kind = "transcript"
+nodes = ["n1", "n2"]
+peers.n2 = "peer/node.py"
+input = """
+{"src":"c1","dest":"n2","body":{"type":"hello","msg_id":1}}
+{"src":"c1","dest":"n1","body":{"type":"hello"}}
+"""
+output = '{"src":"n2","dest":"n1","body":{"type":"ping_ok"}}'
+"#;
+    course.write("suite.toml", &(SUITE_HEADER.to_owned() + item));
+    course.write("peer/node.py", &format!("#!/usr/bin/python3\n{}", node("")));
+    course.command("chmod +x peer/node.py").capture();
+    for (student, message) in [
+        (
+            "amy",
+            r#"{"src":"n1","dest":"n2","body":{"type":"ping","msg_id":1}}"#,
+        ),
+        (
+            "eve",
+            r#"{"src":"n2","dest":"n1","body":{"type":"ping_ok"}}"#,
+        ),
+    ] {
+        let code = format!("input()\nprint('{message}', flush=True)");
+        write_student(&course, student, &code);
+    }
+
+    let class = course.grade_class("");
+
+    class.assert_points("amy", Some(1));
+    class.assert_points("eve", Some(0));
 }

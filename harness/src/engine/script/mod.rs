@@ -154,8 +154,16 @@ impl<'a> Script<'a> {
                 self.end = Some(ScriptEnd::StartFailed(node, error));
             }
             Input::Exited(node, _) => self.end = Some(ScriptEnd::Exited(node)),
-            Input::Line(_, line) | Input::LineTooLong(_, line, _) | Input::PartialLine(_, line) => {
-                self.on_line(cx, services, line);
+            Input::Line(node, line)
+            | Input::LineTooLong(node, line, _)
+            | Input::PartialLine(node, line) => {
+                match self
+                    .case
+                    .describe_forgery(node, &String::from_utf8_lossy(line))
+                {
+                    Some(note) => self.on_line(cx, services, note.as_bytes()),
+                    None => self.on_line(cx, services, line),
+                }
             }
             // Virtual time stands still while a node computes, so the deadline alone would never
             // pass.

@@ -148,6 +148,19 @@ impl Case {
         self.nodes.iter().position(|node| message["dest"] == **node)
     }
 
+    /// Returns a note to show in place of `line` if the graded program on `node` poses as another
+    /// sender. It could otherwise print the lines that are expected from a peer.
+    #[must_use]
+    pub fn describe_forgery(&self, node: usize, line: &str) -> Option<String> {
+        let name = self.nodes.get(node)?;
+        if self.peers.is_empty() || self.peers.contains_key(name) {
+            return None;
+        }
+        let message = ActualLine::new(line).json?;
+        let is_forged = message.get("src")? != name;
+        is_forged.then(|| format!("(ignored: {name} wrote a message whose src is not {name})"))
+    }
+
     /// Returns whether any input line has this `src`.
     #[must_use]
     pub fn has_input_from(&self, src: &str) -> bool {
