@@ -247,7 +247,10 @@ fn pip_downloads_only_wheels() {
         ("eve", &hostile),
         ("ida", "indirect"),
     ] {
-        course.write(&format!("class/{student}/main.py"), "import answer");
+        course.write(
+            &format!("class/{student}/main.py"),
+            "import os.path as path, answer",
+        );
         course.write(&format!("class/{student}/requirements.txt"), requirements);
     }
 

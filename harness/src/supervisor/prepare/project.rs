@@ -309,8 +309,14 @@ pub(super) fn is_part_of_maelstrom(path: &Path) -> bool {
 
 /// Returns the first name of each absolute import in Python source, such as `a` for `import a.b`.
 pub(super) fn python_top_level_imports(text: &str) -> impl Iterator<Item = &str> {
-    let statements = static_regex!(r"(?m)^[ \t]*(?:from|import) +(\w+)").captures_iter(text);
-    statements.filter_map(|found| Some(found.get(1)?.as_str()))
+    let statement = static_regex!(r"(?m)^[ \t]*(?:from +(\w+)|import +([\w., ]+))");
+    let lists = statement
+        .captures_iter(text)
+        .filter_map(|found| found.get(1).or(found.get(2)));
+    let modules = lists.flat_map(|list| list.as_str().split(','));
+    modules
+        .filter_map(|module| module.trim().split(['.', ' ']).next())
+        .filter(|name| !name.is_empty())
 }
 
 /// Reads the start of a source file, which need not be UTF-8. A file that cannot be read is empty
