@@ -57,10 +57,11 @@ assert (libc.open(path, os.O_RDONLY), ctypes.get_errno()) == (-1, errno.EFAULT)"
 }
 
 #[test]
-fn directory_in_proc_is_not_a_pidfd() {
-    assert_passes(&format!(
+fn kill_through_a_directory_in_proc_is_not_blamed_on_the_machine() {
+    assert_passes(
         "
-assert libc.syscall({send_signal}, os.open('/proc/self', 0), signal.SIGKILL, None, 0) == -1",
-        send_signal = libc::SYS_pidfd_send_signal
-    ));
+child = os.fork() or signal.pause()
+signal.pidfd_send_signal(os.open(f'/proc/{child}', os.O_RDONLY), signal.SIGKILL)
+assert os.wait() == (child, signal.SIGKILL)",
+    );
 }

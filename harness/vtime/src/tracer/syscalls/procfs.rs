@@ -43,6 +43,14 @@ pub(super) fn real_path(
     is_changed.then(|| format!("/{}", parts.join("/")).into())
 }
 
+/// Returns the real ID of a process of the caller's node, if `fd` is its directory in `/proc`.
+pub(super) fn directory_to_pid(world: &World, call: &Syscall, fd: i32) -> Option<Tid> {
+    let target = std::fs::read_link(call.fd_link(fd)).ok()?;
+    let name = target.to_str()?.strip_prefix("/proc/")?;
+    let (process, _) = find_task(world, call, name)?;
+    Some(process.tid)
+}
+
 /// Returns the process and the thread of a directory, given its name as the kernel knows it.
 fn find_task<'w>(world: &'w World, call: &Syscall, name: &str) -> Option<(&'w Process, Tid)> {
     let tid = match name {

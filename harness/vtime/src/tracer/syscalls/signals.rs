@@ -1,6 +1,6 @@
 //! System calls that send signals, wait for signals and set signal dispositions.
 
-use super::{Syscall, SyscallAction, fail_with, process_groups, wait};
+use super::{Syscall, SyscallAction, fail_with, process_groups, procfs, wait};
 use crate::arch::legacy;
 use crate::model::signals::SignalAction;
 use crate::sys::trace::{pending_signals, signal_mask};
@@ -126,16 +126,20 @@ fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallActi
 
 /// Handles `pidfd_send_signal`, resolving the pidfd so that the tracer can track the signal.
 fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
-    let real = wait::pidfd_to_pid(call, call.int_arg(0));
+    let fd = call.int_arg(0);
+    let real = wait::pidfd_to_pid(call, fd).or_else(|| procfs::directory_to_pid(world, call, fd));
     let virtual_pid = real.and_then(|real| world.ids.to_virtual(real));
     let signal = call.int_arg(1);
     let to = match virtual_pid.and_then(|pid| process_groups::find_process(world, call, pid)) {
         Some(to) if world.is_alive(to) => to,
         Some(_zombie) => return SyscallAction::Return(0),
-        None if signal == 0 => return SyscallAction::PassThrough,
-        // The kernel would also accept any directory in `/proc`, and the pidfd of a socket's peer.
-        None if call.fd_link(call.int_arg(0)).is_symlink() => return fail_with(libc::ESRCH),
-        None => return fail_with(libc::EBADF),
+        // The descriptor may refer to a process of the host, so the kernel only validates it.
+        None => {
+            return match world.inject(call.thread, call.number, [call.args[0], 0, 0, 0, 0, 0]) {
+                Some(error @ ..0) => SyscallAction::Return(error),
+                _ => fail_with(libc::ESRCH),
+            };
+        }
     };
     if signal == libc::SIGKILL {
         world.signal_process(to, signal);
