@@ -169,7 +169,7 @@ func main() { syscall.Exec("/usr/bin/python3", []string{"python3", "-c", lib.Cod
 
 #[test]
 fn cargo_runs_no_code_of_the_project_with_a_network() {
-    let Some(course) = Course::new(&["git"]) else {
+    let Some(course) = Course::new(&["git", env!("CARGO")]) else {
         return;
     };
     let registry = Registry::start(&course);
