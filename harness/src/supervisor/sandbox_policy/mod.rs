@@ -114,7 +114,8 @@ pub(crate) fn builds_offline(source: &Path) -> bool {
         .get()
         .is_none_or(|settings| settings.flags.build_network);
     let is_untrusted = is_graded() || submission_root(source).is_some();
-    is_untrusted && !is_allowed && active_layers().is_some()
+    let is_enforced = active_layers().is_some_and(|layers| layers.namespaces || layers.seccomp);
+    is_untrusted && !is_allowed && is_enforced
 }
 
 /// Returns the maximum size of one node's files.
