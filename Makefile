@@ -186,5 +186,5 @@ raft-benchmark: build ## Measure how soon campaigns find the 17 Raft bugs (SEEDS
 	@.ci/raft-benchmark $(SPLITBRAIN)
 
 bench: build ## Time whole commands of the release binary, then run the microbenchmarks
-	@.ci/bench $(SPLITBRAIN)
+	@.ci/bench/compare $(SPLITBRAIN)
 	@$(CARGO) bench --locked --workspace --bench '*'
