@@ -185,6 +185,5 @@ suite-mutation: build ## Run mutation tests on the built-in suites (SUITES="coun
 raft-benchmark: build ## Measure how soon campaigns find the 17 Raft bugs (SEEDS=10; BASELINE=1 takes hours)
 	@.ci/raft-benchmark $(SPLITBRAIN)
 
-bench: build ## Time whole commands of the release binary, then run the microbenchmarks
-	@.ci/bench/compare $(SPLITBRAIN)
-	@$(CARGO) bench --locked --workspace --bench '*'
+bench: build ## Fail if the release binary is slower than before the latest change (BASE=commit)
+	@baseline=$$(.ci/bench/baseline $(BASE)) && .ci/bench/compare $(SPLITBRAIN) "$$baseline"
