@@ -6,10 +6,10 @@
 use std::fs;
 use std::path::Path;
 
+use harness::diagnose::CrashInfo;
 use harness::engine::{Engine, HostLimits, Input};
 use harness::plan::Plan;
 use harness::run::recorded_run::RecordedRun;
-use harness::supervisor::CrashInfo;
 use results::outcome::CommandOutcome;
 use results::render::TestReport;
 use workloads::campaign::Campaign;

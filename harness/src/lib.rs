@@ -5,7 +5,15 @@
 //! - `terminal`: escapes and prints everything that goes to stdout and stderr.
 //! - [`plan`]: the options, nodes and faults of a run, as data.
 //! - [`engine`]: a run as a deterministic state machine without I/O.
-//! - [`supervisor`]: real processes, their sandbox policy, and the diagnosis of crashes.
+//! - [`os`]: the operations on processes that differ between platforms.
+//! - `deadline`: announces the time limits of a worker to its parent.
+//! - [`program`]: the description of a program, and the checks before it starts.
+//! - `sandbox_policy`: the files, variables and resources that a program gets.
+//! - [`diagnose`]: reads stack traces, assertions and the output of tests.
+//! - [`supervisor`]: supervises processes in real time.
+//! - `traced_process`: starts a process in virtual time.
+//! - [`prepare`]: finds and builds programs.
+//! - `custom_model`: runs the program that implements a custom model.
 //! - [`driver`]: connects the engine to nodes, in virtual time, in real time or in process.
 //! - [`run`]: one run, from its plan to its run directory and verdict.
 //! - [`explore`]: replay and shrinking of recorded runs.
@@ -15,11 +23,19 @@
 
 pub mod batch;
 pub mod cli;
+mod custom_model;
 mod dashboard;
+mod deadline;
+pub mod diagnose;
 pub mod driver;
 pub mod engine;
 pub mod explore;
+pub mod os;
 pub mod plan;
+pub mod prepare;
+pub mod program;
 pub mod run;
+mod sandbox_policy;
 pub mod supervisor;
 mod terminal;
+mod traced_process;

@@ -80,7 +80,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
     };
     // `grade` puts this error into its reports.
     if !matches!(command, Command::Grade(_)) {
-        crate::supervisor::require_utf8_dirs(out.as_slice())
+        crate::program::require_utf8_dirs(out.as_slice())
             .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
     }
     limits.init_sandbox(out.as_slice())?;
@@ -91,7 +91,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
     {
         output.info(&format!(
             "Sandbox: {}",
-            crate::supervisor::sandbox_policy::current_sandbox_info(false)
+            crate::sandbox_policy::current_sandbox_info(false)
         ));
     }
     Ok(())

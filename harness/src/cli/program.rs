@@ -4,8 +4,8 @@ use results::Exit;
 
 use super::FatalError;
 use crate::batch::executor::build_runtime;
-use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
+use crate::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
+use crate::program::Program;
 
 /// Returns a program that can be started, given an executable, a source file, a project directory
 /// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.

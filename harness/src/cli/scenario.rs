@@ -11,8 +11,8 @@ use workloads::{
 
 use super::{FatalError, names, shipped_files, workload};
 use crate::batch::inputs::{self, Fact};
+use crate::program::Program;
 use crate::run::{RunError, check_packages};
-use crate::supervisor::Program;
 
 /// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
 /// `base`.

@@ -16,7 +16,7 @@ use super::FatalError;
 use super::flags::format::Format;
 use super::output::Output;
 use crate::batch::store::{DEFAULT_STORE_DIR, now, result_dir};
-use crate::supervisor::sandbox_policy::cache_dir;
+use crate::sandbox_policy::cache_dir;
 
 /// Returns the directory that `runs/latest` links to. `command` is the subcommand to suggest in the
 /// error message if there is none.

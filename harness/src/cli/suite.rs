@@ -13,8 +13,8 @@ use super::flags::strictness::Strictness;
 use super::{FatalError, scenario, workload};
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::inputs::{self, Fact};
+use crate::program::Program;
 use crate::run::grade_command;
-use crate::supervisor::Program;
 
 /// Maximum nesting depth of suites.
 const MAX_DEPTH: usize = 4;
@@ -244,7 +244,7 @@ impl GradeTarget {
             let is_inside = self
                 .dir
                 .iter()
-                .all(|dir| crate::supervisor::sandbox_policy::is_within(&path, dir));
+                .all(|dir| crate::sandbox_policy::is_within(&path, dir));
             let path = if is_inside {
                 path
             } else {

@@ -10,8 +10,8 @@ use workloads::loader::find_model_path;
 use super::output::Output;
 use super::{FatalError, names};
 use crate::batch::inputs::{self, Fact};
-use crate::supervisor::custom_model;
-use crate::supervisor::prepare::{Upload, hash_uploads};
+use crate::custom_model;
+use crate::prepare::{Upload, hash_uploads};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
 pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, FatalError> {

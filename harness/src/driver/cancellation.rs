@@ -7,8 +7,9 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use workloads::RunOptions;
 
+use crate::deadline;
+use crate::diagnose::StopReason;
 use crate::engine::ComputeLimits;
-use crate::supervisor::{StopReason, deadline};
 
 /// Wall-clock and CPU time limits for runs, from the command line.
 #[derive(Debug, Clone, Copy, Default)]

@@ -3,14 +3,13 @@
 use tracing::debug;
 use vtime::{LostChange, SocketCommand};
 use workloads::Event;
-use workloads::event::{OutputTail, SelfReport};
+use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
 use super::spec::RunFiles;
+use crate::diagnose::{assertions, describe_failed_test, find_empty_test_run, summarize_exit};
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::plan::{ClockSkew, DiskFault};
-use crate::supervisor::{
-    ExitStatus, StderrLog, assertions, describe_failed_test, find_empty_test_run, summarize_exit,
-};
+use crate::supervisor::StderrLog;
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;
 /// The numbers of lines at the end of a task's output that are searched for a failed test.

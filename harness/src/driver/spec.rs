@@ -5,13 +5,16 @@ use std::path::{Path, PathBuf};
 
 use results::untrusted::UntrustedDir;
 use workloads::Scenario;
+use workloads::event::ExitStatus;
 use workloads::scenario::{ProcessSpec, Role};
 use workloads::suite::transcript::Case;
 
+use crate::custom_model;
+use crate::diagnose::assertions::{self, AssertionFile};
 use crate::engine::{Engine, HostLimits, Setup};
 use crate::plan::Plan;
-use crate::supervisor::assertions::{self, AssertionFile};
-use crate::supervisor::{ExitStatus, NodeLimits, Program, StderrLog, custom_model};
+use crate::program::Program;
+use crate::supervisor::{NodeLimits, StderrLog};
 
 /// Maximum size of a file that a scenario checks.
 const MAX_CHECKED_FILE_BYTES: u64 = 256 << 20;

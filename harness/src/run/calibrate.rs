@@ -7,7 +7,7 @@ use workloads::resolve_scenario;
 
 use super::{ClockMode, RunError, RunLocation, RunRequest, run};
 use crate::driver::cancellation::Cancellation;
-use crate::supervisor::Program;
+use crate::program::Program;
 
 /// The cluster sizes that are tried, in order. A measurement needs a leader with two followers,
 /// which a cluster of three lacks while it has removed a member.

@@ -7,7 +7,8 @@ use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_scenario};
 
-use crate::supervisor::{Program, sandbox_policy};
+use crate::program::Program;
+use crate::sandbox_policy;
 
 /// Returns the `splitbrain grade` command that grades the program again with the same seed. `flags`
 /// must be shell-quoted, with a leading space.

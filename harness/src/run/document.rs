@@ -9,13 +9,15 @@ use results::run_dir::EvidenceQuery;
 use results::run_dir::RecordingSummary;
 use results::{RunDir, VerdictDocument};
 use workloads::Scenario;
+use workloads::event::ExitStatus;
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
+use crate::diagnose::StopReason;
 use crate::driver;
 use crate::engine::EngineOutcome;
 use crate::plan::Plan;
-use crate::supervisor::{ExitStatus, Program, StopReason};
+use crate::program::Program;
 
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
@@ -68,7 +70,7 @@ pub(super) fn write_verdict(
         level: run.reproducibility.level,
         level_reasons: run.reproducibility.level_reasons,
         warnings: run.reproducibility.warnings,
-        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(has_network),
+        confinement: crate::sandbox_policy::current_sandbox_info(has_network),
         replayable,
         replay: if replayable {
             replay_command(directory.path())

@@ -10,7 +10,7 @@ use super::host::Host;
 use super::{RunLocation, auth_tag, document, environment, plan_file};
 use crate::driver::RunSpec;
 use crate::plan::Plan;
-use crate::supervisor::Program;
+use crate::program::Program;
 
 /// The environment of a run in progress, with the tag of its stored plan.
 pub(super) struct RunEnvironment {

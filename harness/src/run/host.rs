@@ -9,11 +9,12 @@ use workloads::Event;
 use workloads::scenario::{Layout, ipv4_address};
 
 use super::clock::{Reproducibility, SelectedClock};
+use crate::diagnose::StopReason;
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::engine::EngineOutcome;
 use crate::plan::Plan;
-use crate::supervisor::{StopReason, kill_strays};
+use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
 pub(super) enum Host {

@@ -48,7 +48,8 @@ use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
 use crate::engine::{Milestones, Setup};
 use crate::plan::{Plan, PlanError};
-use crate::supervisor::{NodeLimits, Program, program_argv};
+use crate::program::{Program, program_argv};
+use crate::supervisor::NodeLimits;
 
 pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;

@@ -12,8 +12,8 @@ use workloads::syntax::FileErrors;
 
 use super::auth_tag::{plan_tag, stored_plan_tag};
 use crate::plan::{Plan, PlanError};
-use crate::supervisor::sandbox_policy::{is_graded, is_shared};
-use crate::supervisor::{Program, split_entry};
+use crate::program::{Program, split_entry};
+use crate::sandbox_policy::{is_graded, is_shared};
 
 /// An error from opening a recorded run or a plan.
 #[derive(Debug, thiserror::Error)]

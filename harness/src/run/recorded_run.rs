@@ -10,9 +10,11 @@ use workloads::ModelLauncher;
 use super::auth_tag::environment_tag;
 use super::plan_file;
 pub use super::plan_file::OpenRunError;
+use crate::custom_model;
 use crate::plan::Plan;
-use crate::supervisor::sandbox_policy::{RecordedVariables, SandboxFactory};
-use crate::supervisor::{Program, custom_model, split_entry};
+use crate::program::environment::RecordedVariables;
+use crate::program::{Program, split_entry};
+use crate::sandbox_policy::SandboxFactory;
 
 /// A run that was loaded from its run directory.
 #[derive(Debug, Clone)]

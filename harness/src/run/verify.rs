@@ -13,8 +13,8 @@ use super::diff_summary::format_summary;
 use super::{ClockMode, RunError, RunLocation, run_plan, test_command};
 use crate::driver::cancellation::Cancellation;
 use crate::plan::Plan;
+use crate::program::Program;
 use crate::run::journal_diff::{Comparison, compare_journals};
-use crate::supervisor::Program;
 
 /// The name of the check that compares a run with its second execution.
 const REPLAY_CHECK_NAME: &str = "replay";

@@ -8,12 +8,11 @@
 //! No supervisor method waits for the channel, so the receiver can call the supervisor without
 //! deadlock.
 
-use super::start_error::StartError;
 use bytes::Bytes;
 use std::fmt;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
-pub use workloads::event::{ExitStatus, ResourceLimit};
+use workloads::event::{ExitStatus, StartError};
 
 /// An event from a node's process.
 #[derive(Debug)]

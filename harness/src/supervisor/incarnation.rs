@@ -1,17 +1,21 @@
 //! One process of a node, from its start to its exit.
 
-use super::event::{EventSender, ExitStatus, NodeEventKind, ProcessExit};
+use workloads::event::{ExitStatus, ResourceLimit, StartError};
+
+use super::event::{EventSender, NodeEventKind, ProcessExit};
 use super::lifecycle::{ProcessState, Transition};
 use super::outbox::Outbox;
 use super::process_cache::ProcessTableCache;
 use super::process_table::ProcessTable;
 use super::process_tree::{ProcessTree, sweep_until_gone};
-use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
 use super::task::task_output;
-use super::{ResourceLimit, SharedState, assertions, child, exceeded_disk_limit, lock};
-use crate::supervisor::os::MARKER_ENV_VAR;
-use crate::supervisor::sandbox_policy::{disk_limit_bytes, program_environment};
+use super::{SharedState, lock};
+use crate::diagnose::assertions;
+use crate::os::{MARKER_ENV_VAR, configure_pre_exec};
+use crate::sandbox_policy::{
+    BUILD_DISK_FACTOR, disk_limit_bytes, exceeded_disk_limit, program_environment,
+};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;
@@ -26,8 +30,6 @@ use tracing::{debug, trace};
 /// Interval at which a node's CPU time is checked.
 const CPU_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const DISK_POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
-pub(crate) const BUILD_DISK_FACTOR: u64 = 8;
 
 /// The signal that is reported for a process that was killed before it was spawned.
 const KILL_SIGNAL: i32 = Signal::SIGKILL as i32;
@@ -288,7 +290,7 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
-    child::configure_pre_exec(command.as_std_mut());
+    configure_pre_exec(command.as_std_mut());
     if let Some(sandbox) = shared.sandboxes[node].create(&home)? {
         sandbox.wrap_command(command.as_std_mut());
     }

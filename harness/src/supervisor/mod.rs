@@ -6,78 +6,38 @@
 //! It runs in a current-thread tokio runtime, and no call blocks on a node. Input goes through a
 //! bounded queue (`outbox`), and output is limited by credit-based flow control (`event`). The
 //! `process_tree` module finds and kills descendants.
-//!
-//! - [`os`]: platform-specific process operations.
-//! - [`prepare`]: finds and builds the program in a source file, directory or archive.
-//! - `sandbox_policy`: the sandbox and the environment of programs.
-//! - `diagnose`: explains why a program failed to start or crashed.
 
-pub(crate) mod assertions;
-mod build;
-mod child;
-pub(crate) mod custom_model;
-pub(crate) mod deadline;
-mod diagnose;
-mod disk;
 mod event;
-mod executable;
-mod file_head;
-mod grant;
 mod incarnation;
 mod lifecycle;
 mod limits;
 mod lines;
-mod model_process;
-pub mod os;
 mod outbox;
-pub mod prepare;
 mod process_cache;
 mod process_table;
 mod process_tree;
-mod program;
-pub(crate) mod sandbox_policy;
-mod shebang;
-mod start_error;
 mod stderr_log;
-mod stop_reason;
 mod streams;
 mod task;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub(crate) use build::{
-    CommandError, CommandFailure, classify_end, copy_tree, copy_tree_with_links, run_to_completion,
-    wall_limit_of_command,
-};
-pub(crate) use child::configure_pre_exec;
-pub(crate) use diagnose::stack_dump::parse_stack_dump;
-pub use diagnose::stack_trace::{CrashInfo, summarize_exit};
-pub(crate) use diagnose::test_output::{describe_failed_test, find_empty_test_run};
-pub(crate) use disk::{discard_large_dir, exceeded_disk_limit};
-pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit, ResourceLimit};
-pub use grant::{DerivedArgs, Grant};
-pub(crate) use incarnation::BUILD_DISK_FACTOR;
+pub use event::{LineBatch, NodeEvent, NodeEventKind, ProcessExit};
 pub use lifecycle::{ProcessState, Transition};
 pub use limits::NodeLimits;
 pub(crate) use lines::{LineSplitter, OutputSegment};
-pub(crate) use model_process::{MODEL_TIMEOUT, start_model};
 pub use outbox::SendError;
-pub use program::{Program, program_argv};
-pub(crate) use program::{
-    fill_placeholders, find_in_path, has_placeholder, join_entry, require_utf8_dirs, split_entry,
-};
-pub(crate) use shebang::shebang_interpreters;
-pub use start_error::StartError;
 pub(crate) use stderr_log::StderrLog;
-pub use stop_reason::StopReason;
 pub(crate) use task::task_output;
 
+use crate::os;
+use crate::program::Program;
+use crate::sandbox_policy::{SandboxFactory, discard_large_dir};
 use event::EventSender;
 use incarnation::Incarnation;
 use process_cache::ProcessTableCache;
 pub(crate) use process_table::ProcessTable;
 pub(crate) use process_tree::{kill_descendants, kill_strays};
-use sandbox_policy::SandboxFactory;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -256,7 +216,7 @@ impl Supervisor {
     }
 
     /// Returns the CPU time that the node's current process and its descendants have used.
-    fn cpu_time(&self, node: usize) -> std::time::Duration {
+    pub(crate) fn cpu_time(&self, node: usize) -> std::time::Duration {
         let current = self.nodes[node].current.as_ref();
         current.map_or_else(Default::default, |it| it.cpu_time(&ProcessTable::read()))
     }

@@ -1,6 +1,6 @@
 //! The process tree of this machine.
 
-use crate::supervisor::os::{IS_LINUX, ProcessInfo};
+use crate::os::{IS_LINUX, ProcessInfo};
 use nix::unistd::{Pid, getpid};
 use std::collections::BTreeMap;
 

@@ -16,7 +16,7 @@
 //! environment of a zombie cannot be read.
 //!
 //! If the harness is killed by SIGKILL, no cleanup runs. On Linux, leaders are killed along with it
-//! (see `child`). All other processes only see EOF on stdin.
+//! (see `os::child`). All other processes only see EOF on stdin.
 
 #![expect(
     clippy::disallowed_methods,
@@ -25,8 +25,8 @@
 
 use super::process_cache::ProcessTableCache;
 use super::process_table::ProcessTable;
-use super::sandbox_policy::WorkerSettings;
-use crate::supervisor::os::ProcessInfo;
+use crate::os::ProcessInfo;
+use crate::sandbox_policy::WorkerSettings;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::sys::wait::{WaitPidFlag, waitpid};

@@ -3,7 +3,7 @@
 //! A companion file, `ID.stderr.times`, maps log offsets to times. It has one `OFFSET TIME_NS` line
 //! for each point at which the time changed.
 
-use super::diagnose::sanitizers::SanitizerParser;
+use crate::diagnose::SanitizerParser;
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};

@@ -23,7 +23,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness",
-        "terminal plan engine supervisor driver run explore batch dashboard cli",
+        "terminal plan engine os deadline program sandbox_policy diagnose supervisor \
+         traced_process prepare custom_model driver run explore batch dashboard cli",
     ),
     (
         "nodes",

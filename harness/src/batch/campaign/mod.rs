@@ -31,7 +31,7 @@ use super::EventLog;
 use super::error::FatalError;
 use super::executor::{Batch, Executor, ProgressLine, TaskResult, WorkerError};
 use super::store::result_dir;
-use crate::supervisor::Program;
+use crate::program::Program;
 pub(crate) use directory::{CampaignPaths, merge};
 pub(crate) use plan::CampaignPlan;
 pub(crate) use shard::detect_shard;

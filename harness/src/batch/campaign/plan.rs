@@ -12,8 +12,8 @@ use workloads::resolve_scenario;
 use crate::batch::executor::LimitFlags;
 use crate::batch::store::now;
 use crate::plan::Plan;
+use crate::prepare::hash_sources;
 use crate::run::ClockMode;
-use crate::supervisor::prepare::hash_sources;
 
 /// The number of runs of each cell that are listed for a campaign with a time limit.
 const MAX_LISTED_TIMED_RUNS: usize = 20;
@@ -146,7 +146,7 @@ impl CampaignPlan {
         let words = spec.args.iter().chain([&spec.bin]).filter(|_| has_files);
         for word in words.chain(&spec.dir) {
             let path = self.base_dir.join(word);
-            let (path, _) = crate::supervisor::split_entry(&path);
+            let (path, _) = crate::program::split_entry(&path);
             let is_program = path.is_file() || !spec.args.contains(word) && path.is_dir();
             files
                 .entry(word)

@@ -20,10 +20,10 @@ use crate::batch::error::FatalError;
 use crate::batch::executor::{Executor, Task};
 use crate::batch::rerun::SearchLimits;
 use crate::batch::rerun::shrink::shrink;
+use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
 use crate::run::{self, ClockMode, RunLocation, RunRequest, test_command};
-use crate::supervisor::Program;
 
 /// The limits for shrinking one failure of a campaign.
 const SHRINK_LIMITS: SearchLimits = SearchLimits {

@@ -9,7 +9,7 @@ use workloads::suite::Suite;
 use super::roster::RosterEntry;
 use super::submission::Layout;
 use crate::batch::grade::Finder;
-use crate::supervisor::prepare::{PrepareError, Recipe, Workspace};
+use crate::prepare::{PrepareError, Recipe, Workspace};
 
 /// The plan for one submission, or for one of its items. Paths are relative to the submission's top
 /// directory.

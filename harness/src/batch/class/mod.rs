@@ -25,7 +25,7 @@ use super::executor::{Executor, ProgressLine, Reporter};
 use super::grade::{GradeRequest, SuiteSource, placeholder_grade};
 use super::grade_worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::store::{result_dir, stored_results};
-use crate::supervisor::prepare::hash_uploads;
+use crate::prepare::hash_uploads;
 pub(crate) use dry_run::SubmissionPlan;
 pub(crate) use request::ClassRequest;
 use roster::RosterEntry;

@@ -14,8 +14,8 @@ use crate::batch::error::FatalError;
 use crate::batch::executor::LimitFlags;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::store::DEFAULT_STORE_DIR;
-use crate::supervisor::Program;
-use crate::supervisor::prepare::{Export, hash_sources, is_archive};
+use crate::prepare::{Export, hash_sources, is_archive};
+use crate::program::Program;
 
 /// The submissions, the suite and the settings for grading a class.
 pub(crate) struct ClassRequest<S> {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
 
 use crate::batch::error::FatalError;
-use crate::supervisor::prepare::{BuildOptions, PathPattern, Upload, decode_name};
+use crate::prepare::{BuildOptions, PathPattern, Upload, decode_name};
 
 /// Entries that learning management systems and operating systems add to an export.
 const NOT_SUBMISSIONS: [&str; 5] = [

@@ -13,9 +13,9 @@ use super::roster::RosterEntry;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource, unprepared_grade};
 use crate::batch::grade_worker::{GradeTask, Prepared, Subject};
 use crate::driver::cancellation::RunLimits;
+use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
+use crate::program::Program;
 use crate::run::report::save_grade_reports;
-use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
 
 /// Maximum size of the logs, journals and reports of a submission while it is being graded.
 const MAX_RESULT_BYTES: u64 = 256 << 20;

@@ -13,7 +13,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::supervisor::os;
+use crate::os;
 
 /// Maximum number of processes and threads of a worker.
 const MAX_TASKS: u32 = 16_384;

@@ -15,16 +15,18 @@ use serde::{Deserialize, Serialize};
 use super::cgroup::Cgroup;
 use super::headroom::Headroom;
 use crate::batch::inputs::{self, Inputs};
+use crate::custom_model::{self, BuiltModels};
 use crate::driver::WorkDirs;
 use crate::driver::real_time::port_lock_dir;
+use crate::os;
+use crate::os::configure_pre_exec;
+use crate::prepare::build::{GoCaches, private_cache};
+use crate::program::environment::{self, RecordedVariables};
+use crate::program::require_utf8_dirs;
 use crate::run::auth_tag::{self, SecretKey};
 use crate::run::environment::machine;
-use crate::supervisor::custom_model::{self, BuiltModels};
-use crate::supervisor::prepare::{GoCaches, private_cache};
-use crate::supervisor::sandbox_policy::{self, RecordedVariables, WorkerAccess, WorkerSettings};
-use crate::supervisor::{
-    ProcessTable, configure_pre_exec, kill_descendants, os, require_utf8_dirs,
-};
+use crate::sandbox_policy::{self, WorkerAccess, WorkerSettings};
+use crate::supervisor::{ProcessTable, kill_descendants};
 
 /// The interval at which deadlines and memory are checked.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -71,7 +73,7 @@ impl Inheritance {
     /// Adopts the state in the worker.
     pub(super) fn install(self) {
         self.settings.install();
-        sandbox_policy::restore_environment(&self.variables);
+        environment::restore_environment(&self.variables);
         inputs::inherit(self.inputs);
         custom_model::inherit(self.models);
         auth_tag::inherit_key(self.key);

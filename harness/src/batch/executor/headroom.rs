@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use nix::sys::statvfs::statvfs;
 
-use crate::supervisor::os;
+use crate::os;
 
 /// The free resources at one moment, in bytes. Those that cannot be measured are `None`.
 pub(super) struct Headroom {

@@ -42,7 +42,7 @@ impl InterruptListener {
         ];
         for (kind, exit, reason) in kinds {
             // Keep ignoring signals that were ignored at startup, such as SIGHUP under `nohup`.
-            if crate::supervisor::os::is_signal_ignored(kind.as_raw_value()) {
+            if crate::os::is_signal_ignored(kind.as_raw_value()) {
                 continue;
             }
             let mut signals = signal(kind)?;

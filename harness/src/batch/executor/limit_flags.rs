@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::batch::error::FatalError;
 use crate::driver::cancellation::RunLimits;
-use crate::supervisor::sandbox_policy::SandboxFlags;
+use crate::sandbox_policy::SandboxFlags;
 
 /// Time limits and sandbox options. A run that reaches a limit has an unknown verdict, unless a
 /// violation has already been established.
@@ -29,7 +29,7 @@ impl LimitFlags {
     /// Configures the sandbox for all programs started after this call, and raises the open file
     /// limit. The sandbox hides the `hidden` directories from the programs.
     pub(crate) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), FatalError> {
-        crate::supervisor::os::raise_open_file_limit();
+        crate::os::raise_open_file_limit();
         self.sandbox
             .apply(hidden)
             .map_err(|message| FatalError::new(results::Exit::Config, message))

@@ -29,7 +29,7 @@ use tokio::runtime::Runtime;
 
 use super::error::FatalError;
 use crate::driver::cancellation::Cancellation;
-use crate::supervisor::sandbox_policy::WorkerAccess;
+use crate::sandbox_policy::WorkerAccess;
 pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
 pub(crate) use limit_flags::LimitFlags;

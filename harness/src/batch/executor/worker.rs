@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use super::confinement::Inheritance;
 use super::{Executor, LimitFlags, Reporter, Task};
 use crate::batch::error::FatalError;
-use crate::supervisor::sandbox_policy::{self, RecordedVariables};
-use crate::supervisor::{deadline, os};
+use crate::program::environment::{self, RecordedVariables};
+use crate::sandbox_policy;
 use crate::terminal::Stream;
+use crate::{deadline, os};
 
 /// The input of a worker process: a task, and the settings of the parent.
 #[derive(Serialize, Deserialize)]
@@ -36,7 +37,7 @@ impl<T> Job<T> {
             task,
             limits: limits.clone(),
             given_seed: results::seed::cli_arg(),
-            variables: sandbox_policy::restored_environment().cloned(),
+            variables: environment::restored_environment().cloned(),
             is_graded: sandbox_policy::is_graded(),
             inheritance: None,
         }
@@ -87,7 +88,7 @@ pub(crate) fn serve_task<T: Task>(
         results::seed::set_cli_arg(text);
     }
     if let Some(variables) = &job.variables {
-        sandbox_policy::restore_environment(variables);
+        environment::restore_environment(variables);
     }
     sandbox_policy::set_graded(job.is_graded);
     let hidden = [vec![dir.to_owned()], job.task.hidden_paths()].concat();

@@ -9,10 +9,11 @@ use workloads::suite::{BUILT_IN, Item, ItemKind, PathMatch, Suite};
 use workloads::{Workload, built_in_workloads, resolve_workload, workload_names};
 
 use super::probe::{ProbeResult, Prober, keywords, subcommands};
-use crate::supervisor::prepare::{
+use crate::prepare::build::wall_limit_of_command;
+use crate::prepare::{
     BuildOptions, Candidates, PrepareError, PrepareErrorKind, ProjectFile, Recipe, Workspace,
 };
-use crate::supervisor::{Program, fill_placeholders, has_placeholder, wall_limit_of_command};
+use crate::program::{Program, fill_placeholders, has_placeholder};
 
 /// Maximum number of programs with equally good names that are built and probed for one workload.
 const MAX_PROBED: usize = 30;

@@ -8,11 +8,11 @@ use super::GradeRequest;
 use super::finder::Finder;
 use super::probe::Prober;
 use crate::driver::cancellation::RunLimits;
-use crate::supervisor::prepare::{
+use crate::prepare::{
     BuildOptions, PROJECT_FILE, PrepareError, PrepareErrorKind, Upload, Workspace, is_project,
     prepare_program,
 };
-use crate::supervisor::{Program, has_placeholder, join_entry, split_entry};
+use crate::program::{Program, has_placeholder, join_entry, split_entry};
 
 /// The program of one item.
 #[derive(Debug, Clone)]

@@ -32,11 +32,12 @@ use workloads::random::Seed;
 use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, RunItem, Suite};
 
+use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
+use crate::prepare::{BuildOptions, prepare_program};
+use crate::program::{Program, program_argv};
 use crate::run::transcript::{Termination, run_transcript};
 use crate::run::{ClockMode, RunError, RunLocation, RunRequest, calibrate, run};
-use crate::supervisor::prepare::{BuildOptions, prepare_program};
-use crate::supervisor::{Program, StopReason, program_argv};
 pub(crate) use finder::Finder;
 pub use item_programs::ItemProgram;
 use observer::NestedObserver;
@@ -149,7 +150,7 @@ pub async fn grade(
     let bin = argv.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
-        confinement: crate::supervisor::sandbox_policy::current_sandbox_info(has_network),
+        confinement: crate::sandbox_policy::current_sandbox_info(has_network),
         interrupted,
         start: start
             .filter(|_| items.iter().all(|it| it.verdict == Verdict::Invalid))

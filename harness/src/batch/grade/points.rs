@@ -10,9 +10,9 @@ use results::quote::escape_and_truncate_end;
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
+use crate::diagnose::CrashInfo;
+use crate::prepare::{PrepareError, find_missing_library};
 use crate::run::transcript::{Termination, TranscriptRun};
-use crate::supervisor::CrashInfo;
-use crate::supervisor::prepare::{PrepareError, find_missing_library};
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;

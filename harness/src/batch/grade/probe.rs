@@ -8,9 +8,9 @@ use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
 use crate::driver::cancellation::{Cancellation, RunLimits};
+use crate::prepare::{PrepareError, PrepareErrorKind};
+use crate::program::Program;
 use crate::run::{ClockMode, RunLocation, RunRequest, run};
-use crate::supervisor::Program;
-use crate::supervisor::prepare::{PrepareError, PrepareErrorKind};
 
 /// The progress of a program in a probe, from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

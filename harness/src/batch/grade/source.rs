@@ -9,9 +9,9 @@ use workloads::suite::Suite;
 
 use super::GradeRequest;
 use crate::batch::error::FatalError;
+use crate::prepare::BuildOptions;
+use crate::program::Program;
 use crate::run::ClockMode;
-use crate::supervisor::Program;
-use crate::supervisor::prepare::BuildOptions;
 
 /// The programs to grade, and the settings to run them with.
 #[derive(Clone, Serialize, Deserialize)]

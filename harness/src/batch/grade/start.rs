@@ -10,8 +10,8 @@ use workloads::suite::{Item, ItemKind};
 use workloads::{Event, RunOptions, resolve_workload};
 
 use super::Grader;
+use crate::program::Program;
 use crate::run::{RunLocation, RunRequest, run};
-use crate::supervisor::Program;
 
 impl Grader<'_> {
     /// Starts one node and sends it `init`. Returns the run if its failure would fail every item.

@@ -7,12 +7,12 @@ use workloads::suite::ItemKind;
 
 use crate::batch::grade::{GradeRequest, GradeTarget};
 use crate::batch::inputs;
-use crate::run::named_programs;
-use crate::supervisor::prepare::{
+use crate::prepare::{
     BuildOptions, PrepareError, PrepareErrorKind, is_archive, refuse_outward_link, source_paths,
 };
-use crate::supervisor::sandbox_policy::WorkerAccess;
-use crate::supervisor::{Program, split_entry};
+use crate::program::{Program, split_entry};
+use crate::run::named_programs;
+use crate::sandbox_policy::WorkerAccess;
 
 /// Returns the paths that the suite of `request`, `--build` and the program's `args` name.
 pub(crate) fn suite_access(

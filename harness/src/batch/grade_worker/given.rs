@@ -6,7 +6,7 @@ use workloads::suite::Suite;
 use super::{GradeTask, Prepared, Subject};
 use crate::batch::grade::SuiteSource;
 use crate::driver::cancellation::RunLimits;
-use crate::supervisor::prepare::{PrepareError, prepare_program};
+use crate::prepare::{PrepareError, prepare_program};
 
 /// The programs that `--bin` and `--dir` name. All of their results are kept.
 #[derive(Clone, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::io;
 
 use workloads::{Bug, workload_by_name};
 
-use crate::supervisor::Program;
+use crate::program::Program;
 
 /// The name of the node that acknowledges every request without acting on it. Any useful test must
 /// reject it.

@@ -14,7 +14,7 @@ use workloads::{Event, VariantTable, VariantTables, Workload, resolve_workload};
 
 use crate::batch::grade::{GradeObserver, GradeRequest, grade_item};
 use crate::driver::cancellation::Cancellation;
-use crate::supervisor::Program;
+use crate::program::Program;
 
 /// A single suite item that variants are tested against. Nested suites are flattened into their
 /// items.

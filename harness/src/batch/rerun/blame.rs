@@ -18,10 +18,10 @@ use crate::batch::executor::Executor;
 use crate::explore::blame::report::{Samples, to_document};
 use crate::explore::blame::{Baseline, NarrowingSearch, Outcome, Trial, TurningPointSearch};
 use crate::plan::Plan;
+use crate::program::Program;
 use crate::run::RunError;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::supervisor::Program;
 
 /// Searches for the turning point of `recorded`. `horizon` is the time after the original failure
 /// for which continuations run. After a signal, returns the result so far if there is one.

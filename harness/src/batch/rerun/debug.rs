@@ -10,9 +10,10 @@ use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::driver::virtual_time::debugger::{Point, Request, Session};
 use crate::driver::virtual_time::{Probes, find_hang};
+use crate::os;
+use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::{self, ClockMode, RunLocation};
-use crate::supervisor::{Program, os};
 
 /// A point, and the process that it is about.
 pub(crate) type Place = (Point, Option<String>);

@@ -22,8 +22,8 @@ use super::executor::{Executor, Task};
 use crate::driver::virtual_time::Probes;
 use crate::explore::blame::Trial;
 use crate::plan::Plan;
+use crate::program::{Program, program_argv};
 use crate::run::{self, ClockMode, EventCallback, RunLocation, plan_file};
-use crate::supervisor::{Program, program_argv};
 
 /// The limits of a search that reruns plans.
 #[derive(Debug, Clone, Copy)]

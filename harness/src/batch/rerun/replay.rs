@@ -19,10 +19,10 @@ use crate::driver::virtual_time::Probes;
 use crate::driver::virtual_time::capture::Capture;
 use crate::explore::replay::{NearbySchedules, ReplayContext, RetestOutcome, is_reproduced};
 use crate::plan::Plan;
+use crate::program::{Program, program_argv};
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
 use crate::run::{ClockMode, Comparison, RunLocation, is_independent_of_events, replay_command};
-use crate::supervisor::{Program, program_argv};
 
 /// The result of a replay.
 pub(crate) struct Replay {

@@ -16,10 +16,10 @@ use crate::driver::virtual_time::Probes;
 use crate::explore::shrink::report::to_json;
 use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
 use crate::plan::Plan;
+use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
 use crate::run::{ClockMode, Comparison, EventCallback, RunLocation, replay_command};
-use crate::supervisor::Program;
 
 /// The result of shrinking a run.
 pub(crate) struct ShrunkRun {

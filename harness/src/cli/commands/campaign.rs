@@ -22,8 +22,8 @@ use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::program::prepare;
 use crate::cli::{FatalError, scenario};
+use crate::program::Program;
 use crate::run::ClockMode;
-use crate::supervisor::Program;
 
 /// The arguments that have no meaning with `--merge`.
 const RUN_ONLY_ARGS: [&str; 10] = [

@@ -20,8 +20,8 @@ use crate::batch::store::result_dir;
 use crate::cli::flags::format::Format;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, suite};
+use crate::program::Program;
 use crate::run::ClockMode;
-use crate::supervisor::Program;
 
 /// Arguments for `splitbrain check-suite`.
 #[derive(Debug, Args)]

@@ -6,8 +6,8 @@ use results::Exit;
 
 use crate::cli::FatalError;
 use crate::cli::output::Output;
-use crate::supervisor::os;
-use crate::supervisor::os::ProcessInfo;
+use crate::os;
+use crate::os::ProcessInfo;
 
 /// Language runtimes that node programs often need, as (command, Debian package).
 const INTERPRETERS: &[(&str, &str)] = &[
@@ -90,7 +90,7 @@ fn probe_sandbox() -> Vec<(String, String)> {
     let layers = sandbox::Layers::probe();
     let level = row(
         "sandbox",
-        &crate::supervisor::sandbox_policy::describe_layers(layers, false).to_string(),
+        &crate::sandbox_policy::describe_layers(layers, false).to_string(),
     );
     if !sandbox::IS_SUPPORTED {
         let message = "This system has no sandbox. Programs run with your permissions and without \

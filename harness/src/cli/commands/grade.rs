@@ -23,9 +23,9 @@ use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::suite::{self, SuiteSelection};
-use crate::supervisor::Program;
-use crate::supervisor::prepare::{BuildOptions, PrepareErrorKind};
-use crate::supervisor::sandbox_policy::is_shared;
+use crate::prepare::{BuildOptions, PrepareErrorKind};
+use crate::program::Program;
+use crate::sandbox_policy::is_shared;
 
 /// The next step for submissions whose program was not found.
 const OVERRIDES_HINT: &str =

@@ -26,7 +26,7 @@ fn workload_of(name: &str) -> &str {
 
 /// Runs `splitbrain node`.
 pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
-    if crate::supervisor::sandbox_policy::is_started_by_grader() {
+    if crate::sandbox_policy::is_started_by_grader() {
         let message = "the reference nodes are not available to submissions";
         return Err(FatalError::new(Exit::Config, message));
     }

@@ -19,10 +19,10 @@ use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
 use crate::explore::replay::{format_report, is_reproduced};
+use crate::program::Program;
 use crate::run::ClockMode;
 use crate::run::plan_file::{self, OpenRunError};
 use crate::run::recorded_run::RecordedRun;
-use crate::supervisor::Program;
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]

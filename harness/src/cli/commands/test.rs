@@ -21,8 +21,8 @@ use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{FatalError, scenario};
+use crate::program::Program;
 use crate::run::{self, RunLocation, RunRequest};
-use crate::supervisor::Program;
 
 /// The workload when `-w` is omitted, as in Maelstrom.
 const DEFAULT_WORKLOAD: &str = "lin-kv";

@@ -9,8 +9,8 @@ use super::format::Format;
 use super::report_flags::ReportFlags;
 use crate::batch::executor::LimitFlags;
 use crate::cli::FatalError;
+use crate::program::Program;
 use crate::run::ClockMode;
-use crate::supervisor::Program;
 
 /// The prefixes of our flags that are unlikely to be meant for the program under test.
 const DISTINCTIVE_FLAGS: [&str; 12] = [

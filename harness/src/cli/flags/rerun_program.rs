@@ -11,11 +11,12 @@ use workloads::resolve_scenario;
 
 use crate::cli::{FatalError, scenario};
 use crate::plan::Plan;
+use crate::prepare::refuse_outward_link;
+use crate::program::environment::restore_environment;
+use crate::program::{Program, program_argv, split_entry};
 use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
-use crate::supervisor::prepare::refuse_outward_link;
-use crate::supervisor::sandbox_policy::{restore_environment, set_graded};
-use crate::supervisor::{Program, program_argv, split_entry};
+use crate::sandbox_policy::set_graded;
 use crate::terminal::Stream;
 
 /// Arguments that replace the recorded program.

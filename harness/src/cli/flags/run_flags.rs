@@ -249,8 +249,8 @@ mod tests {
 
     use super::*;
     use crate::cli::args::{Cli, Command};
+    use crate::program::Program;
     use crate::run::test_command;
-    use crate::supervisor::Program;
 
     /// Two values for every option. The first is not the default.
     const VALUES: [(&str, &str, &str); 34] = [

@@ -13,12 +13,12 @@ use workloads::Event;
 
 use super::executor::{Driver, NodeBackend};
 use super::{NodeReport, RunSpec, StopHandle};
+use crate::diagnose::StopReason;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::engine::{EngineOutcome, Input, TimeNs};
 use crate::plan::ClockSkew;
 use crate::supervisor::{
-    NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, StopReason,
-    Supervisor,
+    NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, Supervisor,
 };
 pub(crate) use ports::port_lock_dir;
 pub(crate) use proxy::Proxy;

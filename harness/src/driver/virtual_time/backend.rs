@@ -7,21 +7,21 @@ use std::sync::Arc;
 use bytes::Bytes;
 use vtime::{EventKind, Host, LostChange, SocketCommand, World};
 use workloads::Event;
-use workloads::event::DiskMode;
+use workloads::event::{DiskMode, ExitStatus, StartError};
 use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
 use super::Probes;
-use super::process::{exceeded_limit, spawn};
 use super::work_dirs::WorkDirs;
+use crate::diagnose::StopReason;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
 use crate::plan::{ClockSkew, DiskFault};
-use crate::supervisor::sandbox_policy::{SandboxFactory, path_aliases};
-use crate::supervisor::{
-    ExitStatus, LineSplitter, NodeLimits, OutputSegment, Program, StartError, StderrLog, StopReason,
-};
+use crate::program::Program;
+use crate::sandbox_policy::{SandboxFactory, path_aliases};
+use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};
+use crate::traced_process::{exceeded_limit, spawn};
 
 /// The backend that runs nodes as traced processes in virtual time.
 pub(super) struct VirtualBackend<'a> {

@@ -14,8 +14,7 @@ use workloads::scenario::Role;
 
 use super::backend::VirtualBackend;
 use super::gdb::InteractiveGdb;
-use crate::supervisor::os;
-use crate::terminal;
+use crate::{os, terminal};
 
 /// Makes gdb stop before the crash of a Go program, which is no signal.
 const GO_SETUP: [&str; 2] = [

@@ -13,7 +13,9 @@ use nix::unistd::Pid;
 use vtime::Debuggee;
 
 use super::backend::VirtualBackend;
-use crate::supervisor::{configure_pre_exec, find_in_path, os};
+use crate::os;
+use crate::os::configure_pre_exec;
+use crate::program::find_in_path;
 use crate::terminal::Stream;
 
 /// The settings that apply before gdb opens the executable.

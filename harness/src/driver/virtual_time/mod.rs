@@ -8,7 +8,6 @@ mod backend;
 pub(crate) mod capture;
 pub(crate) mod debugger;
 mod gdb;
-pub(crate) mod process;
 mod stacks;
 pub(crate) mod work_dirs;
 
@@ -20,10 +19,12 @@ use workloads::Event;
 
 use super::executor::Driver;
 use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
+use crate::diagnose::StopReason;
 use crate::engine::{
     Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
 };
-use crate::supervisor::{OutputSegment, StopReason};
+use crate::supervisor::OutputSegment;
+use crate::traced_process;
 use backend::VirtualBackend;
 pub(crate) use stacks::find_hang;
 
@@ -110,7 +111,7 @@ pub(crate) async fn run(
     if let Some(failure @ Failure::Host(_)) = world.failure()
         && !is_interrupted
     {
-        stop.record(process::stop_reason(failure));
+        stop.record(traced_process::stop_reason(failure));
     }
     Ok((reports, outcome))
 }
@@ -146,7 +147,7 @@ impl Driver<'_, VirtualBackend<'_>> {
             self.backend.unmute_all();
             let progress = self.backend.world.run(&mut events);
             if let Some(failure) = self.backend.world.failure() {
-                return Err(process::stop_reason(failure));
+                return Err(traced_process::stop_reason(failure));
             }
             events.retain(|event| !self.write_log(event));
             if events.is_empty() && progress == Progress::Unfinished {
@@ -274,7 +275,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 if let Some(partial) = self.backend.take_partial_line(node) {
                     self.step(Input::PartialLine(node, &partial));
                 }
-                let status = process::exit_status(exit);
+                let status = traced_process::exit_status(exit);
                 let stderr_tail = self.backend.record_exit(node, status);
                 StopReason::from_stderr(&self.backend.layout.ids[node], &stderr_tail)
                     .map_or(Ok(()), Err)?;

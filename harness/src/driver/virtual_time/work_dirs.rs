@@ -14,8 +14,7 @@ use nix::fcntl::{Flock, FlockArg};
 use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
 
 use crate::plan::Plan;
-use crate::supervisor::discard_large_dir;
-use crate::supervisor::sandbox_policy::{create_private_dir, work_root};
+use crate::sandbox_policy::{create_private_dir, discard_large_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;

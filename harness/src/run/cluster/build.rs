@@ -17,17 +17,16 @@ use workloads::random::Seed;
 
 use super::programs::Programs;
 use super::{NOMINAL_DURATION_S, Root, go, staging};
+use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
-use crate::driver::virtual_time::process;
+use crate::prepare::build::{
+    Builder, CacheEntry, CommandError, CommandFailure, Dependencies, virtual_time,
+};
+use crate::prepare::{Upload, copy_tree, find_excuse, hash_uploads};
+use crate::program::{Program, program_argv};
 use crate::run::ClockMode;
 use crate::run::environment::VIRTUAL_CLOCK;
-use crate::supervisor::prepare::{
-    Builder, CacheEntry, Dependencies, Upload, find_excuse, hash_uploads,
-};
-use crate::supervisor::sandbox_policy::{builds_offline, path_aliases};
-use crate::supervisor::{
-    CommandError, CommandFailure, Program, StopReason, copy_tree, program_argv,
-};
+use crate::sandbox_policy::{builds_offline, path_aliases};
 
 /// The file that marks a cache entry as complete. It is recreated on each use, and contains
 /// [`BuiltTree::level_reasons`].
@@ -290,7 +289,7 @@ async fn run_steps(
             .map_err(io::Error::other)?;
             world.set_aliases(path_aliases(entry, [&program].into_iter()));
             world.set_compute_allowance(COMPUTE_ALLOWANCE);
-            process::run_to_completion(&mut world, &program, &name, &logs, cpu_limit).await?;
+            virtual_time::run_to_completion(&mut world, &program, &name, &logs, cpu_limit).await?;
             let reasons = world
                 .diagnostics()
                 .iter()

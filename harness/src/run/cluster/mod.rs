@@ -28,10 +28,12 @@ use workloads::scenario::Layout;
 
 use super::host::Host;
 use super::{ClockMode, RunError};
+use crate::diagnose::StopReason;
 use crate::driver::RunSpec;
 use crate::driver::cancellation::Cancellation;
 use crate::engine::Setup;
-use crate::supervisor::{Grant, Program, StopReason, copy_tree};
+use crate::prepare::copy_tree;
+use crate::program::{Grant, Program};
 use build::{BuildError, BuiltTree};
 pub(crate) use packages::named_programs;
 pub use packages::{MissingPackages, check_packages};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use workloads::Scenario;
 
-use crate::supervisor::{Grant, Program, find_in_path};
+use crate::program::{Grant, Program, find_in_path};
 
 /// The error for packages that a scenario needs, but that are not installed.
 #[derive(Debug, thiserror::Error)]

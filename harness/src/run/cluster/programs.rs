@@ -11,10 +11,10 @@ use workloads::scenario::{FILES_VARIABLE, Layout, Process, Role, Variables};
 use super::packages::find_command;
 use super::shipped::ShippedFiles;
 use super::{Root, go};
+use crate::program::{Grant, Program};
 use crate::run::RunError;
 use crate::run::host::Host;
-use crate::supervisor::sandbox_policy::is_graded;
-use crate::supervisor::{Grant, Program};
+use crate::sandbox_policy::is_graded;
 
 /// The programs of one run of a scenario.
 pub(super) struct Programs<'a> {

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use results::untrusted::UntrustedDir;
 use workloads::scenario::FileUser;
 
-use crate::supervisor::sandbox_policy::env_var;
-use crate::supervisor::{Grant, Program};
+use crate::program::environment::env_var;
+use crate::program::{Grant, Program};
 
 /// The copies for one process.
 pub(super) struct ShippedFiles<'a> {
@@ -84,7 +84,7 @@ impl<'a> ShippedFiles<'a> {
 
     /// Returns the directories of the copies, followed by those of the inherited `variable`.
     fn search_path(&self, variable: &str, program: &Program) -> String {
-        let words = crate::supervisor::program_argv(program);
+        let words = crate::program::program_argv(program);
         let parents = words.iter().filter_map(|word| Path::new(word).parent());
         let own = parents
             .filter(|dir| dir.starts_with(&self.dir))

@@ -13,7 +13,7 @@ use workloads::scenario::CheckTarget;
 
 use super::Root;
 use super::programs::Programs;
-use crate::supervisor::copy_tree_with_links;
+use crate::prepare::copy_tree_with_links;
 
 /// A root directory in which its steps have run.
 pub(super) struct BuildOutput {
@@ -154,7 +154,7 @@ pub(super) fn write_files(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::supervisor::Program;
+    use crate::program::Program;
 
     fn stage_project(given: Program, to: &Path, text: &str) -> io::Result<()> {
         let scenario = workloads::load_scenario("s.toml", text).expect("valid scenario");

@@ -12,9 +12,9 @@ use results::run_dir::{PROGRAMS_DIR, open_regular_file};
 use vtime::{NODES_ROOT, World, relative_to_program};
 
 use crate::driver::RunSpec;
-use crate::supervisor::prepare::{OUTPUT_DIR, compiled_sources};
-use crate::supervisor::sandbox_policy::{SandboxFactory, is_installed, submission_root};
-use crate::supervisor::{Program, program_argv, shebang_interpreters};
+use crate::prepare::{OUTPUT_DIR, compiled_sources};
+use crate::program::{Program, program_argv, shebang_interpreters};
+use crate::sandbox_policy::{SandboxFactory, is_installed, submission_root};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;

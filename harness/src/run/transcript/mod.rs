@@ -13,7 +13,7 @@ use checker::Verdict;
 use checker::report::AnomalyKind;
 use results::run_dir::remove_tree;
 use workloads::checks::worst_self_report;
-use workloads::event::{Language, StartError};
+use workloads::event::{ExitStatus, Language, StartError};
 use workloads::random::Seed;
 use workloads::suite::transcript::{Case, TranscriptResult};
 use workloads::{RunOptions, resolve_scenario};
@@ -21,12 +21,14 @@ use workloads::{RunOptions, resolve_scenario};
 use super::clock::select_clock;
 use super::host::Host;
 use super::{ClockMode, RunError};
+use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
 use crate::engine::{ScriptEnd, Setup};
 use crate::plan::Plan;
-use crate::supervisor::{ExitStatus, NodeLimits, Program, StopReason};
+use crate::program::Program;
+use crate::supervisor::NodeLimits;
 
 /// Nominal duration of a transcript, used to compute its limits. Its own timeout is shorter.
 const NOMINAL_DURATION_S: f64 = 60.0;

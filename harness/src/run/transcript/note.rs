@@ -3,8 +3,8 @@
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
+use crate::diagnose::summarize_exit;
 use crate::engine::OutputBuffer;
-use crate::supervisor::summarize_exit;
 
 /// The state of a case after its program has terminated.
 pub(super) struct CaseOutcome<'a> {

@@ -1,6 +1,5 @@
 //! Tests of the supervisor with real processes.
 
-mod build;
 mod errors;
 mod lines;
 mod orphans;
@@ -10,13 +9,14 @@ pub(crate) mod skip;
 mod throughput;
 
 use super::*;
-use crate::supervisor::os::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
+use crate::os::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
 use bytes::Bytes;
 use nix::unistd::Pid;
 use std::fs;
 use std::io::Write as _;
 use std::time::Duration;
 use tempfile::TempDir;
+use workloads::event::{ExitStatus, StartError};
 
 /// A supervisor of one program, with a temporary directory.
 struct Fixture {

@@ -50,7 +50,7 @@ async fn cpu_limit_kills_node_and_children() {
     let exit = rig.wait_for_exit().await;
     assert_eq!(
         exit.status,
-        ExitStatus::LimitExceeded(crate::supervisor::ResourceLimit::Cpu(cpu))
+        ExitStatus::LimitExceeded(workloads::event::ResourceLimit::Cpu(cpu))
     );
     assert!(
         !exit.killed_by_harness,

@@ -19,7 +19,7 @@ use std::{env, io};
 use clap::Args;
 use workloads::Variant;
 
-use crate::supervisor::{Program, program_argv};
+use crate::program::{Program, program_argv};
 use node::Behavior;
 pub use process::run;
 

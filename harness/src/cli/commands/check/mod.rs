@@ -25,10 +25,10 @@ use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::ModelName;
 use crate::cli::output::{Output, write_file};
+use crate::custom_model::{MODEL_TIMEOUT, start_model};
 use crate::run::recheck;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::{Linearizer, render_history_html};
-use crate::supervisor::{MODEL_TIMEOUT, start_model};
 pub(crate) use args::CheckArgs;
 use args::Subject;
 use document::build_document;
@@ -76,7 +76,7 @@ fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
         .filter(|_| args.stop_on_violation)
         .map(|it| it.model);
     let mut loaded = load::load(args, online_model, &limits)?;
-    crate::supervisor::os::release_free_memory();
+    crate::os::release_free_memory();
     let read_s = read_start.elapsed().as_secs_f64();
 
     let check_start = Instant::now();

@@ -1,0 +1,82 @@
+//! Decides which custom models may run, and starts them.
+//!
+//! A run directory names its model, and may come from a stranger. A model therefore runs only if
+//! the user has loaded a workload file that names it.
+
+mod process;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use checker::ProgramModel;
+
+use crate::program::Program;
+use crate::sandbox_policy::state_dir;
+pub(crate) use process::{MODEL_TIMEOUT, start_model};
+use process::{build_model, start_built_model};
+
+/// The models that this process approved, in case the state directory is not writable.
+static APPROVED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// The program of each approved model by path, or the sentence that explains why there is none.
+pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
+
+static BUILT: OnceLock<BuiltModels> = OnceLock::new();
+
+/// Builds the models that this process has approved, once for all of its confined workers.
+pub(crate) fn build_approved() -> &'static BuiltModels {
+    BUILT.get_or_init(|| {
+        let paths = APPROVED
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        paths
+            .iter()
+            .map(|path| (path.clone(), build_model(path.as_ref())))
+            .collect()
+    })
+}
+
+/// Allows this worker to run the models that its parent has built.
+pub(crate) fn inherit(models: BuiltModels) {
+    BUILT.get_or_init(|| models);
+}
+
+/// Returns the file whose existence records that the user approved the model at `path`.
+fn marker(path: &str) -> Option<PathBuf> {
+    let name = blake3::hash(path.as_bytes()).to_string();
+    Some(state_dir()?.join("models").join(name))
+}
+
+/// Allows this and later commands to run the model at `path`, which must be absolute.
+pub(crate) fn approve(path: &str) {
+    APPROVED
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .insert(path.to_owned());
+    if let Some(marker) = marker(path) {
+        // Without the marker, only a later `replay` or `check` fails, and it explains why.
+        let _ = marker.parent().map(fs::create_dir_all);
+        let _ = fs::write(marker, path);
+    }
+}
+
+/// Starts the model at `path` if the user has approved it.
+pub(crate) fn launch(path: &str) -> Result<ProgramModel, String> {
+    if let Some(built) = BUILT.get().and_then(|models| models.get(path)) {
+        return start_built_model(Path::new(path), &built.clone()?, MODEL_TIMEOUT);
+    }
+    let is_approved = APPROVED
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .contains(path);
+    if !is_approved && !marker(path).is_some_and(|marker| marker.exists()) {
+        return Err(format!(
+            "The model {path} was not started, because only a recorded run names it. If you trust \
+             it, run `splitbrain test -w FILE` once with a workload file that names it."
+        ));
+    }
+    start_model(Path::new(path), MODEL_TIMEOUT)
+}

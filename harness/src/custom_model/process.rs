@@ -1,0 +1,270 @@
+//! Runs the program that implements a custom model, and exchanges lines with it.
+//!
+//! A model belongs to the user rather than to a submission, so it runs outside the sandbox.
+
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind, Read, Write};
+use std::os::fd::AsFd;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use checker::{ModelChannel, ProgramModel};
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use results::quote::escape_and_truncate_end;
+
+use crate::prepare::{BuildOptions, prepare_program};
+use crate::program::{Program, program_argv};
+
+/// The default time that a model may take for one response.
+pub(crate) const MODEL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The maximum length of a response.
+const MAX_LINE_BYTES: usize = 16 << 20;
+/// The amount of stderr that is kept for an error message.
+const MAX_STDERR_BYTES: usize = 4096;
+/// The number of lines of stderr that an error message quotes.
+const MAX_STDERR_LINES: usize = 4;
+
+/// Builds and starts the model at `path`, which may be anything that `--bin` accepts.
+///
+/// # Errors
+///
+/// Returns a sentence for the report if the model cannot be built or started, or does not respond.
+pub(crate) fn start_model(path: &Path, timeout: Duration) -> Result<ProgramModel, String> {
+    start_built_model(path, &build_model(path)?, timeout)
+}
+
+/// Like [`start_model`], for the `program` that [`build_model`] has returned.
+pub(super) fn start_built_model(
+    path: &Path,
+    program: &Program,
+    timeout: Duration,
+) -> Result<ProgramModel, String> {
+    let process =
+        ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
+    ProgramModel::new(Box::new(process))
+}
+
+fn start_error(path: &Path, error: &dyn std::error::Error) -> String {
+    format!(
+        "The model {} could not be started: {error}.",
+        path.display()
+    )
+}
+
+/// Returns the program of the model at `path`, with absolute paths.
+pub(super) fn build_model(path: &Path) -> Result<Program, String> {
+    let given = Program {
+        bin: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()),
+        ..Program::default()
+    };
+    // The caller may already be inside a runtime, which cannot be entered twice on one thread.
+    let prepare = || -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let program =
+            runtime.block_on(prepare_program(given, "model", &BuildOptions::default()))?;
+        let program = program.to_absolute(&std::env::current_dir()?);
+        program.validate()?;
+        Ok(program)
+    };
+    let program = std::thread::scope(|scope| scope.spawn(prepare).join());
+    let program = program.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    program.map_err(|error| start_error(path, &*error))
+}
+
+/// A running model. It is killed with its descendants when it is dropped.
+struct ModelProcess {
+    child: Child,
+    stdin: ChildStdin,
+    stdout: ChildStdout,
+    /// `None` after the end of the stream.
+    stderr: Option<ChildStderr>,
+    /// The output that follows the last complete response.
+    output: Vec<u8>,
+    /// The requests that have not been written yet.
+    input: Vec<u8>,
+    /// The number of announced requests whose response has not been returned.
+    pending: usize,
+    stderr_tail: VecDeque<u8>,
+    timeout: Duration,
+}
+
+impl ModelProcess {
+    fn spawn(program: &Program, timeout: Duration) -> io::Result<Self> {
+        let argv = program_argv(program);
+        let mut child = Command::new(&argv[0])
+            .args(&argv[1..])
+            .env("PYTHONUNBUFFERED", "1")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .process_group(0)
+            .spawn()?;
+        let pipes = child.stdin.take().zip(child.stdout.take());
+        let (stdin, stdout) = pipes.ok_or(ErrorKind::BrokenPipe)?;
+        let process = Self {
+            stderr: child.stderr.take(),
+            child,
+            stdin,
+            stdout,
+            output: Vec::new(),
+            input: Vec::new(),
+            pending: 0,
+            stderr_tail: VecDeque::new(),
+            timeout,
+        };
+        fcntl(&process.stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+        Ok(process)
+    }
+
+    /// Writes the input and reads until a line is complete. Returns the position of its newline.
+    ///
+    /// # Errors
+    ///
+    /// Fails with `TimedOut`, `UnexpectedEof`, or `FileTooLarge` for a line that is too long.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a hung model is detected in real time"
+    )]
+    fn exchange(&mut self) -> io::Result<usize> {
+        let (deadline, mut searched) = (Instant::now() + self.timeout, 0);
+        loop {
+            match if self.input.is_empty() {
+                Ok(0)
+            } else {
+                self.stdin.write(&self.input)
+            } {
+                Ok(count) => _ = self.input.drain(..count),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+                // The model has exited. Its output shows why.
+                Err(_) => self.input.clear(),
+            }
+            let newline = self.output[searched..]
+                .iter()
+                .position(|byte| *byte == b'\n');
+            if let Some(at) = newline {
+                return Ok(searched + at);
+            }
+            searched = self.output.len();
+            if searched > MAX_LINE_BYTES {
+                return Err(ErrorKind::FileTooLarge.into());
+            }
+            let remaining = deadline.checked_duration_since(Instant::now());
+            self.read_available(
+                !self.input.is_empty(),
+                remaining.ok_or(ErrorKind::TimedOut)?,
+            )?;
+        }
+    }
+
+    /// Waits until the model has output or, if `is_writing`, accepts input. Reads the output.
+    fn read_available(&mut self, is_writing: bool, timeout: Duration) -> io::Result<()> {
+        let fds = [
+            Some((self.stdout.as_fd(), PollFlags::POLLIN)),
+            self.stderr
+                .as_ref()
+                .map(|it| (it.as_fd(), PollFlags::POLLIN)),
+            is_writing.then(|| (self.stdin.as_fd(), PollFlags::POLLOUT)),
+        ];
+        let fds = fds
+            .into_iter()
+            .flatten()
+            .map(|(fd, flags)| PollFd::new(fd, flags));
+        let mut fds: Vec<_> = fds.collect();
+        match poll(
+            &mut fds,
+            PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX),
+        ) {
+            Ok(_) | Err(nix::errno::Errno::EINTR) => {}
+            Err(error) => return Err(error.into()),
+        }
+        let [has_stdout, has_stderr] =
+            [0, 1].map(|at| fds.get(at).and_then(PollFd::any) == Some(true));
+        let mut block = [0; 4096];
+        // Read stderr first, so that it is complete when stdout ends.
+        if let Some(stderr) = self.stderr.as_mut().filter(|_| has_stderr) {
+            let count = stderr.read(&mut block)?;
+            self.stderr_tail.extend(&block[..count]);
+            self.stderr_tail
+                .drain(..self.stderr_tail.len().saturating_sub(MAX_STDERR_BYTES));
+            self.stderr.take_if(|_| count == 0);
+            if count == block.len() {
+                return Ok(());
+            }
+        }
+        if has_stdout {
+            let count = self.stdout.read(&mut block)?;
+            self.output.extend(&block[..count]);
+            if count == 0 {
+                return Err(ErrorKind::UnexpectedEof.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the last lines of stderr as a clause, or an empty string.
+    fn describe_stderr(&mut self) -> String {
+        let text = String::from_utf8_lossy(self.stderr_tail.make_contiguous());
+        let is_text = |line: &&str| line.contains(char::is_alphanumeric);
+        let lines: Vec<&str> = text.lines().map(str::trim).filter(is_text).collect();
+        match &lines[lines.len().saturating_sub(MAX_STDERR_LINES)..] {
+            [] => String::new(),
+            last => format!(". Its stderr ends with `{}`", last.join(" | ")),
+        }
+    }
+}
+
+impl ModelChannel for ModelProcess {
+    fn announce(&mut self, line: &str) {
+        self.input.extend(line.bytes().chain([b'\n']));
+        self.pending += 1;
+    }
+
+    fn request(&mut self, line: &str) -> Result<String, String> {
+        if self.pending == 0 {
+            self.announce(line);
+        }
+        self.pending -= 1;
+        let problem = match self.exchange() {
+            Ok(end) if self.pending == 0 && end + 1 < self.output.len() => {
+                let first =
+                    escape_and_truncate_end(&String::from_utf8_lossy(&self.output[..end]), 80);
+                format!(
+                    "printed more than one line for one request, starting with `{first}`. Print \
+                     logs to stderr"
+                )
+            }
+            Ok(end) => {
+                return Ok(String::from_utf8_lossy(self.output.drain(..=end).as_slice()).into());
+            }
+            Err(error) => match error.kind() {
+                ErrorKind::TimedOut => format!(
+                    "did not respond within {} s. It must print one line for each request, and \
+                     flush its output",
+                    self.timeout.as_secs()
+                ),
+                ErrorKind::UnexpectedEof => "exited".to_owned(),
+                ErrorKind::FileTooLarge => "printed a line longer than 16 MiB".to_owned(),
+                _ => format!("could not be reached: {error}"),
+            },
+        };
+        Err(problem + &self.describe_stderr())
+    }
+}
+
+impl Drop for ModelProcess {
+    fn drop(&mut self) {
+        // Errors mean that the processes are gone already.
+        let _ = killpg(
+            Pid::from_raw(self.child.id().cast_signed()),
+            Signal::SIGKILL,
+        );
+        let _ = self.child.wait();
+    }
+}

@@ -1,0 +1,19 @@
+//! Explains the failure of a program from its output and its exit.
+//!
+//! - `stack_trace`, `stack_dump`: the error of a crash, and the stacks of all threads.
+//! - `assertions`, `sanitizers`, `test_output`: the failures that a program reports itself.
+//! - `stop_reason`: tells the limits of a program from the failures of the machine.
+
+pub(crate) mod assertions;
+mod sanitizers;
+mod stack_dump;
+mod stack_trace;
+mod stop_reason;
+mod test_output;
+
+pub(crate) use sanitizers::SanitizerParser;
+pub(crate) use stack_dump::parse_stack_dump;
+pub use stack_trace::{CrashInfo, summarize_exit};
+pub use stop_reason::StopReason;
+pub(crate) use stop_reason::is_kill;
+pub(crate) use test_output::{describe_failed_test, find_empty_test_run};

@@ -1,0 +1,207 @@
+//! Platform-specific process operations. The `linux` backend uses `/proc` and `prctl`, and the
+//! `portable` backend uses `ps`.
+//!
+//! The `portable` feature selects the portable backend on Linux too, so that it can be tested
+//! there. Code elsewhere that reads `/proc` only for diagnostics does so directly, and works
+//! without it.
+
+mod child;
+
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+use std::time::Duration;
+
+use nix::sys::signal::{SigHandler, Signal, killpg};
+use nix::unistd::Pid;
+
+cfg_if::cfg_if! {
+    if #[cfg(all(target_os = "linux", not(feature = "portable")))] {
+        mod linux;
+        use linux as chosen;
+    } else {
+        mod portable;
+        use portable as chosen;
+    }
+}
+
+pub(crate) use child::configure_pre_exec;
+pub use chosen::IS_LINUX;
+pub(crate) use chosen::{
+    has_inherited_mark, kill_on_parent_death, set_child_subreaper, set_inherited_mark,
+    set_non_dumpable, terminate_on_parent_death,
+};
+
+/// The environment variable whose value identifies the node that a process belongs to. Descendants
+/// inherit it.
+pub(crate) const MARKER_ENV_VAR: &str = "SPLITBRAIN_NODE";
+
+/// A snapshot of one process. Each backend implements `read`, `read_all` and `has_marker` for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ProcessInfo {
+    pub(crate) pid: Pid,
+    pub(crate) parent: Pid,
+    pub(crate) group: Pid,
+    pub(crate) session: Pid,
+    /// The state code as shown by `ps`, such as `Z` for a zombie or `T` for a stopped process.
+    pub(crate) state: char,
+    /// An opaque value derived from the start time. Together with the pid, it identifies the
+    /// process uniquely.
+    pub(crate) start: u64,
+    /// CPU time used. On Linux this includes the time of reaped children.
+    pub(crate) cpu: Duration,
+    /// A hash of the process's `MARKER_ENV_VAR` entry (`NAME=value`). Only the portable backend
+    /// sets it.
+    mark: Option<u64>,
+}
+
+impl ProcessInfo {
+    /// Returns true if the process still exists and its pid has not been reused.
+    pub(crate) fn still_exists(&self) -> bool {
+        Self::read(self.pid).is_some_and(|process| process.start == self.start)
+    }
+}
+
+/// Returns the resident memory of a process that no file on a disk backs, in bytes. Returns 0 if it
+/// is unknown.
+pub(crate) fn resident_bytes(pid: Pid) -> u64 {
+    let read = |dir: &std::path::Path| {
+        let status = std::fs::read(dir.join("status")).ok()?;
+        let status = String::from_utf8_lossy(&status);
+        Some(parse_kib_field(&status, "RssAnon:")? + parse_kib_field(&status, "RssShmem:")?)
+    };
+    // The main thread has no such fields once it has exited.
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task"))
+        .into_iter()
+        .flatten();
+    threads
+        .flatten()
+        .find_map(|thread| read(&thread.path()))
+        .unwrap_or(0)
+}
+
+/// Returns the memory of this machine or container in bytes, if it is known.
+pub(crate) fn machine_memory_bytes() -> Option<u64> {
+    let read = |path| std::fs::read_to_string(path).ok();
+    let physical = parse_kib_field(&read("/proc/meminfo")?, "MemTotal:")?;
+    let files = [
+        "/sys/fs/cgroup/memory.max",
+        "/sys/fs/cgroup/memory/memory.limit_in_bytes",
+    ];
+    let limits = files
+        .into_iter()
+        .filter_map(|path| read(path)?.trim().parse().ok());
+    limits.chain([physical]).min()
+}
+
+/// Returns the memory that this machine can still provide without swapping, in bytes.
+pub(crate) fn available_memory_bytes() -> Option<u64> {
+    parse_kib_field(
+        &std::fs::read_to_string("/proc/meminfo").ok()?,
+        "MemAvailable:",
+    )
+}
+
+/// Returns the value of a line such as `RssAnon: 12 kB`, in bytes.
+fn parse_kib_field(text: &str, name: &str) -> Option<u64> {
+    let value = text.lines().find_map(|line| line.strip_prefix(name))?;
+    let kib: u64 = value.split_whitespace().next()?.parse().ok()?;
+    Some(kib << 10)
+}
+
+/// Raises the soft `RLIMIT_NOFILE` to at least 4096, or to the hard limit if that is lower. The
+/// harness needs several descriptors per node, and programs inherit the limit.
+pub(crate) fn raise_open_file_limit() {
+    use nix::sys::resource::{Resource, getrlimit, setrlimit};
+    const MIN_OPEN_FILES: nix::libc::rlim_t = 4096;
+    if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+        // If the limit stays too low, the run reports a host failure later.
+        let _ = setrlimit(
+            Resource::RLIMIT_NOFILE,
+            soft.max(MIN_OPEN_FILES.min(hard)),
+            hard,
+        );
+    }
+}
+
+/// Makes glibc's allocator return its free memory to the system, and from now on also each large
+/// block as soon as it is freed. Otherwise, the buffers of the history reader and the old copies of
+/// growing vectors add about a tenth to the peak memory of a check.
+pub(crate) fn release_free_memory() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    #[expect(unsafe_code, reason = "nix has no wrappers for the allocator")]
+    // SAFETY: These functions take the allocator's locks, and touch no memory that is in use.
+    unsafe {
+        nix::libc::mallopt(nix::libc::M_MMAP_THRESHOLD, 512 << 10);
+        nix::libc::mallopt(nix::libc::M_TRIM_THRESHOLD, 4 << 20);
+        nix::libc::malloc_trim(0);
+    }
+}
+
+/// Lets SIGINT, SIGTERM and SIGHUP end this process at once. The kernel then kills its tracees.
+pub(crate) fn restore_termination_signals() {
+    for signal in [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP] {
+        set_action(signal, SigHandler::SigDfl);
+    }
+}
+
+/// Starts an interactive program, which gets Ctrl-C for itself and dies with this process.
+#[expect(unsafe_code, reason = "`pre_exec` is unsafe")]
+pub(crate) fn spawn_in_foreground(command: &mut Command) -> std::io::Result<Child> {
+    // SAFETY: the closure is async-signal-safe.
+    unsafe { command.pre_exec(|| Ok(kill_on_parent_death()?)) };
+    command.spawn().inspect(|_| catch_interrupts())
+}
+
+/// Lets `command` start in the cgroup whose file `cgroup.procs` is open as `members`.
+#[expect(unsafe_code, reason = "`pre_exec` is unsafe")]
+pub(crate) fn join_cgroup_on_spawn(command: &mut Command, members: std::fs::File) {
+    // SAFETY: `write` is async-signal-safe.
+    unsafe { command.pre_exec(move || Ok(nix::unistd::write(&members, b"0").map(drop)?)) };
+}
+
+static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+
+/// Makes Ctrl-C do nothing but set the flag that [`take_interrupt`] returns.
+pub(crate) fn catch_interrupts() {
+    extern "C" fn on_signal(_: i32) {
+        IS_INTERRUPTED.store(true, Ordering::Relaxed);
+    }
+    set_action(Signal::SIGINT, SigHandler::Handler(on_signal));
+}
+
+/// Passes Ctrl-C on to a process group that has no terminal.
+pub(crate) fn forward_interrupts(group: Pid) {
+    static GROUP: AtomicI32 = AtomicI32::new(0);
+    extern "C" fn on_signal(_: i32) {
+        let _ = killpg(Pid::from_raw(GROUP.load(Ordering::SeqCst)), Signal::SIGINT);
+    }
+    GROUP.store(group.as_raw(), Ordering::SeqCst);
+    set_action(Signal::SIGINT, SigHandler::Handler(on_signal));
+}
+
+/// Returns whether Ctrl-C was caught since the last call.
+pub(crate) fn take_interrupt() -> bool {
+    IS_INTERRUPTED.swap(false, Ordering::Relaxed)
+}
+
+#[expect(unsafe_code, reason = "changing a signal action is unsafe")]
+fn set_action(which: Signal, action: SigHandler) {
+    // SAFETY: the handlers in this module are async-signal-safe, and the old one is not used.
+    let _ = unsafe { nix::sys::signal::signal(which, action) };
+}
+
+/// Returns true if this process's disposition for `signal` is `SIG_IGN`.
+#[expect(
+    unsafe_code,
+    reason = "nix cannot query a signal action without setting one"
+)]
+pub(crate) fn is_signal_ignored(signal: i32) -> bool {
+    use nix::libc::{SIG_IGN, sigaction};
+    // SAFETY: An all-zero `sigaction` is valid. With a null new action, the call only writes the
+    // current action.
+    unsafe {
+        let mut action: sigaction = std::mem::zeroed();
+        sigaction(signal, std::ptr::null(), &raw mut action) == 0 && action.sa_sigaction == SIG_IGN
+    }
+}

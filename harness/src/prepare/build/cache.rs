@@ -1,0 +1,111 @@
+//! A cache of built programs in `~/.cache/splitbrain/programs`, keyed by a hash of their files.
+//!
+//! A program never changes once it is built, so editing the sources cannot disturb a campaign
+//! that is running. Its path is stable, so a replay runs the same executable.
+
+use std::fmt::Debug;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Once;
+use std::time::Duration;
+
+use nix::unistd::{AccessFlags, access};
+use results::run_dir::remove_tree;
+
+use crate::sandbox_policy::{WorkerSettings, cache_dir, create_private_dir, work_root};
+
+/// Entries that have not been used for this long are deleted.
+const MAX_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
+
+/// The start of the name of a cache that belongs to one submission.
+const PRIVATE_PREFIX: &str = "graded-";
+
+/// An entry of the cache, which other processes cannot use until this value is dropped.
+#[derive(Debug)]
+pub(crate) struct CacheEntry {
+    /// The directory of the entry, which may not exist yet.
+    pub(crate) dir: PathBuf,
+    _lock: File,
+}
+
+impl CacheEntry {
+    /// Locks the entry for `key`. Blocks while another process holds it.
+    pub(crate) fn lock(key: &impl Debug) -> io::Result<Self> {
+        let name = entry_name(key);
+        let dir = match WorkerSettings::current() {
+            Some(worker) => worker.cache_dir.join(name),
+            None => find_entry(&shared_cache()?, &name),
+        };
+        let lock = File::create(dir.with_extension("lock"))?;
+        // Some file systems do not support locks.
+        let _ = lock.lock();
+        Ok(Self { dir, _lock: lock })
+    }
+
+    /// Deletes the remains of an incomplete build, and the entries that are no longer used.
+    pub(crate) fn clear(&self) -> io::Result<()> {
+        self.dir.parent().into_iter().for_each(evict_unused);
+        remove_tree(&self.dir)
+    }
+}
+
+/// Returns a cache for the workers that grade one submission, which `owner` identifies.
+pub(crate) fn private_cache(owner: &impl Debug) -> io::Result<PathBuf> {
+    static EVICTION: Once = Once::new();
+    let shared = shared_cache()?;
+    EVICTION.call_once(|| evict_unused(&shared));
+
+    let dir = shared.join(format!("{PRIVATE_PREFIX}{}", entry_name(owner)));
+    fs::create_dir_all(&dir)?;
+    // Creating a file marks the directory as used.
+    tempfile::NamedTempFile::new_in(&dir)?;
+    Ok(dir)
+}
+
+fn shared_cache() -> io::Result<PathBuf> {
+    // The home directory may be read-only, as in some containers.
+    let is_usable =
+        |dir: &PathBuf| fs::create_dir_all(dir).is_ok() && access(dir, AccessFlags::W_OK).is_ok();
+    match cache_dir()
+        .map(|dir| dir.join("programs"))
+        .filter(is_usable)
+    {
+        Some(cache) => Ok(cache),
+        None => create_private_dir(work_root().with_extension("programs")),
+    }
+}
+
+fn entry_name(key: &impl Debug) -> String {
+    let key = format!("{:?}", (env!("CARGO_PKG_VERSION"), key));
+    blake3::hash(key.as_bytes()).to_hex()[..20].to_owned()
+}
+
+/// Returns the directory of an entry. The replay of a graded run finds it in a private cache.
+fn find_entry(shared: &Path, name: &str) -> PathBuf {
+    let own = shared.join(name);
+    if own.exists() {
+        return own;
+    }
+    let siblings = shared.read_dir().into_iter().flatten().flatten();
+    let private = siblings.filter(|dir| {
+        dir.file_name()
+            .to_string_lossy()
+            .starts_with(PRIVATE_PREFIX)
+    });
+    private
+        .map(|dir| dir.path().join(name))
+        .find(|entry| entry.exists())
+        .unwrap_or(own)
+}
+
+/// Deletes the entries whose directories have not been modified for `MAX_AGE`.
+fn evict_unused(cache: &Path) {
+    for entry in cache.read_dir().into_iter().flatten().flatten() {
+        let modified = entry.metadata().and_then(|metadata| metadata.modified());
+        if modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > MAX_AGE)) {
+            // An entry that cannot be deleted only wastes space.
+            let _ = remove_tree(&entry.path());
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Fills the Go caches that all projects share. Without them, every build would compile the
+//! standard library.
+//!
+//! Builds only read these caches. They are filled by building a generated module that has the
+//! project's requirements and imports, but none of its code.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::{MetadataExt, symlink};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{env, fs, io};
+
+use super::go_module::GoModule;
+use super::{Download, Manifests, PendingBuild};
+use crate::program::environment::env_var;
+use crate::program::{Grant, find_in_path};
+use crate::sandbox_policy::cache_dir;
+
+const SCRIPT: &str = include_str!("scripts/go.sh");
+/// The directory in the build cache with an empty file for each import that has been provided.
+const MARKERS_DIR: &str = "provided";
+/// The time after which an import is provided again. Go deletes what looks unused for five days,
+/// and a build cannot record its use of a read-only cache.
+const MARKER_LIFETIME: Duration = Duration::from_secs(24 * 3600);
+/// The flags of `go build` that change how dependencies are compiled.
+const SWITCHES: [&str; 4] = ["-asan", "-msan", "-race", "-trimpath"];
+/// Like [`SWITCHES`], but with a value.
+const VALUE_FLAGS: [&str; 3] = ["-asmflags", "-gcflags", "-tags"];
+
+/// The directories of `GOCACHE` and `GOMODCACHE`.
+pub(crate) struct GoCaches {
+    pub(crate) build: PathBuf,
+    pub(crate) modules: PathBuf,
+}
+
+impl GoCaches {
+    /// Returns the caches of this user, or `None` if they cannot be created.
+    pub(crate) fn shared() -> Option<Self> {
+        let own_modules = env::var_os("GOMODCACHE").map(PathBuf::from);
+        let own_modules = own_modules.or_else(|| Some(env::home_dir()?.join("go/pkg/mod")));
+        Self::create(&cache_dir()?, own_modules.filter(|dir| dir.exists())).ok()
+    }
+
+    fn create(dir: &Path, modules: Option<PathBuf>) -> io::Result<Self> {
+        let caches = Self {
+            build: dir.join("go-packages"),
+            modules: modules.unwrap_or_else(|| dir.join("go-mod")),
+        };
+        fs::create_dir_all(caches.build.join(MARKERS_DIR))?;
+        fs::create_dir_all(&caches.modules)?;
+        Ok(caches)
+    }
+
+    /// Returns a value that changes when Go is replaced or the module cache is deleted.
+    fn generation(&self) -> String {
+        let go = find_in_path("go".as_ref(), "/".as_ref()).and_then(|go| go.metadata().ok());
+        let go = go.map(|file| (file.ino(), file.ctime()));
+        let modules = self.modules.metadata().ok();
+        let modules = modules.map(|dir| (dir.ino(), dir.created().ok()));
+        let variables = ["GOFLAGS", "GOTOOLCHAIN"].map(env_var);
+        format!("{go:?} {modules:?} {variables:?}")
+    }
+
+    /// Creates a `GOCACHE` at `dir` that links to the entries of the build cache. Go ignores that
+    /// it cannot add entries, but it must be able to write to the top directory.
+    fn link_entries(&self, dir: &Path) -> io::Result<()> {
+        fs::create_dir_all(dir)?;
+        for entry in self.build.read_dir()? {
+            let entry = entry?;
+            if entry.file_type()?.is_dir() {
+                symlink(entry.path(), dir.join(entry.file_name()))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl PendingBuild<'_> {
+    pub(super) async fn provide_go(&mut self, manifests: &Manifests, dir: &Path) -> io::Result<()> {
+        let caches = match GoCaches::shared() {
+            Some(caches) => caches,
+            None => GoCaches::create(self.downloads_dir, None)?,
+        };
+        self.fill_caches(&caches, &GoModule::containing(manifests, dir))
+            .await?;
+
+        let own_cache = self.downloads_dir.join("go-cache");
+        if !own_cache.exists() {
+            caches.link_entries(&own_cache)?;
+        }
+        self.set_var("GOCACHE", &own_cache);
+        self.set_var("GOMODCACHE", &caches.modules);
+        self.set_var(
+            "GOPROXY",
+            super::file_url(&caches.modules.join("cache/download")),
+        );
+        self.set_var("GONOPROXY", "none");
+        // The download has verified the modules.
+        self.set_var("GOSUMDB", "off");
+        // Go fails if it cannot add its index of a package to the cache.
+        self.set_var("GODEBUG", "goindex=0");
+        self.program.grants.extend([
+            Grant::Read(caches.build),
+            Grant::Read(caches.modules),
+            Grant::Write(own_cache),
+        ]);
+        Ok(())
+    }
+
+    /// Downloads and compiles the imports of `module`, unless that has happened recently.
+    async fn fill_caches(&mut self, caches: &GoCaches, module: &GoModule) -> io::Result<()> {
+        let flags = compilation_flags(&self.program.all_args());
+        let mut env = self.go_vars.clone();
+        // A marker stands for all inputs of a download, so no project can set another's.
+        let inputs = (
+            caches.generation(),
+            &flags,
+            &env,
+            &module.manifest,
+            &module.remote_imports,
+        );
+        let inputs = format!("{inputs:?}");
+        let marker_of = |import: &String| {
+            let name = blake3::hash(format!("{inputs} {import}").as_bytes());
+            caches.build.join(MARKERS_DIR).join(name.to_string())
+        };
+        let markers = BTreeSet::from_iter(module.standard_imports.iter().map(marker_of));
+        if markers.iter().all(|marker| is_fresh(marker)) {
+            return Ok(());
+        }
+
+        env.push(("GOCACHE".to_owned(), caches.build.display().to_string()));
+        env.push((
+            "GOMODCACHE".to_owned(),
+            caches.modules.display().to_string(),
+        ));
+        let download = Download {
+            key: format!("go {markers:?}"),
+            script: SCRIPT,
+            args: flags,
+            files: BTreeMap::from([
+                ("go.mod".into(), module.manifest.clone()),
+                ("go.sum".into(), module.checksums.clone()),
+                ("main.go".into(), module.main_file()),
+            ]),
+            env,
+            grants: vec![
+                Grant::Write(caches.build.clone()),
+                Grant::Write(caches.modules.clone()),
+            ],
+        };
+        if self.download(download).await?.join("complete").exists() {
+            markers
+                .iter()
+                .try_for_each(|marker| fs::write(marker, ""))?;
+        }
+        Ok(())
+    }
+}
+
+fn is_fresh(marker: &Path) -> bool {
+    let modified = marker.metadata().and_then(|file| file.modified());
+    modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < MARKER_LIFETIME))
+}
+
+/// Returns those arguments of a `go build` command that also apply to its dependencies.
+fn compilation_flags(args: &[String]) -> Vec<String> {
+    let mut flags = Vec::new();
+    // Any other command is a script, which the project may have written.
+    let Some(("build", rest)) = args
+        .split_first()
+        .map(|(first, rest)| (first.as_str(), rest))
+    else {
+        return flags;
+    };
+    let mut words = rest.iter();
+    while let Some(word) = words.next() {
+        let name = word.split('=').next().unwrap_or_default();
+        if SWITCHES.contains(&name) || VALUE_FLAGS.contains(&name) {
+            flags.push(word.clone());
+        }
+        if VALUE_FLAGS.contains(&word.as_str()) {
+            flags.extend(words.next().cloned());
+        }
+    }
+    flags
+}

@@ -1,0 +1,167 @@
+//! The downloads for Cargo, npm and pip. Each belongs to one project, whose build may change it.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::{Download, Manifests, PendingBuild};
+use crate::prepare::project::static_regex;
+use crate::program::Grant;
+
+const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
+const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
+const PIP_SCRIPT: &str = include_str!("scripts/pip.sh");
+
+/// The subdirectory of a download for the manifests, so that none can replace a file of the tool.
+const PROJECT_DIR: &str = "project";
+
+impl PendingBuild<'_> {
+    pub(super) async fn provide_cargo(&mut self, manifests: &Manifests) -> io::Result<()> {
+        let dirs = manifests.dirs_with("Cargo.toml");
+        if dirs.is_empty() {
+            return Ok(());
+        }
+        let mut files = manifests.read_all(Path::new(""), &["Cargo.toml", "Cargo.lock"]);
+        // Cargo rejects a package whose sources do not exist.
+        for source in manifests.files_with_extension("rs") {
+            files.insert(source.clone(), String::new());
+        }
+
+        let download = Download::of_manifests("cargo", CARGO_SCRIPT, &dirs, files);
+        let dir = self.download(download).await?;
+        self.set_var("CARGO_HOME", dir.join("cargo"));
+        self.set_var("CARGO_NET_OFFLINE", "true");
+        self.program.grants.push(Grant::Write(dir));
+        Ok(())
+    }
+
+    pub(super) async fn provide_npm(
+        &mut self,
+        manifests: &Manifests,
+        top: &Path,
+        omits_dev: bool,
+    ) -> io::Result<()> {
+        let mut dirs = manifests.dirs_with("package.json");
+        dirs.retain(|dir| dir.starts_with(top));
+        if dirs.is_empty() {
+            return Ok(());
+        }
+        let names = ["package.json", "package-lock.json", "npm-shrinkwrap.json"];
+        let files = manifests.read_all(Path::new(""), &names);
+        let key = format!("npm {top:?} {omits_dev}");
+        let mut download = Download::of_manifests(&key, NPM_SCRIPT, &dirs, files);
+        if omits_dev {
+            download
+                .env
+                .push(("npm_config_omit".to_owned(), "dev".to_owned()));
+        }
+
+        let dir = self.download(download).await?;
+        self.set_var("npm_config_cache", dir.join("cache"));
+        self.set_var("npm_config_offline", "true");
+        self.program.grants.push(Grant::Write(dir));
+        Ok(())
+    }
+
+    pub(super) async fn provide_pip(
+        &mut self,
+        python: &str,
+        requirements: &str,
+        imports: Option<&str>,
+    ) -> io::Result<()> {
+        let wanted = named_requirements(requirements).join("\n");
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let download = Download {
+            key: format!("pip {python} {wanted} {imports:?}"),
+            script: PIP_SCRIPT,
+            args: [python]
+                .into_iter()
+                .chain(imports)
+                .map(str::to_owned)
+                .collect(),
+            files: BTreeMap::from([("requirements.txt".into(), wanted)]),
+            ..Download::default()
+        };
+
+        let dir = self.download(download).await?;
+        self.set_var("PIP_FIND_LINKS", super::file_url(&dir.join("wheels")));
+        self.set_var("PIP_NO_INDEX", "1");
+        self.set_var("PIP_RETRIES", "0");
+        self.program.grants.push(Grant::Read(dir));
+        Ok(())
+    }
+}
+
+impl Download {
+    /// Returns a download whose script gets the directories of some manifests as its arguments.
+    fn of_manifests(
+        key: &str,
+        script: &'static str,
+        dirs: &[&Path],
+        files: BTreeMap<PathBuf, String>,
+    ) -> Self {
+        let project = Path::new(PROJECT_DIR);
+        Self {
+            key: key.to_owned(),
+            script,
+            args: dirs
+                .iter()
+                .map(|dir| project.join(dir).display().to_string())
+                .collect(),
+            files: files
+                .into_iter()
+                .map(|(name, text)| (project.join(name), text))
+                .collect(),
+            ..Self::default()
+        }
+    }
+}
+
+/// Returns the requirements that name a package in the index. A path, a URL or an option could make
+/// pip run a `setup.py`.
+fn named_requirements(text: &str) -> Vec<&str> {
+    let named = static_regex!(r#"^[A-Za-z0-9][A-Za-z0-9_.,;<>=!~*+()\[\]'" -]*$"#);
+    let mut requirements = Vec::new();
+    for line in text.trim_start_matches('\u{feff}').lines() {
+        if line.trim() == "--no-index" {
+            return Vec::new();
+        }
+        // A comment, a continuation or options such as `--hash` may follow.
+        let line = line.split(['#', '\\']).next().unwrap_or_default();
+        let requirement = line.split(" -").next().unwrap_or_default().trim();
+        if named.is_match(requirement) {
+            requirements.push(requirement);
+        }
+    }
+    requirements
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_named_requirements_are_downloaded() {
+        let lines = [
+            "six==1.16.0 \\",
+            "    --hash=sha256:00",
+            "attrs[tests] >=20, <30 ; python_version > '3.8'  # comment",
+            "idna --no-binary :all:",
+            "--index-url http://localhost/",
+            "-e .",
+            "./local",
+            "remote @ http://localhost/remote.tar.gz",
+            "git+http://localhost/repository",
+            "split\u{c}--no-binary=split",
+            "${VARIABLE}",
+        ];
+        let expected = [
+            "six==1.16.0",
+            "attrs[tests] >=20, <30 ; python_version > '3.8'",
+            "idna",
+        ];
+        assert_eq!(named_requirements(&lines.join("\n")), expected);
+    }
+}

@@ -1,0 +1,26 @@
+//! Tests of build commands with real processes.
+
+use std::os::unix::fs::MetadataExt;
+use std::time::Duration;
+
+use super::real_time::run_to_completion;
+use crate::program::Program;
+use crate::supervisor::tests::skip;
+
+#[tokio::test]
+async fn unprivileged_command_is_not_root_and_owns_its_directory() {
+    if nix::unistd::geteuid().is_root() && !sandbox::Layers::probe().namespaces {
+        return skip::report("namespaces are unavailable");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let script = r#"[ "$(id -un)" != root ] && [ -O . ] && touch file && chown "$(id -u)" file"#;
+    let program = Program {
+        dir: Some(dir.path().join("data")),
+        is_unprivileged: true,
+        ..Program::new("sh", &["-c".to_owned(), script.to_owned()])
+    };
+    let result = run_to_completion(&program, "step", dir.path(), Duration::from_secs(60)).await;
+    assert_eq!(result.err().map(|error| error.output), None);
+    let owner = dir.path().join("data/file").metadata().unwrap().uid();
+    assert_eq!(owner, nix::unistd::geteuid().as_raw());
+}

@@ -1,0 +1,239 @@
+//! Finds, builds and starts a program, given an executable, a source file, a project directory or
+//! an archive. `--bin`, `grade --all` and campaigns all use this module.
+//!
+//! ```text
+//! uploads ──► stage ──► Project ──► entry point ──► Recipe ──► build ──► Program
+//! ```
+//!
+//! - `upload`, `related_files`, `archive`, `export`, `stage`: list the files, and copy or unpack
+//!   them within limits.
+//! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
+//! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
+//! - `recipe`, `python`, `scripts/`: the build command and the command line for each language.
+//! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
+//! - `build`: runs build commands, and caches their results.
+//! - `links`: refuses paths that lead out of a submission.
+//! - `copy`: makes the exact copies in which the programs of a scenario work.
+//!
+//! File names and contents are untrusted. They reach a command line only as
+//! [`DerivedArgs`](crate::program::DerivedArgs), which grant no access.
+
+mod archive;
+pub(crate) mod build;
+mod candidates;
+mod copy;
+mod entry_point;
+mod error;
+mod export;
+mod failure;
+mod language;
+mod links;
+mod pattern;
+mod project;
+mod project_file;
+mod python;
+mod recipe;
+mod related_files;
+mod stage;
+#[cfg(test)]
+mod tests;
+mod upload;
+mod workspace;
+
+use std::path::{Path, PathBuf};
+
+pub use archive::is_archive;
+pub use candidates::Candidates;
+pub(crate) use copy::{copy_tree, copy_tree_with_links};
+pub use error::{PrepareError, PrepareErrorKind};
+pub(crate) use export::Export;
+pub(crate) use failure::find_excuse;
+pub use failure::find_missing_library;
+pub(crate) use links::refuse_outward_link;
+pub(crate) use pattern::PathPattern;
+pub use project_file::{PROJECT_FILE, ProjectFile};
+pub(crate) use recipe::OUTPUT_DIR;
+pub use recipe::Recipe;
+pub(crate) use upload::compiled_sources;
+pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
+pub use workspace::{BuildOptions, Workspace};
+
+use crate::program::{Program, join_entry, split_entry};
+use crate::sandbox_policy::{is_shared, submission_root};
+use language::Language;
+use project::Project;
+
+impl BuildOptions {
+    /// Returns a given flag that [`prepare_program`] would not use for the program `bin`.
+    pub(crate) fn find_ignored_flag(&self, bin: Option<&Path>) -> Option<&'static str> {
+        let is_built = |path: &Path| {
+            path.is_dir()
+                || is_archive(path)
+                || path.exists()
+                    && Program::new(Path::new(".").join(path), &[])
+                        .validate()
+                        .is_err()
+        };
+        let flag = if self.build.is_some() {
+            "--build"
+        } else {
+            "--program"
+        };
+        (!self.is_automatic() && !bin.is_some_and(is_built)).then_some(flag)
+    }
+}
+
+/// Returns whether the user named a directory or an archive.
+#[must_use]
+pub fn is_project(given: &Program) -> bool {
+    let path = given.to_absolute(Path::new(".")).bin;
+    path.is_dir() || is_archive(&path) && path.exists()
+}
+
+/// Returns the files and directories that [`prepare_program`] may copy for the absolute path `bin`.
+pub(crate) fn source_paths(bin: &Path) -> Vec<PathBuf> {
+    let (path, _) = split_entry(bin);
+    match Language::detect_file(path) {
+        Some(language) if language.is_compiled() || language == Language::Shell => {
+            let (uploads, _) = related_files::project_of(path, language);
+            uploads
+                .iter()
+                .map(|upload| upload.path().to_owned())
+                .collect()
+        }
+        _ => vec![path.to_owned()],
+    }
+}
+
+/// Turns the program that the user named into one that can be started. `exercise` is the name of
+/// the workload or suite, which helps to choose among several entry points.
+///
+/// An executable is returned unchanged. So is a missing or unrecognized file, which the run then
+/// diagnoses. Scripts run in place. Anything else is built in the user's cache directory, once for
+/// each version of its files. Paths are relative to the current directory, and `PROJECT#ENTRY`
+/// names one program of a project.
+///
+/// # Errors
+///
+/// Fails if there is no single entry point, the build fails, or a tool is not installed.
+pub async fn prepare_program(
+    given: Program,
+    exercise: &str,
+    options: &BuildOptions,
+) -> Result<Program, PrepareError> {
+    let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default());
+    let path = resolved.bin.as_path();
+    links::refuse_escape(split_entry(path).0, resolved.folder.as_deref())?;
+    let is_executable = || resolved.validate().is_ok() && !is_archive(path);
+    if !given.has_bin() || resolved.is_bare_name() || is_executable() {
+        return Ok(given);
+    }
+
+    // With an explicit directory, the name cannot be mistaken for a program in `PATH` later.
+    let mut source = given.clone();
+    if given.is_bare_name() {
+        source.bin = Path::new(".").join(&given.bin);
+    }
+    let mut program = if let (project, Some(entry)) = split_entry(path) {
+        match find_in_copy(project, entry) {
+            Some(recipe) => recipe.into_program()?,
+            None => {
+                build(
+                    &[Upload::new(project)],
+                    exercise,
+                    &options.with_entry(entry),
+                )
+                .await?
+            }
+        }
+    } else if is_project(&resolved) {
+        match run_in_place(path, exercise, options) {
+            Some(recipe) => recipe.into_program()?,
+            None => build(&[Upload::new(path)], exercise, options).await?,
+        }
+    } else {
+        match Language::detect_file(path) {
+            None | Some(Language::Executable) => return Ok(given),
+            Some(language) => {
+                prepare_file(&resolved, language, &mut source, exercise, options).await?
+            }
+        }
+    };
+
+    // `--bin` alone would not reproduce a custom build, so record the built copy instead.
+    if let Some(built) = program.source.take().filter(|_| !options.is_automatic()) {
+        source.bin = built.bin;
+    }
+    program.source = Some(Box::new(source));
+    program.args = given.args;
+    program.cluster_dir = given.cluster_dir;
+    Ok(program)
+}
+
+/// Prepares a single source file, whose path is absolute. Updates `source` if a replay needs more
+/// than that file.
+async fn prepare_file(
+    file: &Program,
+    language: Language,
+    source: &mut Program,
+    exercise: &str,
+    options: &BuildOptions,
+) -> Result<Program, PrepareError> {
+    if language.runs_in_place() && options.build.is_none() {
+        return Ok(Program {
+            folder: file.folder.clone(),
+            ..Recipe::for_file(&file.bin, language).into_program()?
+        });
+    }
+
+    let needs_more = related_files::refers_to_parent_dirs(&file.bin, language);
+    if needs_more
+        && let Some(folder) = &file.folder
+        && let Ok(entry) = file.bin.strip_prefix(folder)
+    {
+        source.bin = join_entry(folder, entry);
+        return build(&[Upload::new(folder)], exercise, &options.with_entry(entry)).await;
+    }
+
+    let (uploads, entry) = related_files::project_of(&file.bin, language);
+    let result = build(&uploads, exercise, &options.with_entry(&entry)).await;
+    result.map_err(|mut error| {
+        if needs_more {
+            error.message += ". To use files above its directory, pass --bin 'PROJECT#FILE'";
+        }
+        error
+    })
+}
+
+/// Builds a program in the user's cache.
+async fn build(
+    uploads: &[Upload],
+    exercise: &str,
+    options: &BuildOptions,
+) -> Result<Program, PrepareError> {
+    let workspace = Workspace::open_cached(uploads, options).await?;
+    let recipe = workspace.detect(exercise, options)?;
+    workspace.build(&recipe, options).await
+}
+
+/// Returns the recipe for the project in `dir` if it needs neither a build nor a repaired copy.
+fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
+    let is_automatic = options.is_automatic() && !dir.join(PROJECT_FILE).exists();
+    if !is_automatic || !dir.is_dir() || is_shared(dir) {
+        return None;
+    }
+    let project = Project::scan(dir);
+    let entry = entry_point::find(&project, exercise).ok()?;
+    let recipe = Recipe::new(&project, entry);
+    let is_utf8 = dir.join(&entry.path).to_str().is_some();
+    (entry.language.runs_in_place() && recipe.build.is_none() && is_utf8).then_some(recipe)
+}
+
+/// Returns the recipe of `entry` if `dir` is a copy from an earlier command, in which that program
+/// is ready to run.
+fn find_in_copy(dir: &Path, entry: &Path) -> Option<Recipe> {
+    submission_root(dir)?;
+    let project = Project::scan(dir);
+    let file = entry_point::find_matching(&project, &globset::escape(entry.to_str()?)).ok()?;
+    Some(Recipe::new(&project, &file)).filter(|recipe| recipe.build.is_none())
+}

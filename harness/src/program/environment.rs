@@ -1,0 +1,58 @@
+//! The variables by which programs and runtimes are found: those of this process, or those of the
+//! run that it replays.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::sync::{LazyLock, OnceLock};
+
+/// Recorded in place of the value of a variable that `--env` passes on, which may be a secret.
+pub(crate) const NOT_RECORDED: &str = "(not recorded)";
+
+/// The `PATH` of this process, with its shims resolved.
+static SEARCH_PATH: LazyLock<Option<OsString>> = LazyLock::new(|| {
+    let cwd = env::current_dir().unwrap_or_default();
+    Some(super::shims::resolve_shims(&env::var_os("PATH")?, &cwd))
+});
+
+/// The variables of the run that this process replays.
+static RESTORED: OnceLock<RecordedVariables> = OnceLock::new();
+
+/// The environment of a recorded run.
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+pub(crate) struct RecordedVariables {
+    pub(crate) values: BTreeMap<String, String>,
+    /// Whether the current user recorded the run. Otherwise only programs in virtual time get the
+    /// values. They then affect neither builds nor the sandbox, and pass on no other variable.
+    pub(crate) is_own: bool,
+    /// The directory that corresponds to the one in which the run was started.
+    pub(crate) project_dir: PathBuf,
+}
+
+/// Returns the restored variables, if the current user recorded them.
+pub(crate) fn own_recorded_values() -> Option<&'static BTreeMap<String, String>> {
+    RESTORED.get().filter(|it| it.is_own).map(|it| &it.values)
+}
+
+/// Gives programs the variables of a recorded run instead of those of this process. Must be called
+/// before the first program starts, and only for a trusted run: the variables select code to load
+/// and directories that the sandbox exposes.
+pub(crate) fn restore_environment(recorded: &RecordedVariables) {
+    RESTORED.get_or_init(|| recorded.clone());
+}
+
+/// Returns the variables that [`restore_environment`] has set, if any.
+pub(crate) fn restored_environment() -> Option<&'static RecordedVariables> {
+    RESTORED.get()
+}
+
+/// Returns a variable from the restored environment if there is one, or else from this process.
+pub(crate) fn env_var(name: &str) -> Option<OsString> {
+    match own_recorded_values().map(|all| all.get(name)) {
+        Some(None) => None,
+        Some(Some(value)) if value != NOT_RECORDED => Some(value.into()),
+        _ if name == "PATH" => SEARCH_PATH.clone(),
+        _ => env::var_os(name),
+    }
+}

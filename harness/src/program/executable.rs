@@ -1,0 +1,130 @@
+//! Detects the executable format of a file from its first bytes.
+
+use super::{find_in_path, is_executable_file};
+use std::fs;
+use std::io::Read;
+use std::path::Path;
+
+const ELF_MAGIC: &[u8] = b"\x7fELF";
+/// Magic numbers of macOS executables: 64-bit Mach-O and universal binaries.
+const MACH_O_MAGIC: [&[u8]; 2] = [b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba"];
+
+/// Returns the interpreter that a shebang line names if it is not installed. `line` excludes the
+/// `#!`.
+pub(super) fn missing_interpreter(line: &str) -> Option<String> {
+    let mut words = line.split_ascii_whitespace();
+    let interpreter = words.next()?;
+    if !is_executable_file(Path::new(interpreter)) {
+        return Some(interpreter.to_owned());
+    }
+    if !interpreter.ends_with("/env") {
+        return None;
+    }
+    // `env -S NAME=value program`: options and assignments come before the program.
+    let program = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
+    let found = program.contains('/') || find_in_path(Path::new(program), Path::new("/")).is_some();
+    (!found).then(|| program.to_owned())
+}
+
+/// Returns true if the kernel can execute a file that starts with `head` and has no shebang. Also
+/// returns true if this cannot be determined.
+pub(crate) fn is_executable_format(head: &[u8]) -> bool {
+    if is_text(head) {
+        return false;
+    }
+    if std::env::consts::OS == "macos" {
+        return MACH_O_MAGIC.iter().any(|magic| head.starts_with(magic));
+    }
+    if has_binfmt_handlers() {
+        return true;
+    }
+    match (elf_machine(head), host_elf_machine()) {
+        (Some(theirs), Some(ours)) => theirs == ours || is_32_bit_variant(theirs, ours),
+        (theirs, _) => theirs.is_some(),
+    }
+}
+
+/// Suggests a shebang line for a script, based on its file extension.
+pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<&'static str> {
+    match file.extension()?.to_str()? {
+        _ if !is_text(head) => None,
+        "py" => Some("#!/usr/bin/env python3"),
+        "js" | "mjs" | "cjs" => Some("#!/usr/bin/env node"),
+        "rb" => Some("#!/usr/bin/env ruby"),
+        "sh" => Some("#!/bin/sh"),
+        "pl" => Some("#!/usr/bin/env perl"),
+        "lua" => Some("#!/usr/bin/env lua"),
+        _ => None,
+    }
+}
+
+fn is_text(head: &[u8]) -> bool {
+    // The last character may be truncated.
+    let is_utf8 = std::str::from_utf8(head).map_or_else(|e| e.error_len().is_none(), |_| true);
+    is_utf8 && !head.contains(&0)
+}
+
+fn host_elf_machine() -> Option<u16> {
+    let mut head = [0; 20];
+    fs::File::open("/proc/self/exe")
+        .ok()?
+        .read_exact(&mut head)
+        .ok()?;
+    elf_machine(&head)
+}
+
+/// Returns the `e_machine` field of an ELF header. The field is always read as little-endian,
+/// regardless of the file's byte order.
+fn elf_machine(head: &[u8]) -> Option<u16> {
+    let field = head.strip_prefix(ELF_MAGIC)?.get(14..16)?;
+    Some(u16::from_le_bytes([field[0], field[1]]))
+}
+
+/// Returns true if the ELF machine type `file_machine` is the 32-bit counterpart of `host_machine`:
+/// x86 (3) on x86-64 (62), or ARM (40) on AArch64 (183).
+fn is_32_bit_variant(file_machine: u16, host_machine: u16) -> bool {
+    matches!((file_machine, host_machine), (3, 62) | (40, 183))
+}
+
+/// Returns true if `binfmt_misc` handlers are registered, for example for emulators or Java
+/// archives.
+fn has_binfmt_handlers() -> bool {
+    let entries = fs::read_dir("/proc/sys/fs/binfmt_misc")
+        .into_iter()
+        .flatten()
+        .flatten();
+    entries
+        .into_iter()
+        .any(|entry| entry.file_name() != "register" && entry.file_name() != "status")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn native_binary_is_executable_and_text_is_not() {
+        let head = fs::read(std::env::current_exe().unwrap()).unwrap();
+        assert!(is_executable_format(&head[..256]));
+        assert!(!is_executable_format("print('hé')\n".as_bytes()));
+        assert!(
+            !is_executable_format(&"é".as_bytes()[..1]),
+            "text that is truncated in the middle of a character"
+        );
+        assert!(!is_executable_format(b""));
+    }
+
+    #[test]
+    fn shebang_may_use_env_with_options() {
+        assert_eq!(missing_interpreter("/bin/sh -e"), None);
+        assert_eq!(missing_interpreter(" /usr/bin/env sh"), None);
+        assert_eq!(
+            missing_interpreter("/usr/bin/env -S A=b no-such -u"),
+            Some("no-such".into())
+        );
+        assert_eq!(
+            missing_interpreter("/no/such/env sh"),
+            Some("/no/such/env".into())
+        );
+    }
+}

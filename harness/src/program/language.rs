@@ -1,0 +1,146 @@
+//! Detects a program's language, so that hints can be specific to it.
+
+use workloads::event::Language;
+
+use super::Program;
+use super::file_head::read_head;
+use std::path::Path;
+
+/// The file extensions and interpreter names that identify each language.
+const LANGUAGES: &[(Language, &[&str])] = &[
+    (Language::Python, &["py", "python", "pypy"]),
+    (
+        Language::JavaScript,
+        &[
+            "js", "mjs", "cjs", "ts", "node", "nodejs", "deno", "bun", "npx", "tsx",
+        ],
+    ),
+    (Language::Go, &["go"]),
+    (Language::Ruby, &["rb", "ruby", "jruby"]),
+    (Language::C, &["c", "gcc"]),
+    (Language::Cpp, &["cpp", "cc", "cxx"]),
+    (
+        Language::Java,
+        &["java", "jar", "kt", "kotlin", "scala", "clj"],
+    ),
+    (Language::Rust, &["rs", "cargo"]),
+    (Language::Perl, &["pl", "perl"]),
+    (Language::Awk, &["awk", "gawk", "mawk"]),
+    (Language::Shell, &["sh", "bash", "dash", "zsh"]),
+    (Language::Lua, &["lua", "luajit"]),
+    (Language::CSharp, &["cs", "csx", "fsx", "dotnet"]),
+];
+
+/// Detects the language of `program` from its file extension, its shebang line, an interpreter
+/// name, or a file in `args`.
+fn detect_language(program: &Path, first_line: Option<&str>, args: &[String]) -> Option<Language> {
+    let by_file = extension(program).or_else(|| shebang_interpreter(first_line?));
+    let by_command = [interpreter_name(program)]
+        .into_iter()
+        .chain(args.iter().map(|arg| extension(Path::new(arg))));
+    [by_file]
+        .into_iter()
+        .chain(by_command)
+        .flatten()
+        .find_map(|name| {
+            let known = LANGUAGES.iter().find(|it| it.1.contains(&name.as_str()));
+            known.map(|(language, _)| *language)
+        })
+}
+
+impl Program {
+    /// Detects the language of this program. Returns `None` if neither its file nor its arguments
+    /// identify it.
+    #[must_use]
+    pub fn language(&self) -> Option<Language> {
+        let head = read_head(&self.bin, 128).unwrap_or_default();
+        let head = String::from_utf8_lossy(&head);
+        detect_language(&self.bin, head.lines().next(), &self.all_args())
+    }
+}
+
+/// Returns the lowercase file extension, such as `py` for `node.py`.
+fn extension(path: &Path) -> Option<String> {
+    Some(path.extension()?.to_str()?.to_lowercase())
+}
+
+/// Returns the unversioned name of an installed interpreter, such as `python` for `python3.12` or
+/// `/usr/bin/python3`.
+///
+/// Only bare names and files in a `bin` or `shims` directory count. A file named `node` elsewhere
+/// is more likely a student's program than Node.js.
+fn interpreter_name(path: &Path) -> Option<String> {
+    let dir = path.parent().and_then(Path::file_name);
+    let is_installed =
+        path.components().count() == 1 || dir.is_some_and(|d| d == "bin" || d == "shims");
+    let name = path.file_name()?.to_str()?;
+    let version = |c: char| c.is_ascii_digit() || c == '.' || c == '-';
+    is_installed.then(|| name.trim_end_matches(version).to_lowercase())
+}
+
+/// Returns the interpreter name in a shebang line, such as `python` for
+/// `#!/usr/bin/env -S python3 -u`.
+fn shebang_interpreter(line: &str) -> Option<String> {
+    let mut words = line.strip_prefix("#!")?.split_ascii_whitespace();
+    let first = words.next()?;
+    let program = match first.ends_with("/env") {
+        true => words.find(|word| !word.starts_with('-') && !word.contains('='))?,
+        false => first,
+    };
+    interpreter_name(Path::new(program))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hint(program: &str, args: &[&str], first_line: Option<&str>) -> Option<&'static str> {
+        let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
+        detect_language(Path::new(program), first_line, &args).map(Language::flush_hint)
+    }
+
+    #[test]
+    fn flush_hint_matches_language() {
+        let table = [
+            ("./node.py", "flush=True"),
+            ("/usr/bin/python3.12", "python3 -u"),
+            ("node.js", "process.exit"),
+            ("main.go", "Flush()"),
+            ("a/b.rb", "$stdout.sync"),
+            ("node.c", "setvbuf"),
+            ("node.cpp", "std::endl"),
+            ("java", "System.out.flush"),
+            ("cargo", "stdout().flush()"),
+            ("node.pl", "$| = 1"),
+            ("gawk", "fflush()"),
+            ("run.sh", "fflush()"),
+        ];
+        for (program, expected) in table {
+            let found = hint(program, &[], None);
+            assert!(
+                found.is_some_and(|text| text.contains(expected)),
+                "{program}: {found:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn detects_language_from_arguments_and_shebang() {
+        assert_eq!(hint("go", &["run", "."], None), hint("x.go", &[], None));
+        assert_eq!(hint("./start", &["node.rb"], None), hint("x.rb", &[], None));
+        let python = hint("x.py", &[], None);
+        assert_eq!(
+            hint("./node", &[], Some("#!/usr/bin/env -S python3 -u")),
+            python
+        );
+        assert_eq!(hint("./node", &[], Some("#!/usr/bin/python3\r")), python);
+        assert_eq!(hint("./node", &[], Some("\u{7f}ELF")), None);
+        assert_eq!(hint("./node", &["--fast"], None), None);
+        assert_eq!(
+            hint("/home/me/node", &[], None),
+            None,
+            "not the Node.js interpreter"
+        );
+        assert_eq!(hint("/usr/bin/node", &[], None), hint("x.js", &[], None));
+    }
+}

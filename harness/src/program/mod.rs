@@ -1,0 +1,358 @@
+//! The program to run, with its paths resolved before any change of directory.
+//!
+//! - `grant`: the paths that a program may access.
+//! - `environment`, `shims`: the variables by which programs are found.
+//! - `file_head`, `executable`, `shebang`, `language`: recognize the kind of a program.
+//! - `preflight`, `start_error`: explain why a program cannot be started.
+
+pub(crate) mod environment;
+mod executable;
+mod file_head;
+mod grant;
+mod language;
+mod preflight;
+mod shebang;
+mod shims;
+mod start_error;
+
+use std::env;
+use std::path::{Path, PathBuf};
+
+pub(crate) use executable::is_executable_format;
+pub(crate) use file_head::{HEAD_BYTES, read_head};
+pub use grant::{DerivedArgs, Grant};
+pub(crate) use shebang::shebang_interpreters;
+
+/// The program that the user asked to run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Program {
+    /// A path, or a bare name that is looked up in `PATH`.
+    pub bin: PathBuf,
+    /// The first arguments, which Splitbrain has derived from the files of a project.
+    pub derived_args: DerivedArgs,
+    /// The remaining arguments, which the user wrote. The program may read the paths among them.
+    pub args: Vec<String>,
+    /// Environment variables to set in addition to those that every program gets.
+    pub env: Vec<(String, String)>,
+    /// The working directory. By default each node gets its own. If set, a relative `bin` is
+    /// resolved against it and the arguments are left unchanged.
+    pub dir: Option<PathBuf>,
+    /// The submission directory, which the program may read. Defaults to the directory that
+    /// contains the program.
+    pub folder: Option<PathBuf>,
+    /// Further paths that the program may access.
+    pub grants: Vec<Grant>,
+    /// The directory of the programs that a scenario runs. If `bin` is not empty, it replaces the
+    /// scenario's background processes.
+    #[serde(default)]
+    pub cluster_dir: Option<PathBuf>,
+    /// Whether the program has no network although it has a `dir`.
+    pub is_offline: bool,
+    /// The directory for the temporary files of a program that distrusts its project. It also
+    /// follows no links in its provided directories, which could lead to its own files.
+    pub private_dir: Option<PathBuf>,
+    /// Whether the program runs as the user `nobody` when Splitbrain is root, because some servers
+    /// refuse root. It then owns all of root's files. Requires user namespaces.
+    #[serde(default)]
+    pub is_unprivileged: bool,
+    /// The source file, directory or archive that this program was prepared from, with the user's
+    /// arguments. `None` if the user named the program itself.
+    pub source: Option<Box<Self>>,
+}
+
+impl Program {
+    /// Creates a program that runs in each node's own directory.
+    #[must_use]
+    pub fn new(bin: impl Into<PathBuf>, args: &[String]) -> Self {
+        Self {
+            bin: bin.into(),
+            args: args.to_vec(),
+            ..Default::default()
+        }
+    }
+
+    /// Creates a program whose arguments depend on a project, and therefore grant nothing.
+    #[must_use]
+    pub fn with_derived_args(bin: impl Into<PathBuf>, args: Vec<String>) -> Self {
+        Self {
+            bin: bin.into(),
+            derived_args: args.into(),
+            ..Default::default()
+        }
+    }
+
+    /// Appends arguments that the user wrote, also to the form that a plan records.
+    pub fn push_args(&mut self, args: &[String]) {
+        self.args.extend_from_slice(args);
+        if let Some(source) = &mut self.source {
+            source.push_args(args);
+        }
+    }
+
+    /// Returns the arguments with which the program starts.
+    #[must_use]
+    pub fn all_args(&self) -> Vec<String> {
+        self.derived_args.followed_by(&self.args)
+    }
+
+    /// Returns `grants`, and those that the user's words make. The paths must be absolute.
+    #[must_use]
+    pub fn all_grants(&self) -> Vec<Grant> {
+        let mut grants = self.grants.clone();
+        if self.bin.is_absolute() {
+            grants.push(Grant::Named(self.bin.clone()));
+        }
+        for arg in &self.args {
+            grants.extend(Grant::from_user_word(arg));
+        }
+        grants
+    }
+
+    /// Returns the directories that the harness provides for reading, such as copies of a project.
+    pub(crate) fn provided_dirs(&self) -> Vec<&PathBuf> {
+        let mut dirs = Vec::from_iter(&self.folder);
+        for grant in &self.grants {
+            if let Grant::Read(dir) = grant {
+                dirs.push(dir);
+            }
+        }
+        dirs
+    }
+
+    /// Sets the directory of a scenario's programs.
+    #[must_use]
+    pub fn with_cluster_dir(mut self, dir: Option<PathBuf>) -> Self {
+        if let Some(source) = &mut self.source {
+            source.cluster_dir.clone_from(&dir);
+        }
+        self.cluster_dir = dir;
+        self
+    }
+
+    /// Returns whether there is an executable, and not only the directory of a scenario's programs.
+    #[must_use]
+    pub fn has_bin(&self) -> bool {
+        !self.bin.as_os_str().is_empty()
+    }
+
+    /// Returns the program as the user named it. Plans and commands record this form, so that a
+    /// replay builds the current sources.
+    #[must_use]
+    pub fn as_given(&self) -> &Self {
+        self.source.as_deref().unwrap_or(self)
+    }
+
+    /// Returns a copy for one suite item, with the placeholders `{item}` and `{workload}`
+    /// substituted in its path and arguments.
+    #[must_use]
+    pub fn for_item(&self, item: &str, workload: &str) -> Self {
+        let fill = |text: &str| fill_placeholders(text, item, workload);
+        Self {
+            bin: self
+                .bin
+                .to_str()
+                .map_or(self.bin.clone(), |bin| fill(bin).into()),
+            args: self.args.iter().map(|arg| fill(arg)).collect(),
+            source: (self.source.as_ref()).map(|source| Box::new(source.for_item(item, workload))),
+            ..self.clone()
+        }
+    }
+
+    /// Returns a copy whose paths are resolved against `base`. This is needed because each node
+    /// runs in its own directory.
+    ///
+    /// Symbolic links are not resolved, because Python locates its virtual environment by the
+    /// link's path. An argument that names an existing path (`node.py`, `./config`, `.`) also
+    /// becomes absolute, so that `--bin python3 -- node.py` works. A bare name without an extension
+    /// that is found in neither `PATH` nor `base` is left unchanged.
+    #[must_use]
+    pub fn to_absolute(&self, base: &Path) -> Self {
+        let folder = self
+            .folder
+            .as_ref()
+            .map(|folder| normalize(base.join(folder)));
+        if let Some(dir) = &self.dir {
+            let dir = base.join(dir);
+            return Self {
+                bin: self.resolve_bin(&dir),
+                dir: Some(dir),
+                folder,
+                ..self.clone()
+            };
+        }
+        // The subcommand of a reference node is not a path, even next to a file named `node`.
+        let is_reference = self.bin.ends_with("splitbrain");
+        let resolve = |(index, arg): (usize, &String)| match (index, arg.as_str()) {
+            (0, "node") if is_reference => arg.clone(),
+            _ => absolute_arg(arg, base),
+        };
+        Self {
+            bin: self.resolve_bin(base),
+            args: self.args.iter().enumerate().map(resolve).collect(),
+            folder,
+            cluster_dir: (self.cluster_dir.as_ref()).map(|dir| normalize(base.join(dir))),
+            ..self.clone()
+        }
+    }
+
+    /// Returns true if `bin` has no directory component.
+    #[must_use]
+    pub fn is_bare_name(&self) -> bool {
+        self.bin.components().count() == 1 && !self.bin.to_string_lossy().contains('/')
+    }
+
+    fn resolve_bin(&self, base: &Path) -> PathBuf {
+        let file = || normalize(base.join(&self.bin));
+        if !self.has_bin() {
+            return PathBuf::new();
+        }
+        if !self.is_bare_name() {
+            return file();
+        }
+        // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
+        let is_file =
+            || self.bin.extension().is_some() || split_entry(&base.join(&self.bin)).0.exists();
+        find_in_path(&self.bin, base)
+            .or_else(|| is_file().then(file))
+            .unwrap_or_else(|| self.bin.clone())
+    }
+}
+
+/// Checks that `dirs` and the current directory have UTF-8 paths, as the arguments of programs
+/// must.
+pub(crate) fn require_utf8_dirs(dirs: &[PathBuf]) -> std::io::Result<()> {
+    let cwd = env::current_dir()?;
+    match dirs.iter().chain([&cwd]).find(|dir| dir.to_str().is_none()) {
+        Some(dir) => Err(std::io::Error::other(format!(
+            "the path {} is not valid UTF-8. Rename it, or use another directory.",
+            dir.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Substitutes `{item}` and `{workload}` in `text`.
+pub(crate) fn fill_placeholders(text: &str, item: &str, workload: &str) -> String {
+    text.replace("{item}", item).replace("{workload}", workload)
+}
+
+/// Returns whether `text` differs between the items of a suite.
+pub(crate) fn has_placeholder(text: &str) -> bool {
+    fill_placeholders(text, "", "") != text
+}
+
+/// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
+pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
+    let path = environment::env_var("PATH")?;
+    let candidates = env::split_paths(&path).map(|dir| base.join(dir).join(name));
+    candidates
+        .into_iter()
+        .find(|candidate| is_executable_file(candidate))
+}
+
+/// Splits `PROJECT#ENTRY`, which names one program of a directory or an archive. Any other path has
+/// no entry.
+pub(crate) fn split_entry(path: &Path) -> (&Path, Option<&Path>) {
+    let text = path.to_str().filter(|_| !path.exists()).unwrap_or("");
+    let mut splits = text
+        .rmatch_indices('#')
+        .map(|(at, _)| (Path::new(&text[..at]), Some(Path::new(&text[at + 1..]))));
+    splits
+        .find(|(project, _)| project.exists())
+        .unwrap_or((path, None))
+}
+
+/// The inverse of [`split_entry`].
+pub(crate) fn join_entry(project: &Path, entry: &Path) -> PathBuf {
+    format!(
+        "{}#{}",
+        project.components().as_path().display(),
+        entry.display()
+    )
+    .into()
+}
+
+/// Returns true if `path` is a regular file that the current user may execute.
+fn is_executable_file(path: &Path) -> bool {
+    use nix::unistd::{AccessFlags, access};
+    path.is_file() && access(path, AccessFlags::X_OK).is_ok()
+}
+
+fn absolute_arg(arg: &str, base: &Path) -> String {
+    let path = base.join(arg);
+    let is_explicit_path =
+        arg == "." || arg == ".." || arg.starts_with("./") || arg.starts_with("../");
+    let is_existing_path = path.is_file() || is_explicit_path && path.exists();
+    let absolute =
+        (!arg.starts_with('-') && is_existing_path).then(|| normalize(path).into_os_string());
+    absolute
+        .and_then(|path| path.into_string().ok())
+        .unwrap_or_else(|| arg.to_owned())
+}
+
+/// Makes a path absolute and removes `.` components. `..` is kept, because it may follow a symbolic
+/// link.
+fn normalize(path: PathBuf) -> PathBuf {
+    std::path::absolute(&path).unwrap_or(path)
+}
+
+/// Returns the program path followed by its arguments, as stored in plans and verdicts.
+#[must_use]
+pub fn program_argv(program: &Program) -> Vec<String> {
+    let bin = program.bin.to_string_lossy().into_owned();
+    (program.has_bin().then_some(bin).into_iter())
+        .chain(program.all_args())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    fn program(bin: &str, args: &[&str]) -> Program {
+        let args = args.iter().map(|arg| (*arg).to_owned()).collect();
+        Program {
+            bin: bin.into(),
+            args,
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn resolves_relative_paths_against_base() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("node.py"), "").unwrap();
+        let resolved = program(
+            "./node.py",
+            &["node.py", "./node.py", ".", "--node.py", "five"],
+        )
+        .to_absolute(dir.path());
+        let here = dir.path().to_string_lossy().into_owned();
+        assert_eq!(resolved.bin, dir.path().join("node.py"));
+        let file = format!("{here}/node.py");
+        assert_eq!(resolved.args, [&file, &file, &here, "--node.py", "five"]);
+    }
+
+    #[test]
+    fn reference_node_ignores_a_file_named_node() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("node"), "").unwrap();
+        let reference = program("/bin/splitbrain", &["node", "raft"]);
+        assert_eq!(reference.to_absolute(dir.path()), reference);
+    }
+
+    #[test]
+    fn bare_name_is_looked_up_in_path_then_base() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("sh"), "").unwrap();
+        assert!(is_executable_file(
+            &program("sh", &[]).to_absolute(dir.path()).bin
+        ));
+        fs::write(dir.path().join("main.py"), "").unwrap();
+        let here = program("main.py", &[]).to_absolute(dir.path());
+        assert_eq!(here.bin, dir.path().join("main.py"));
+        let missing = program("no-such-program-anywhere", &[]);
+        assert_eq!(missing.to_absolute(dir.path()), missing);
+    }
+}

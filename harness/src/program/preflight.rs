@@ -1,0 +1,106 @@
+//! Checks a program before it is started, to give a precise error.
+//!
+//! The operating system's error ("no such file") often suggests the wrong cause, and the C library
+//! silently runs a shell for a file of unknown format.
+
+use super::executable::{is_executable_format, missing_interpreter, suggest_shebang};
+use super::file_head::{HEAD_BYTES, read_head};
+use super::{Program, is_executable_file};
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use workloads::event::StartError;
+
+impl Program {
+    /// Checks that the program can be executed, without running it. Its paths must already have
+    /// been resolved with `to_absolute`.
+    pub fn validate(&self) -> Result<(), StartError> {
+        let file = self.bin.clone();
+        if self.is_bare_name() {
+            let name = file.to_string_lossy().into_owned();
+            return Err(StartError::NotInPath { name });
+        }
+        match fs::metadata(&file) {
+            Err(error) => Err(diagnose_metadata_error(file, &error)),
+            Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
+            Ok(_) if !is_executable_file(&file) => Err(StartError::NotExecutable { file }),
+            Ok(_) => check_format(&file),
+        }
+    }
+}
+
+fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => StartError::PermissionDenied {
+            directory: inaccessible_ancestor(&file),
+        },
+        io::ErrorKind::NotFound | io::ErrorKind::NotADirectory => {
+            let nearest = similar_names(&file);
+            StartError::NotFound {
+                file,
+                suggestions: nearest,
+            }
+        }
+        _ => StartError::Other {
+            file,
+            reason: error.to_string(),
+        },
+    }
+}
+
+/// Returns the outermost ancestor directory of `file` that the user lacks permission to search.
+fn inaccessible_ancestor(file: &Path) -> PathBuf {
+    use nix::unistd::{AccessFlags, access};
+    let mut ancestors: Vec<&Path> = file.ancestors().skip(1).collect();
+    ancestors.reverse();
+    let inaccessible = ancestors
+        .into_iter()
+        .find(|dir| access(*dir, AccessFlags::X_OK).is_err());
+    inaccessible.or(file.parent()).unwrap_or(file).to_owned()
+}
+
+/// Returns up to three similar file names from the directory of `file`, most similar first.
+fn similar_names(file: &Path) -> Vec<String> {
+    let (Some(dir), Some(wanted)) = (file.parent(), file.file_name()) else {
+        return Vec::new();
+    };
+    let wanted = wanted.to_string_lossy().to_lowercase();
+    let names = fs::read_dir(dir).into_iter().flatten().flatten();
+    let mut near: Vec<(usize, String)> = names
+        .map(|entry| entry.file_name().to_string_lossy().into_owned())
+        .map(|name| {
+            (
+                strsim::damerau_levenshtein(&wanted, &name.to_lowercase()),
+                name,
+            )
+        })
+        .filter(|(distance, _)| *distance <= (wanted.len() / 3).max(1))
+        .collect();
+    near.sort();
+    near.into_iter().take(3).map(|(_, name)| name).collect()
+}
+
+/// Checks that the file has an executable format or a valid shebang line.
+fn check_format(file: &Path) -> Result<(), StartError> {
+    // A file may be executable without being readable.
+    let Some(head) = read_head(file, HEAD_BYTES) else {
+        return Ok(());
+    };
+    let file = file.to_owned();
+    let Some(rest) = head.strip_prefix(b"#!") else {
+        return match is_executable_format(&head) {
+            true => Ok(()),
+            false => Err(StartError::UnknownFormat {
+                suggested_shebang: suggest_shebang(&file, &head).map(str::to_owned),
+                file,
+            }),
+        };
+    };
+    let line = rest.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let line = String::from_utf8_lossy(line);
+    match missing_interpreter(line.trim_end_matches('\r')) {
+        Some(interpreter) => Err(StartError::MissingInterpreter { file, interpreter }),
+        None if line.ends_with('\r') => Err(StartError::CrlfLineEndings { file }),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,88 @@
+//! Limits the disk space that a node uses. Unprivileged processes cannot set quotas, so the usage
+//! is polled.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use nix::unistd::Pid;
+use results::run_dir::{SizeError, check_size, remove_tree};
+use workloads::event::ResourceLimit;
+
+use super::{is_grading_submissions, memory_limit_bytes};
+
+/// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
+pub(crate) const BUILD_DISK_FACTOR: u64 = 8;
+/// Maximum size of a node's working directory that is kept with the results of a submission.
+const MAX_KEPT_BYTES: u64 = 1 << 20;
+
+/// Returns a limit if the files in `dir` may take more than `max_bytes`, including deleted files on
+/// the same file system that the processes `pids` still hold open. Their other unnamed files, as
+/// from `memfd_create`, count towards `--memory-limit`.
+pub(crate) fn exceeded_disk_limit(
+    dir: &Path,
+    pids: &[Pid],
+    max_bytes: u64,
+) -> Option<ResourceLimit> {
+    let device = dir.metadata().map(|dir| dir.dev()).ok();
+    let mut remaining = max_bytes;
+    let mut memory_bytes = 0;
+    for file in unnamed_files(pids) {
+        let bytes = file.blocks() * 512;
+        if Some(file.dev()) == device {
+            remaining = remaining.saturating_sub(bytes);
+        } else {
+            memory_bytes += bytes;
+        }
+    }
+
+    if memory_bytes > memory_limit_bytes() {
+        return Some(ResourceLimit::Memory(memory_limit_bytes()));
+    }
+    check_size(dir, remaining).err().map(|error| match error {
+        SizeError::TooLarge => ResourceLimit::Disk(max_bytes),
+        SizeError::UnreadableDirectory => ResourceLimit::UnreadableDirectory,
+    })
+}
+
+/// Returns the distinct files without a name that the processes `pids` hold open.
+fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
+    let mut by_identity = BTreeMap::new();
+    for pid in pids {
+        let descriptors = fs::read_dir(format!("/proc/{pid}/fd"))
+            .into_iter()
+            .flatten();
+        for descriptor in descriptors.flatten() {
+            if let Ok(file) = descriptor.path().metadata()
+                && file.nlink() == 0
+            {
+                by_identity.insert((file.dev(), file.ino()), file);
+            }
+        }
+    }
+    by_identity.into_values()
+}
+
+/// Deletes a node's working directory after its run if it is large and belongs to a submission.
+/// Otherwise the runs of one student could fill the disk. Returns whether it was deleted.
+pub(crate) fn discard_large_dir(dir: &Path) -> bool {
+    is_grading_submissions() && check_size(dir, MAX_KEPT_BYTES).is_err() && remove_tree(dir).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    #[test]
+    fn deleted_open_files_count() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut file = tempfile::tempfile_in(dir.path()).unwrap();
+        file.write_all(&[1; 2 << 20]).unwrap();
+        let exceeds = |pids: &[Pid]| exceeded_disk_limit(dir.path(), pids, 1 << 20).is_some();
+        assert!(!exceeds(&[]));
+        assert_eq!(exceeds(&[Pid::this()]), cfg!(target_os = "linux"));
+    }
+}

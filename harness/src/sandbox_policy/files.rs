@@ -1,0 +1,328 @@
+//! Selects the files that a sandboxed program can read: the system, runtimes with their packages,
+//! and its own folder.
+
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::{env, fs, io};
+
+use results::untrusted::UntrustedDir;
+use sandbox::{Access, View};
+
+use super::env_vars::runtime_dirs;
+use super::{Settings, WorkerSettings};
+use crate::program::environment::env_var;
+use crate::program::{Grant, Program, find_in_path, shebang_interpreters};
+
+/// Executables in `PATH` that are often symlinks into an installation elsewhere.
+const RUNTIMES: [&str; 7] = [
+    "go",
+    "java",
+    "node",
+    "python",
+    "python3",
+    "ruby",
+    "splitbrain",
+];
+/// Directories next to `bin` or `shims` that identify a runtime installation.
+const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
+/// Entries of a program's folder that are hidden because they may contain secrets or results.
+const PRIVATE_ENTRIES: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
+
+/// The paths that every program can read.
+pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
+    let mut view = View::with_system_defaults();
+    let path = env_var("PATH").unwrap_or_default();
+    for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
+        view.set_access(
+            Access::Read,
+            installation_root(&dir).into_iter().chain([&*dir]),
+        );
+    }
+    for runtime in RUNTIMES
+        .iter()
+        .filter_map(|name| find_in_path(name.as_ref(), "/".as_ref()))
+    {
+        add_interpreter(&mut view, &runtime);
+    }
+    view.set_access(Access::Read, runtime_dirs().filter(|dir| !is_shared(dir)));
+    // A virtual environment links to its interpreter, but the links of a project grant nothing.
+    let uv_interpreters = env::home_dir().map(|home| home.join(".local/share/uv/python"));
+    view.set_access(Access::Read, uv_interpreters);
+    view.set_access(Access::Read, env::current_exe());
+    view
+});
+
+/// Extension of the empty marker file next to the copy of a submission. Commands such as `replay`
+/// use the marker to find the root of the submission that contains a program.
+pub(crate) const SUBMISSION_MARKER_EXTENSION: &str = "handed-in";
+
+/// Builds the file system view of a program whose paths are absolute. The directories of its nodes
+/// are not included.
+pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
+    let mut view = BASE_VIEW.clone();
+    let cwd = env::current_dir().unwrap_or_default();
+    let hidden = settings
+        .hidden
+        .iter()
+        .map(PathBuf::as_path)
+        .chain(nodes_dir.parent());
+    view.set_access(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
+    add_program(&mut view, program);
+
+    view.set_access(
+        Access::Read,
+        program.dir.as_ref().map(|_| "/etc/resolv.conf"),
+    );
+    view.set_access(
+        Access::Hidden,
+        PRIVATE_ENTRIES
+            .map(|name| cwd.join(name))
+            .iter()
+            .filter(|path| should_hide(path)),
+    );
+    view.set_access(Access::Read, &settings.flags.sandbox_read);
+    view.set_access(
+        Access::Hidden,
+        state_dir()
+            .into_iter()
+            .chain([work_root(), nodes_dir.to_owned()]),
+    );
+    if super::is_grading_submissions() {
+        view.set_access(Access::Hidden, super::grading::installed_binaries());
+    }
+    view
+}
+
+/// Exposes the folder and the grants of a program.
+pub(super) fn add_program(view: &mut View, program: &Program) {
+    let grants = program.all_grants();
+    if let Some(folder) = &program.folder {
+        add_folder(view, folder);
+    }
+    for grant in &grants {
+        match grant {
+            Grant::Read(dir) => {
+                view.set_access(Access::Read, [dir]);
+                add_node_packages(view, dir);
+            }
+            Grant::Write(dir) => view.set_access(Access::Write, [dir]),
+            Grant::Named(_) => {}
+        }
+    }
+
+    // Inside a project, the project decides where a path leads. Such a path grants nothing more.
+    let mut own_dirs = program.provided_dirs();
+    own_dirs.retain(|dir| !is_shared(dir));
+    for grant in &grants {
+        let Grant::Named(path) = grant else { continue };
+        if let Some(dir) = own_dirs.iter().find(|dir| path.starts_with(dir)) {
+            add_folder(view, submission_root(dir).unwrap_or(dir));
+        } else if let Some(root) = submission_root(path) {
+            add_folder(view, root);
+        } else {
+            add_named_path(view, path);
+        }
+    }
+}
+
+/// Exposes a path that the user named, with the files next to it.
+fn add_named_path(view: &mut View, path: &Path) {
+    add_folder(view, path);
+    if let Some(real) = path.canonicalize().ok().filter(|real| real != path) {
+        add_folder(view, &real);
+    }
+    add_interpreter(view, path);
+
+    // A tool from pipx needs its own virtual environment. Any other `#!` line may be a student's.
+    if is_in_search_path(path) {
+        for interpreter in shebang_interpreters(path) {
+            add_interpreter(view, &interpreter);
+        }
+    }
+}
+
+/// Returns whether the directory of `file` is in `PATH`.
+pub(super) fn is_in_search_path(file: &Path) -> bool {
+    let search_path = env_var("PATH").unwrap_or_default();
+    env::split_paths(&search_path).any(|dir| file.parent() == Some(&dir))
+}
+
+/// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
+/// parent is a shared directory, only files with the same extension are exposed.
+fn add_folder(view: &mut View, path: &Path) {
+    if !path.is_file() && (!path.is_dir() || is_shared(path)) {
+        return;
+    }
+    let folder = path.parent().filter(|_| path.is_file()).unwrap_or(path);
+    view.set_access(Access::Read, [path]);
+    if is_shared(folder) {
+        let siblings = folder
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path());
+        let is_module = |file: &PathBuf| {
+            file.extension()
+                .is_some_and(|extension| Some(extension) == path.extension())
+        };
+        view.set_access(
+            Access::Read,
+            siblings.filter(is_module).filter(|file| !file.is_symlink()),
+        );
+    } else {
+        view.set_access(Access::Read, [folder]);
+        view.set_access(
+            Access::Hidden,
+            PRIVATE_ENTRIES
+                .map(|name| folder.join(name))
+                .iter()
+                .filter(|path| should_hide(path)),
+        );
+    }
+    add_node_packages(view, folder);
+}
+
+/// Exposes the packages that Node.js finds from `folder`.
+pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
+    let packages = folder
+        .ancestors()
+        .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
+    view.set_access(Access::Read, packages.filter(|path| !path.is_symlink()));
+}
+
+/// Returns whether a path that is named in `PRIVATE_ENTRIES` should be hidden. Symlinks and Python
+/// virtual environments, which may be named `.env`, are exempt.
+fn should_hide(path: &Path) -> bool {
+    !path.is_symlink() && !path.join("pyvenv.cfg").exists()
+}
+
+/// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
+/// one. Nothing is exposed unless it looks like a known runtime.
+fn add_interpreter(view: &mut View, interpreter: &Path) {
+    let Ok(real) = interpreter.canonicalize() else {
+        return;
+    };
+    let name = real.file_name().unwrap_or_default().to_string_lossy();
+    let is_runtime =
+        RUNTIMES.contains(&name.trim_end_matches(|c: char| c == '.' || c.is_numeric()));
+    let Some(prefix) = real
+        .parent()
+        .and_then(installation_root)
+        .filter(|_| is_runtime)
+    else {
+        return;
+    };
+    view.set_access(Access::Read, [prefix, interpreter]);
+    if let Some(dir) = interpreter
+        .ancestors()
+        .nth(2)
+        .filter(|dir| dir.join("pyvenv.cfg").exists())
+    {
+        let parts = ["pyvenv.cfg", "lib", "lib64"].map(|part| dir.join(part));
+        view.set_access(
+            Access::Read,
+            parts.iter().filter(|part| is_within(part, dir)),
+        );
+    }
+}
+
+/// Returns the root of the installation that contains the directory `bin`, such as pyenv, nvm or a
+/// virtual environment.
+pub(super) fn installation_root(bin: &Path) -> Option<&Path> {
+    let prefix = bin
+        .parent()
+        .filter(|_| bin.ends_with("bin") || bin.ends_with("shims"))?;
+    let is_marked = INSTALLATION_MARKERS
+        .iter()
+        .any(|marker| prefix.join(marker).is_dir());
+    (is_marked && !is_shared(prefix)).then_some(prefix)
+}
+
+/// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, or one of
+/// their ancestors.
+pub(crate) fn is_shared(dir: &Path) -> bool {
+    let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
+    let local = env::home_dir().map(|home| real(&home).join(".local"));
+    let dir = real(dir);
+    local
+        .into_iter()
+        .chain(["/tmp".into()])
+        .any(|shared| shared.starts_with(&dir))
+}
+
+/// Returns whether `path` stays beneath `dir` while its symbolic links are resolved. That includes
+/// a path that does not exist.
+pub(crate) fn is_within(path: &Path, dir: &Path) -> bool {
+    let Ok(relative) = path.strip_prefix(dir) else {
+        return false;
+    };
+    match UntrustedDir::open(dir).and_then(|dir| dir.metadata(relative)) {
+        Ok(_) => true,
+        Err(error) => matches!(
+            error.kind(),
+            io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
+        ),
+    }
+}
+
+/// Returns the directory for Splitbrain's private per-user state, which is hidden from programs.
+pub(crate) fn state_dir() -> Option<PathBuf> {
+    xdg_dir("XDG_STATE_HOME", ".local/state")
+}
+
+/// Returns the directory for Splitbrain's per-user caches.
+pub(crate) fn cache_dir() -> Option<PathBuf> {
+    xdg_dir("XDG_CACHE_HOME", ".cache")
+}
+
+/// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults
+/// to `home_fallback` inside the home directory.
+fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
+    let from_env = env::var_os(variable)
+        .map(PathBuf::from)
+        .filter(|dir| dir.is_absolute());
+    Some(
+        from_env
+            .or_else(|| Some(env::home_dir()?.join(home_fallback)))?
+            .join("splitbrain"),
+    )
+}
+
+/// Returns the per-user directory for runs in virtual time. Each concurrent run keeps its working
+/// directories in its own numbered subdirectory.
+pub(crate) fn work_root() -> PathBuf {
+    match WorkerSettings::current() {
+        Some(worker) => worker.scratch_dir.clone(),
+        None => format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into(),
+    }
+}
+
+/// Creates `dir` with mode 0700 if it is missing, and checks that the current user owns it.
+pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
+    match fs::DirBuilder::new().mode(0o700).create(&dir) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+        _ => {}
+    }
+    let metadata = fs::symlink_metadata(&dir)?;
+    if metadata.is_dir() && metadata.uid() == nix::unistd::getuid().as_raw() {
+        return Ok(dir);
+    }
+    let message = format!(
+        "{} is not a directory owned by the current user",
+        dir.display()
+    );
+    Err(io::Error::other(message))
+}
+
+/// Returns the copy of a submission or of a built project that contains `path`.
+pub(crate) fn submission_root(path: &Path) -> Option<&Path> {
+    let is_marked = |dir: &&Path| {
+        dir.is_absolute()
+            && dir
+                .with_added_extension(SUBMISSION_MARKER_EXTENSION)
+                .is_file()
+    };
+    path.ancestors().filter(is_marked).last()
+}

@@ -1,0 +1,374 @@
+//! Restricts the programs under test through a sandbox and a filtered environment.
+//!
+//! The settings are global to the process, so that every code path that starts a program applies
+//! them. See `docs/concepts/sandbox.md` for the rules.
+
+mod aliases;
+mod disk;
+mod env_vars;
+mod files;
+mod grading;
+mod shadow_memory;
+mod worker;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+
+use clap::{Args, ValueEnum};
+use nix::unistd::Pid;
+use results::document::{SandboxInfo, SandboxLevel};
+use results::quote::shell_quote;
+use sandbox::{Access, Layers, Policy, Sandbox, View};
+use serde::{Deserialize, Serialize};
+use workloads::event::{ResourceLimit, SandboxRestriction, StartError};
+
+use crate::os;
+use crate::program::Program;
+use shadow_memory::has_shadow_memory;
+
+pub(crate) use aliases::{is_installed, path_aliases};
+pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
+pub(crate) use env_vars::{
+    STABLE_CWD_PATH, current_environment, program_environment, recorded_environment,
+};
+pub(crate) use files::{
+    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
+    submission_root, work_root,
+};
+pub(crate) use grading::{is_grading_submissions, is_started_by_grader, start_grading_submissions};
+pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link, is_graded, set_graded};
+
+/// Default of `--memory-limit`.
+const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
+/// Default of `--disk-limit`.
+const DEFAULT_DISK_LIMIT_MIB: u32 = 256;
+
+/// Flags that configure the sandbox of the programs under test.
+#[derive(Debug, Args, Clone, Serialize, Deserialize)]
+pub(crate) struct SandboxFlags {
+    /// Isolate programs from each other and from the host.
+    #[arg(long, value_enum, default_value_t = SandboxMode::Auto, env = "SPLITBRAIN_SANDBOX")]
+    sandbox: SandboxMode,
+
+    /// Allow programs to read this path. Can be repeated.
+    #[arg(long, value_name = "DIR", value_parser = |path: &str| std::fs::metadata(path).map(|_| PathBuf::from(path)))]
+    sandbox_read: Vec<PathBuf>,
+
+    /// Pass this environment variable to the programs under test. Can be repeated.
+    #[arg(long, value_name = "NAME", value_parser = env_vars::parse_var_name)]
+    env: Vec<String>,
+
+    /// Let the builds of submissions use the network.
+    ///
+    /// Go, Cargo, npm and pip projects do not need this, because Splitbrain downloads their
+    /// dependencies before the build.
+    #[arg(long)]
+    build_network: bool,
+
+    /// Memory limit for each sandboxed process, in MiB [default: 8192]
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(16..))]
+    memory_limit: Option<u32>,
+
+    /// Stop a run when a node's files take more than this many MiB [default: 256]
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
+    disk_limit: Option<u32>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+enum SandboxMode {
+    /// Use every protection that this machine supports.
+    Auto,
+    /// Require a full sandbox.
+    On,
+    /// Run programs with your permissions.
+    Off,
+}
+
+struct Settings {
+    flags: SandboxFlags,
+    /// Directories that programs must not see, such as the output directory and the submissions
+    /// being graded.
+    hidden: Vec<PathBuf>,
+}
+
+static SETTINGS: OnceLock<Settings> = OnceLock::new();
+
+/// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
+fn active_layers() -> Option<Layers> {
+    if let Some(worker) = WorkerSettings::current() {
+        return worker.layers;
+    }
+    (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
+}
+
+/// Returns the variable names given by `--env`.
+fn env_flag_names() -> &'static [String] {
+    SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
+}
+
+/// Returns whether the project at `source` is built without a network. That applies to `grade`, and
+/// to any later command on one of its runs or copies.
+pub(crate) fn builds_offline(source: &Path) -> bool {
+    let is_allowed = SETTINGS
+        .get()
+        .is_none_or(|settings| settings.flags.build_network);
+    let is_untrusted = is_graded() || submission_root(source).is_some();
+    let is_enforced = active_layers().is_some_and(|layers| layers.namespaces || layers.seccomp);
+    is_untrusted && !is_allowed && is_enforced
+}
+
+/// Returns the maximum size of one node's files.
+pub(crate) fn disk_limit_bytes() -> u64 {
+    let given = SETTINGS
+        .get()
+        .and_then(|settings| settings.flags.disk_limit);
+    u64::from(given.unwrap_or(DEFAULT_DISK_LIMIT_MIB)) << 20
+}
+
+/// Returns the maximum memory of one process.
+pub(crate) fn memory_limit_bytes() -> u64 {
+    let given = SETTINGS.get().and_then(|it| it.flags.memory_limit);
+    u64::from(given.unwrap_or(DEFAULT_MEMORY_LIMIT_MIB)) << 20
+}
+
+impl SandboxFlags {
+    /// Installs these flags as the settings of this process, with directories to hide from
+    /// programs.
+    ///
+    /// Programs are not sandboxed until this is called. Only the first call sets the settings.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a flag needs more of the sandbox than is available, or if the memory of this
+    /// process cannot be hidden from programs.
+    pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), String> {
+        SETTINGS.get_or_init(|| Settings {
+            flags: self.clone(),
+            hidden: hidden.to_vec(),
+        });
+        let Some(gaps) = active_layers().map(Layers::gaps) else {
+            return match self.memory_limit {
+                Some(_) => {
+                    Err("--memory-limit has no effect, because there is no sandbox".to_owned())
+                }
+                None => Ok(()),
+            };
+        };
+        if self.sandbox == SandboxMode::On && !gaps.is_empty() {
+            return Err(format!(
+                "--sandbox on: a full sandbox is not available on this machine (not isolated: \
+                 {}).\nRun `splitbrain doctor` for details, or use --sandbox auto to accept a \
+                 partial sandbox",
+                gaps.join(", ")
+            ));
+        }
+        os::set_non_dumpable().map_err(|error| error.to_string())
+    }
+}
+
+/// Returns the shell flags that reproduce the current sandbox settings, each with a leading space.
+pub(crate) fn format_flags() -> String {
+    let Some(Settings { flags, .. }) = SETTINGS.get() else {
+        return String::new();
+    };
+    let off = (flags.sandbox == SandboxMode::Off).then(|| " --sandbox off".to_owned());
+    let read = flags
+        .sandbox_read
+        .iter()
+        .map(|path| format!(" --sandbox-read {}", shell_quote(&path.to_string_lossy())));
+    let env = flags
+        .env
+        .iter()
+        .map(|name| format!(" --env {}", shell_quote(name)));
+    let memory = flags
+        .memory_limit
+        .map(|mib| format!(" --memory-limit {mib}"));
+    let disk = flags.disk_limit.map(|mib| format!(" --disk-limit {mib}"));
+    let network = flags.build_network.then(|| " --build-network".to_owned());
+    read.chain(env)
+        .chain(network)
+        .chain(memory)
+        .chain(disk)
+        .chain(off)
+        .collect()
+}
+
+/// Describes the active sandbox, for verdict documents.
+pub(crate) fn current_sandbox_info(has_network: bool) -> SandboxInfo {
+    describe_layers(active_layers().unwrap_or_default(), has_network)
+}
+
+/// Returns the sandbox level that `layers` provide, and the resources that they do not isolate.
+pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo {
+    let (level, mut gaps) = match layers.gaps() {
+        _ if layers == Layers::default() => (SandboxLevel::None, vec!["everything"]),
+        open if open.is_empty() => (SandboxLevel::Full, open),
+        open => (SandboxLevel::Partial, open),
+    };
+    if level != SandboxLevel::None {
+        gaps.extend(has_network.then_some("network"));
+        gaps.extend(["covert-channels", "resource-totals"]);
+    }
+    SandboxInfo {
+        sandbox: level,
+        sandbox_open: gaps.into_iter().map(str::to_owned).collect(),
+    }
+}
+
+/// Returns the rule of the sandbox that a program's error message points to, if any.
+pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
+    const WRITE_ERRORS: [&str; 2] = ["read-only file system", "permission denied"];
+    const READ_ERRORS: [&str; 7] = [
+        "can't open file",
+        "classnotfound",
+        "no module named",
+        "cannot find module",
+        "cannot load such",
+        "shared object",
+        "no such file or directory: '/",
+    ];
+    let contains_any = |patterns: &[&str]| {
+        patterns
+            .iter()
+            .any(|pattern| error.to_lowercase().contains(pattern))
+    };
+    if is_grading_submissions() && error.contains("splitbrain:") {
+        return Some(SandboxRestriction::Harness);
+    }
+    active_layers()?;
+    match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
+        (true, _) => Some(SandboxRestriction::Write),
+        (_, true) => Some(SandboxRestriction::Read),
+        _ if contains_any(&["shmget", "semget", "shared memory segment"])
+            && contains_any(&["not implemented"]) =>
+        {
+            Some(SandboxRestriction::Ipc)
+        }
+        _ => contains_any(&["address family not supported"]).then_some(SandboxRestriction::Network),
+    }
+}
+
+/// A factory for the sandboxes of the nodes of one program.
+pub(crate) struct SandboxFactory {
+    pub(crate) program: Program,
+    /// The file system view that all nodes share, or `None` if the sandbox is disabled.
+    view: Option<View>,
+    is_traced: bool,
+    /// Whether a sanitizer reserves more memory than any limit of the kernel would allow.
+    has_shadow_memory: bool,
+}
+
+impl SandboxFactory {
+    /// Creates a factory for a program whose paths are absolute. The log directory `nodes_dir` and
+    /// the run directory that contains it are hidden.
+    pub(crate) fn new(program: &Program, nodes_dir: &Path) -> Self {
+        Self {
+            view: active_layers()
+                .and(SETTINGS.get())
+                .map(|settings| files::build_view(program, nodes_dir, settings)),
+            program: program.clone(),
+            is_traced: false,
+            has_shadow_memory: has_shadow_memory(&program.bin),
+        }
+    }
+
+    /// Returns a factory for each of `programs`. Consecutive equal programs share one.
+    pub(crate) fn per_node(
+        programs: &[Program],
+        create: impl Fn(&Program) -> Self,
+    ) -> Vec<Arc<Self>> {
+        let groups = programs.chunk_by(PartialEq::eq);
+        let share =
+            |group: &[Program]| std::iter::repeat_n(Arc::new(create(&group[0])), group.len());
+        groups.flat_map(share).collect()
+    }
+
+    /// Configures the sandboxes for use under the tracer, and exposes its `/proc` stubs in
+    /// `stubs_dir` and the `hubs` that connect sockets to it.
+    pub(crate) fn with_tracer(mut self, stubs_dir: Option<&Path>, hubs: &[PathBuf]) -> Self {
+        if let Some(view) = &mut self.view {
+            view.set_access(Access::Read, stubs_dir);
+            view.set_access(Access::Device, hubs);
+        }
+        self.is_traced = true;
+        self
+    }
+
+    /// Returns a factory with the same view of the files, but with neither a tracer nor a network.
+    pub(crate) fn for_debugger(&self) -> Self {
+        Self {
+            is_traced: false,
+            program: Program {
+                is_offline: true,
+                ..self.program.clone()
+            },
+            view: self.view.clone(),
+            ..*self
+        }
+    }
+
+    /// Returns the memory limit if the kernel does not enforce it, and one of `pids` exceeds it.
+    pub(crate) fn exceeded_memory_limit(&self, pids: &[Pid]) -> Option<ResourceLimit> {
+        let limit = memory_limit_bytes();
+        let is_polled = self.has_shadow_memory && self.view.is_some();
+        (is_polled && pids.iter().any(|pid| os::resident_bytes(*pid) > limit))
+            .then_some(ResourceLimit::Memory(limit))
+    }
+
+    /// Returns whether the program may read the file at a canonical path.
+    pub(crate) fn can_read(&self, path: &Path) -> bool {
+        self.view
+            .as_ref()
+            .is_none_or(|it| matches!(it.access(path), Access::Read | Access::Write))
+    }
+
+    /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
+    /// disabled and the program is not unprivileged.
+    ///
+    /// Builds and cluster programs can also write to their source directory. In real time, they
+    /// can use the network of the host, unless they are offline.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source directory is a symlink that leaves the program's folder, or if the
+    /// sandbox cannot be set up.
+    pub(crate) fn create(&self, node_dir: &Path) -> io::Result<Option<Sandbox>> {
+        let Program { dir, folder, .. } = &self.program;
+        let is_unprivileged = self.program.is_unprivileged;
+        let directory = dir.as_deref().unwrap_or(node_dir).to_owned();
+        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
+            return Ok(
+                is_unprivileged.then(|| Sandbox::unprivileged_only(&directory, self.is_traced))
+            );
+        };
+        if dir
+            .as_ref()
+            .zip(folder.as_ref())
+            .is_some_and(|(dir, folder)| !is_within(dir, folder))
+        {
+            return Err(io::Error::other(StartError::DirectoryOutside));
+        }
+        view.set_access(Access::Write, [node_dir, &directory]);
+        if let Some(private_dir) = &self.program.private_dir {
+            view.set_access(Access::Write, [private_dir]);
+            for dir in self.program.provided_dirs() {
+                view.disable_links_below(dir);
+            }
+        }
+        let policy = Policy {
+            view,
+            working_dir: directory,
+            has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
+            is_traced: self.is_traced,
+            is_unprivileged,
+            has_plain_files: is_graded(),
+            max_memory_bytes: if self.has_shadow_memory {
+                u64::MAX
+            } else {
+                memory_limit_bytes()
+            },
+        };
+        Sandbox::new(&policy, layers).map(Some)
+    }
+}
